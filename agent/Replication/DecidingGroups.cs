@@ -55,12 +55,12 @@ internal sealed class DecidingGroups(string site, ReplicaGroups groups, Resource
         }
     }
 
-    // Where it lives, if this site is of that group; the group that it has left, once its name is free there.
+    // Where it lives, if this site is one of its sites, which a witness is not; the group that it has left, once its name is free there.
     private async Task<GroupRunner> FindMovedAsync(GroupRunner before, MoveMark left, Operation operation, CancellationToken cancellation)
     {
         var key = operation.Replicant;
         var now = await moveQuestions.FindAsync(left.Other, left.OtherSites, key, before.Founding.Sites, cancellation);
-        if (now.Fate == Fate.Lives && groups.Find(GroupId.Of(now.Sites.AsSpan())) is { Group: not null } runner) return runner;
+        if (now.Fate == Fate.Lives && now.Sites.Contains(site) && groups.Find(GroupId.Of(now.Sites.AsSpan())) is { Group: not null } runner) return runner;
         if (now.Fate is Fate.Lives or Fate.Leaves) throw new ElsewhereException(now.Detail);
         if (now.Fate == Fate.Unknown) throw new GroupException(GroupError.NotMember, now.Detail);
 

@@ -100,7 +100,7 @@ internal sealed class MoveQuestions(string site, IMesh mesh, ReplicaGroups group
                 continue;
             }
 
-            if (isMoving || index.Find(group, key) is not null)
+            if (isMoving || (!runner.Look(state => state.IsDeletedButHere(key)) && index.Find(group, key) is not null))
                 return new Whereabouts(Fate.Lives, runner.Founding.Sites, $"{key.MetaId} has moved: it is at {string.Join(" & ", runner.Founding.Sites)}. Name these sites in the scope, or leave the scope out at one of them");
             return left ?? new Whereabouts(Fate.Gone, [], "");
         }

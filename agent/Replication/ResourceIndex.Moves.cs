@@ -62,8 +62,14 @@ internal sealed partial class ResourceIndex
         lock (Names.Gate)
         {
             // What names it is never gone in between: a change that came in then would be carried out here alone.
-            if (Find(from, key) is null) return;
-            if (Find(to, key) is { } record) Names.Write(ReplicantRecord.TableKey(to, key), record, namesChange: true);
+            if (Find(from, key) is not { } left) return;
+            if (Find(to, key) is { } record)
+            {
+                // A site that has lost its data may learn from the first log only now what an earlier replicant of the name has left here.
+                var isLeftHere = record.Earlier is null && record.CreatedBy == left.CreatedBy && !record.LocalIds.ContainsKey(site);
+                Names.Write(ReplicantRecord.TableKey(to, key), isLeftHere ? record with { Earlier = left.Earlier } : record, namesChange: true);
+            }
+
             Gone(from, key);
         }
     }

@@ -35,6 +35,10 @@ public sealed partial class GroupState
     public bool IsDeletedLater(OperationState operation) =>
         QueueOf(operation.Key).FirstOrDefault(one => one.Index > operation.Index && one is { Kind: OperationKind.Delete or OperationKind.Create, Decision: Decision.Accepted }) is { Kind: OperationKind.Delete };
 
+    /// <summary>Whether a replicant is deleted, and not made anew, although this site has still to delete its replica.</summary>
+    public bool IsDeletedButHere(ReplicantKey key) =>
+        QueueOf(key).LastOrDefault(one => one is { Kind: OperationKind.Delete or OperationKind.Create, Decision: Decision.Accepted or null }) is { Kind: OperationKind.Delete, Decision: not null } last && last.IsOpenAt(self);
+
     private void Track(OperationState state)
     {
         var service = state.Key.Service;
