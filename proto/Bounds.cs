@@ -13,9 +13,6 @@ public static class Bounds
     /// <summary>Most field lines in one head, and most trailer fields of one message.</summary>
     public const int FieldCountMax = 200;
 
-    /// <summary>Field lines for which there is room in a head at first.</summary>
-    public const int FieldsUsualMax = 16;
-
     /// <summary>Room for the fields that are added to a head, at first.</summary>
     public const int AddedFieldsUsualSize = 256;
 
@@ -245,10 +242,10 @@ public static class Bounds
     public const int HandshakeTimeMaxMs = 10_000;
 
     /// <summary>
-    /// Connections to one service instance kept for use again. Answers come in bursts: with a thousand clients, half of the connections
-    /// can be free for a moment.
+    /// Connections to one service instance kept for use again. Answers come in bursts: nearly all connections
+    /// can be free for a moment, and what is closed then has to be opened again at once.
     /// </summary>
-    public const int PoolIdleCountMax = 512;
+    public const int PoolIdleCountMax = 2048;
 
     /// <summary>How long a connection to a service instance is kept unused; below what common servers keep theirs.</summary>
     public const int PoolIdleTimeMaxMs = 30_000;

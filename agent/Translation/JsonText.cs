@@ -9,7 +9,14 @@ namespace Cheops.Agent.Translation;
 /// <summary>What stands between the quotes of a JSON string, and what numbers look like.</summary>
 internal static class JsonText
 {
-    private static readonly SearchValues<byte> NeedsEscape = SearchValues.Create([(byte)'"', (byte)'\\', .. Enumerable.Range(0, 0x20).Select(b => (byte)b)]);
+    /// <summary>Where the first byte is that cannot stand in a string as it is: a quote, a backslash or a control character; -1 for none.</summary>
+    /// <remarks>Not by <see cref="SearchValues"/>, which look at one byte at a time on x64 (Substitutions.x64.xml).</remarks>
+    public static int IndexOfSpecial(ReadOnlySpan<byte> text)
+    {
+        var sign = text.IndexOfAny((byte)'"', (byte)'\\');
+        var control = (sign < 0 ? text : text[..sign]).IndexOfAnyInRange((byte)0, (byte)0x1F);
+        return control < 0 ? sign : control;
+    }
 
     /// <summary>Whether a token of letters is <c>true</c>, <c>false</c> or <c>null</c>.</summary>
     public static bool IsLiteral(ReadOnlySpan<byte> token) => token.SequenceEqual("true"u8) || token.SequenceEqual("false"u8) || token.SequenceEqual("null"u8);
@@ -69,7 +76,7 @@ internal static class JsonText
     public static void Write(ReadOnlySpan<byte> text, IBufferWriter<byte> output)
     {
         output.Write("\""u8);
-        if (!text.ContainsAny(NeedsEscape)) output.Write(text);
+        if (IndexOfSpecial(text) < 0) output.Write(text);
         else output.Write(JsonEncodedText.Encode(text, JavaScriptEncoder.UnsafeRelaxedJsonEscaping).EncodedUtf8Bytes);
         output.Write("\""u8);
     }

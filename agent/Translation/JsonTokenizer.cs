@@ -14,7 +14,6 @@ namespace Cheops.Agent.Translation;
 /// </remarks>
 internal sealed class JsonTokenizer
 {
-    private static readonly SearchValues<byte> InString = SearchValues.Create([(byte)'"', (byte)'\\', .. Enumerable.Range(0, 0x20).Select(b => (byte)b)]);
     private static readonly SearchValues<byte> InNumber = SearchValues.Create("0123456789+-.eE"u8);
     private static readonly SearchValues<byte> Space = SearchValues.Create(" \t\r\n"u8);
 
@@ -77,7 +76,7 @@ internal sealed class JsonTokenizer
             if (continued.Kind != JsonTokenKind.None || at == input.Length) return continued;
         }
 
-        var skipped = input[at..].IndexOfAnyExcept(Space);
+        var skipped = at < input.Length && input[at] > ' ' ? 0 : input[at..].IndexOfAnyExcept(Space);
         if (skipped < 0)
         {
             at = input.Length;
@@ -237,7 +236,7 @@ internal sealed class JsonTokenizer
                 continue;
             }
 
-            var found = input[at..].IndexOfAny(InString);
+            var found = JsonText.IndexOfSpecial(input[at..]);
             if (found < 0)
             {
                 at = input.Length;

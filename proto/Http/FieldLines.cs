@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Text;
 
 namespace Cheops.Proto.Http;
@@ -70,7 +69,8 @@ public sealed class FieldLines
     /// <summary>Forgets all lines and gives the buffer back; lines can be added again at once.</summary>
     public void Clear()
     {
-        if (_buffer.Length > 0) ArrayPool<byte>.Shared.Return(_buffer);
+        if (_buffer.Length == 0) return;
+        BufferPool.Return(_buffer);
         _buffer = [];
         _length = 0;
     }
@@ -81,9 +81,9 @@ public sealed class FieldLines
     {
         if (_buffer.Length - _length < count)
         {
-            var larger = ArrayPool<byte>.Shared.Rent(Math.Max(Bounds.AddedFieldsUsualSize, _length + count));
+            var larger = BufferPool.RentTight(Math.Max(Bounds.AddedFieldsUsualSize, _length + count));
             Written.CopyTo(larger);
-            if (_buffer.Length > 0) ArrayPool<byte>.Shared.Return(_buffer);
+            BufferPool.Return(_buffer);
             _buffer = larger;
         }
 

@@ -1,4 +1,6 @@
 using System.Buffers;
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 using System.Text;
 
 namespace Cheops.Proto.Http;
@@ -26,7 +28,8 @@ public enum BodyFraming : byte
 
 /// <summary>
 /// One parsed head. Belongs to a connection and is used again for message after message: it keeps a copy of the head's
-/// bytes in a pooled buffer, so that the connection's input may go on, and gives the buffer back when idle.
+/// bytes in a pooled buffer, so that the connection's input may go on, and gives the buffer back when idle. The places of the
+/// fields stand behind the bytes, in the same buffer.
 /// </summary>
 public abstract class MessageHead
 {
@@ -36,12 +39,7 @@ public abstract class MessageHead
     private static readonly SearchValues<byte> TokenBytesButUnderscore = SearchValues.Create(
         "!#$%&'*+-.^`|~0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"u8);
 
-    // HTAB, SP to ~, and obs-text (RFC 9110 5.5).
-    private static readonly SearchValues<byte> ValueBytes = SearchValues.Create(
-        [9, .. Enumerable.Range(0x20, 0x5F).Select(b => (byte)b), .. Enumerable.Range(0x80, 0x80).Select(b => (byte)b)]);
-
     private byte[] _buffer = [];
-    private FieldLine[] _fields = [];
     private ulong _present;
 
     /// <summary>
@@ -63,7 +61,7 @@ public abstract class MessageHead
     public ReadOnlySpan<byte> Bytes => _buffer.AsSpan(0, Length);
 
     /// <summary>The field lines, in order.</summary>
-    public ReadOnlySpan<FieldLine> Fields => _fields.AsSpan(0, FieldCount);
+    public ReadOnlySpan<FieldLine> Fields => Room[..FieldCount];
 
     /// <summary>The number of field lines.</summary>
     public int FieldCount { get; private set; }
@@ -97,6 +95,8 @@ public abstract class MessageHead
     private protected bool SaysKeepAlive { get; private set; }
 
     private protected bool SaysUpgrade { get; private set; }
+
+    private Span<FieldLine> Room => MemoryMarshal.Cast<byte, FieldLine>(_buffer.AsSpan(Aligned(Length)));
 
     /// <summary>The name in <paramref name="line"/>.</summary>
     public ReadOnlySpan<byte> Name(scoped in FieldLine line) => _buffer.AsSpan(line.NameStart, line.NameLength);
@@ -172,13 +172,11 @@ public abstract class MessageHead
         return false;
     }
 
-    /// <summary>Forgets the message and gives the buffers back; the head can be used again at once.</summary>
+    /// <summary>Forgets the message and gives the buffer back; the head can be used again at once.</summary>
     public virtual void Reset()
     {
-        if (_buffer.Length > 0) ArrayPool<byte>.Shared.Return(_buffer);
-        if (_fields.Length > 0) ArrayPool<FieldLine>.Shared.Return(_fields);
+        BufferPool.Return(_buffer);
         _buffer = [];
-        _fields = [];
         Length = 0;
         FieldCount = 0;
         MinorVersion = 0;
@@ -206,26 +204,30 @@ public abstract class MessageHead
     /// <summary>Parses a whole head, blank line included, whose lines have not been looked at.</summary>
     internal HttpRefusal Parse(ReadOnlySpan<byte> head)
     {
-        head.CopyTo(Begin(head.Length));
+        head.CopyTo(Begin(head.Length, head.Count((byte)'\n')));
         return ParseBuffer();
     }
 
     /// <inheritdoc cref="Parse(ReadOnlySpan{byte})"/>
     internal HttpRefusal Parse(in ReadOnlySequence<byte> head)
     {
-        head.CopyTo(Begin((int)head.Length));
+        var lines = 0;
+        foreach (var piece in head) lines += piece.Span.Count((byte)'\n');
+        head.CopyTo(Begin((int)head.Length, lines));
         return ParseBuffer();
     }
 
-    private Span<byte> Begin(int length)
+    private static int Aligned(int length) => (length + sizeof(int) - 1) & -sizeof(int);
+
+    private Span<byte> Begin(int length, int lines)
     {
-        if (_buffer.Length < length)
+        var size = Aligned(length) + Math.Min(lines, FieldCountMax) * Unsafe.SizeOf<FieldLine>();
+        if (_buffer.Length < size)
         {
-            if (_buffer.Length > 0) ArrayPool<byte>.Shared.Return(_buffer);
-            _buffer = ArrayPool<byte>.Shared.Rent(length);
+            BufferPool.Return(_buffer);
+            _buffer = BufferPool.RentTight(size);
         }
 
-        if (_fields.Length == 0) _fields = ArrayPool<FieldLine>.Shared.Rent(Bounds.FieldsUsualMax);
         Length = length;
         FieldCount = 0;
         _present = 0;
@@ -255,6 +257,7 @@ public abstract class MessageHead
     private HttpRefusal ParseFields(ReadOnlySpan<byte> head, int position)
     {
         var end = head.Length - 2;
+        var room = Room;
         while (position < end)
         {
             var rest = head[position..];
@@ -264,8 +267,7 @@ public abstract class MessageHead
             var refusal = ParseFieldLine(rest[..(lineFeed - 1)], position, IsRequest, out var line);
             if (refusal != HttpRefusal.None) return refusal;
 
-            if (FieldCount == _fields.Length) GrowFields();
-            _fields[FieldCount++] = line;
+            room[FieldCount++] = line;
             if (line.Known != KnownField.Other)
             {
                 refusal = Note(line);
@@ -302,18 +304,22 @@ public abstract class MessageHead
         while (valueStart < valueEnd && text[valueStart] is (byte)' ' or (byte)'\t') valueStart++;
         while (valueEnd > valueStart && text[valueEnd - 1] is (byte)' ' or (byte)'\t') valueEnd--;
         var value = text[valueStart..valueEnd];
-        if (value.ContainsAnyExcept(ValueBytes))
+        if (!IsValue(value))
             return value.Contains((byte)'\r') ? HttpRefusal.BareCarriageReturn : HttpRefusal.InvalidFieldValue;
         line = new FieldLine(position, colon, position + valueStart, value.Length, KnownFields.Resolve(name));
         return HttpRefusal.None;
     }
 
-    private void GrowFields()
+    // HTAB, SP to ~, and obs-text (RFC 9110 5.5). By ranges, which every processor searches 16 bytes at a time: tokens of users are long.
+    private static bool IsValue(ReadOnlySpan<byte> value)
     {
-        var larger = ArrayPool<FieldLine>.Shared.Rent(_fields.Length * 2);
-        Fields.CopyTo(larger);
-        ArrayPool<FieldLine>.Shared.Return(_fields);
-        _fields = larger;
+        if (value.Contains((byte)0x7F)) return false;
+        for (int control; (control = value.IndexOfAnyInRange((byte)0, (byte)0x1F)) >= 0; value = value[(control + 1)..])
+        {
+            if (value[control] != '\t') return false;
+        }
+
+        return true;
     }
 
     private HttpRefusal Note(in FieldLine line)
