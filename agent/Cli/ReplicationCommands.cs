@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using Cheops.Agent.Api;
-using Cheops.Agent.Replication;
+using Cheops.Agent.Translation;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Cli;
@@ -393,7 +393,7 @@ internal static class ReplicationCommands
         var word = $"{site}={Text(step, "step")}";
         if (step.TryGetProperty("waits", out var waits)) return $"{word} ({waits.GetString()})";
         if (!step.TryGetProperty("answer", out var answer) || answer.GetString() is not { Length: > 0 } text) return word;
-        var said = StandingWarnings.MessageIn(text).ReplaceLineEndings(" ");
+        var said = AnswerText.MessageIn(text).ReplaceLineEndings(" ");
         return $"{word} ({Number(step, "status")}: {(said.Length > AnswerLengthMax ? said[..AnswerLengthMax] + "…" : said)})";
     }
 }

@@ -69,7 +69,7 @@ internal sealed class MemberAnswers(MembersParts parts, KeptMembership kept, Mem
 
         // Who has joined just now may have no other way to the sites with which it is to be linked.
         var giver = state.Others.FirstOrDefault(other => other.Key == by && kept.MayLink(state, other));
-        return giver is not null && await talk.CertificatesAsync(giver, entry) is { } given ? given.Write(new EntryWriter()).Written : null;
+        return giver is not null && await talk.CertificatesAsync(giver, entry) is { } given ? given.Write(new EntryWriter()).Written : Absent.Bytes;
     }
 
     private static async ValueTask<ReadOnlyMemory<byte>?> QuestionAsync(Exchange exchange)

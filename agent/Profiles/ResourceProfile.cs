@@ -123,6 +123,9 @@ public sealed record ResourceProfile
     /// <summary>Values of fields in <see cref="SiteSpecific"/> that a client chose for all sites: with these they are copied.</summary>
     public ImmutableArray<FieldValue> SiteSpecificExcept { get; init; } = [];
 
+    /// <summary>Fields that no change may alter, and to which each site's service adds something of its own at the create.</summary>
+    public ImmutableArray<FieldPath> Fixed { get; init; } = [];
+
     /// <summary>Of <see cref="SiteSpecific"/>, what a client may choose for all sites.</summary>
     public ImmutableArray<FieldPath> Choosable { get; init; } = [];
 
@@ -143,6 +146,9 @@ public sealed record ResourceProfile
 
     /// <summary>Fields that can be divided between sites by a cross.</summary>
     public ImmutableArray<FieldPath> Divisible { get; init; } = [];
+
+    /// <summary>Marks by which a create says that what it makes cannot be divided, though others of its kind can.</summary>
+    public ImmutableArray<RequestMark> Indivisible { get; init; } = [];
 
     /// <summary>Of a resource that is divided, the numbers that are shown as the sum of its sites', beside <see cref="Divisible"/>.</summary>
     public ImmutableArray<FieldPath> Summed { get; init; } = [];

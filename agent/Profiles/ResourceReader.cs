@@ -10,7 +10,7 @@ namespace Cheops.Agent.Profiles;
 ///              "naturalKey"?: [field], "names"?: unique | shared, "sameness"?: [field], "createdAt"?: field, "guard"?: field, "deletionGuard"?: field,
 ///              "ends"?: atOnce | later, "rest"?: rest, "belongsTo"?: site | user, "contains"?: variable, "defines"?: variables, "lookup"?: target, "listsOf"?: name, "instead"?: text, "project"?: field, "references"?: { field: { "resource": [[service "/"] name],
 ///              "dependency": requirement | reliance | composition } }, "visibility"?: global | local | none,
-///              "siteSpecific"?: [field], "alsoSiteSpecific"?: [field], "siteSpecificExcept"?: [field=value], "choosable"?: [field], "preferred"?: [field], "bookkeeping"?: [field], "equalBy"?: [field], "spreads"?: whole | contents, "divisible"?: [field], "summed"?: [field], "actions"?: { path: operation | never | local },
+///              "siteSpecific"?: [field], "alsoSiteSpecific"?: [field], "siteSpecificExcept"?: [field=value], "fixed"?: [field], "choosable"?: [field], "preferred"?: [field], "bookkeeping"?: [field], "equalBy"?: [field], "spreads"?: whole | contents, "divisible"?: [field], "indivisible"?: [field=value], "summed"?: [field], "actions"?: { path: operation | never | local },
 ///              "never"?: [mark], "staysHere"?: [mark], "idsBelow"?: { path: [service "/"] name }, "makes"?: { create | path: [service "/" name] }, "owners"?: field, "handedOn"?: [field], "passwords"?: [field], "identity"?, "operations"?: { kind: { "method", "action"?, "contentType"?: [type], "idempotent"?, "creates"? } },
 ///              "resolution"?: { kind: { kind: both | first | second | inOrder | reverse } } }
 /// rest     = { "status": field, "values": [text], "failed"?: [text], "begun"?: [text], "task"?: field, "reason"?: field }
@@ -88,6 +88,7 @@ internal sealed class ResourceReader
             Visibility = document.Choice("visibility", otherwise.Visibility, ("global", Visibility.Global), ("local", Visibility.Local), ("none", Visibility.None)),
             SiteSpecific = [.. ReadFields(document, "siteSpecific", otherwise.SiteSpecific), .. ReadFields(document, "alsoSiteSpecific", [])],
             SiteSpecificExcept = document.Has("siteSpecificExcept") ? document.Each("siteSpecificExcept", FieldValue.Parse, "a field with a value, such as spec.clusterIP=None") : otherwise.SiteSpecificExcept,
+            Fixed = ReadFields(document, "fixed", otherwise.Fixed),
             Choosable = ReadFields(document, "choosable", otherwise.Choosable),
             Preferred = ReadFields(document, "preferred", otherwise.Preferred),
             IsOfUser = document.Choice("belongsTo", otherwise.IsOfUser, ("site", false), ("user", true)),
@@ -98,6 +99,7 @@ internal sealed class ResourceReader
             EqualBy = ReadFields(document, "equalBy", otherwise.EqualBy),
             HoldsOthers = document.Choice("spreads", otherwise.HoldsOthers, ("whole", false), ("contents", true)),
             Divisible = document.Has("divisible") ? document.Each("divisible", ReadNumber, "a field by names alone, such as spec.replicas") : otherwise.Divisible,
+            Indivisible = document.Has("indivisible") ? document.Each("indivisible", static text => ReadBodyMark(text) is { Value: not null } mark ? mark : null, "a field with a value, such as spec.completionMode=Indexed") : otherwise.Indivisible,
             Summed = document.Has("summed") ? document.Each("summed", ReadNumber, "a field by names alone, such as status.replicas") : otherwise.Summed,
             Actions = actions ?? otherwise.Actions,
             Never = document.Has("never") ? document.Each("never", RequestMark.Parse, "a mark such as ?dryRun=All for the query, dryRun[]=All for the body, or the name of a member of the body") : otherwise.Never,

@@ -44,7 +44,7 @@ internal sealed class DividedOperations(ReplicaRequests requests, Trials trials)
 
         // A representation that leaves the number out means the service's default.
         var isWhole = operation.Method is "POST" or "PUT";
-        if (!ReplicaRequests.IsJson(operation) || operation.Body.Span.StartsWith(KubernetesObject.Magic) || (isWhole && TotalsIn(operation.Body, [first]).IsEmpty))
+        if (!ReplicaRequests.IsJson(operation) || operation.Body.Span.StartsWith(KubernetesObject.Magic) || (isWhole && DividedNumbers.In(operation.Body, [first]).IsEmpty))
         {
             var tried = isWhole ? await trials.TryHereAsync(operation, isOwn: true, Bounds.DividedTrialTimeMaxMs) : null;
             if (tried is { Status: >= 400 }) return new(null, tried);
@@ -53,10 +53,13 @@ internal sealed class DividedOperations(ReplicaRequests requests, Trials trials)
             operation = operation with { BodySize = operation.Body.Length, Fields = WithLines(operation.Fields, ("Content-Type", "application/json")) };
         }
 
+        if (operation.Kind == OperationKind.Create && resource.Indivisible.FirstOrDefault(mark => RequestMarks.AnyIn([mark], operation.Body)) is { } says)
+            return new(null, Problem: ReplicationProblems.NotReplicable($"what has {says.Field}={says.Value} cannot be divided between sites: each site would do the same part of it. Name one site in the scope, or several with '&'"));
+
         // The answer is made to tell of the whole, for which it has to be read.
         if (FieldText.ValueOf(operation.Fields.Span, "Accept").Contains("application/json", StringComparison.Ordinal))
             operation = operation with { Fields = WithLines(operation.Fields, ("Accept", "application/json")) };
-        var totals = TotalsIn(operation.Body, resource.Divisible);
+        var totals = DividedNumbers.In(operation.Body, resource.Divisible);
         if (totals.IsEmpty) return new(operation);
         var known = plan.Replicant?.Record is { } record ? Division.Parse(record.Shares) : null;
         var division = (known ?? new Division([.. Composition.SitesOf(plan).Select(static site => new Named(site, 1))], []) { Layout = plan.Layout }.For(sites)).With(totals);
@@ -72,19 +75,6 @@ internal sealed class DividedOperations(ReplicaRequests requests, Trials trials)
         Encoding.Latin1.GetString(fields.Span).Split("\r\n", StringSplitOptions.RemoveEmptyEntries)
             .Where(one => !one.StartsWith(line.Name + ":", StringComparison.OrdinalIgnoreCase)).Append($"{line.Name}: {line.Value}").Select(static one => one + "\r\n")));
 
-    /// <summary>The numbers that a body says of some fields.</summary>
-    public static ImmutableArray<Named> TotalsIn(ReadOnlyMemory<byte> body, ImmutableArray<FieldPath> fields)
-    {
-        var totals = ImmutableArray.CreateBuilder<Named>();
-        DividedNumbers.Change(body, fields, (field, total) =>
-        {
-            totals.RemoveAll(one => one.Name == field);
-            totals.Add(new Named(field, total));
-            return total;
-        });
-        return totals.ToImmutable();
-    }
-
     // ---- 2: at each site ----------------------------------------------------------------------------------------------------
 
     /// <summary>The operation with a site's share of what is divided.</summary>
@@ -99,16 +89,24 @@ internal sealed class DividedOperations(ReplicaRequests requests, Trials trials)
 
         // A copy of what another site has says that site's share. A site that has missed several changes comes to its newest share at once.
         var (now, change) = (Division.Parse(known?.Shares ?? ""), Division.ParseChange(In(operation)));
+
+        // What one site has given itself is no reason to undo what another has, and has not told yet.
+        if (change is { Weights.IsEmpty: true, Own.IsEmpty: false } && change.Own.All(one => one.Name != site)) return operation with { Body = "{}"u8.ToArray(), BodySize = 2 };
         if ((change is null || (isDecided && now is not null) ? now : change.After(now))?.At(site) is not { } division) return operation;
         var tested = now is not null && ReplicaRequests.IsPatch(operation) ? DividedNumbers.Tested(operation.Body, resource.Divisible, isDecided ? null : now.TotalOf) : operation.Body;
         var body = DividedNumbers.Change(tested, resource.Divisible, (field, total) => division.Totals.Any(one => one.Name == field) ? division.ShareOf(site, field) : total);
         return operation with { Body = body, BodySize = body.Length };
     }
 
+    /// <summary>Whether a patch may leave each site's service to choose the number: it takes it away, or is applied without it.</summary>
+    public static bool MayResetShare(Operation operation, ResourceProfile? resource) =>
+        operation is { Operator: Operation.Divided, Kind: OperationKind.Update, Method: "PATCH" } && resource is { Divisible: [var first, ..] } && In(operation).Length == 0
+        && (operation.Body.Span.IndexOf(Encoding.UTF8.GetBytes(first.Segments[^1])) >= 0 || FieldText.ValueOf(operation.Fields.Span, "Content-Type").Contains("apply-patch", StringComparison.Ordinal));
+
     /// <summary>What was sent with the shares that a site has by now: the one that was sent first may have been another.</summary>
     public static ReadOnlyMemory<byte> WithSharesOf(ReadOnlyMemory<byte> seen, ReadOnlyMemory<byte> sent, ResourceProfile? resource)
     {
-        var shares = resource is { Divisible.IsEmpty: false } ? TotalsIn(seen, resource.Divisible) : [];
+        var shares = resource is { Divisible.IsEmpty: false } ? DividedNumbers.In(seen, resource.Divisible) : [];
         return shares.IsEmpty ? sent : DividedNumbers.Change(sent, resource!.Divisible, (field, share) => shares.FirstOrDefault(one => one.Name == field)?.Number ?? share);
     }
 

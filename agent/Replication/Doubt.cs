@@ -164,5 +164,5 @@ internal sealed class Doubt(UserCalls calls, ReplicaRequests requests)
         (await SeeAsync(operation, target, cancellation)).Answer;
 
     private Task<ServiceReply> SeeAsync(Operation operation, string target, CancellationToken cancellation, Func<ReadOnlyMemory<byte>, ValueTask>? take = null) => calls.SendAsync(
-        operation, mayRenew: true, caller => Task.FromResult((ReplicaRequests.Reading(operation, target, caller), (IAsyncDisposable?)null)), cancellation, take);
+        operation, mayRenew: true, caller => Task.FromResult((ReplicaRequests.Reading(operation, target, caller, asSent: operation.Method != "DELETE"), (IAsyncDisposable?)null)), cancellation, take);
 }

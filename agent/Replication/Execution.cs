@@ -218,6 +218,9 @@ internal sealed partial class Execution(string site, UserCalls calls, ReplicaReq
     /// <summary>An operation with this site's share of what is divided.</summary>
     public Operation AtSite(Operation operation, ReplicantRecord? known, bool isDecided) => DividedOperations.At(operation, requests.ResourceOf(operation), site, known, isDecided);
 
+    /// <inheritdoc cref="DividedOperations.MayResetShare"/>
+    public bool MayResetShare(Operation operation) => DividedOperations.MayResetShare(operation, requests.ResourceOf(operation));
+
     /// <summary>What an operation has to do with others.</summary>
     public Relation RelationOf(Operation operation) => requests.RelationOf(operation);
 

@@ -33,6 +33,9 @@ internal sealed record GroupRunnerParts
     /// <summary>The last changes; null when nobody asks for them.</summary>
     public RecentChanges? Recent { get; init; }
 
+    /// <summary>Told before a change that may leave this site another share than the division says.</summary>
+    public Action<ReplicantRecord> ShareMayChange { get; init; } = static _ => { };
+
     /// <summary>The newest version of entries that a site reads, as far as it has been heard; 0 when it never was.</summary>
     public Func<string, byte> EntriesReadAt { get; init; } = static _ => GroupEntry.Newest;
 
@@ -113,9 +116,12 @@ internal sealed partial class GroupRunner : IGroupMachine
         lock (_state.Gate)
         {
             // An entry whose effects the table could not all take is given again: the state has it already.
-            if (index != _takenIndex) Take(index, decoded);
+            var isAgain = index == _takenIndex;
+            if (!isAgain) Take(index, decoded);
+            _state.IsAheadOfTable = true;
             for (; _effectsDone < _effects.Count; _effectsDone++) Act(_effects[_effectsDone], index);
-            AppliedIndex = index;
+            (AppliedIndex, _state.IsAheadOfTable) = (index, false);
+            if (isAgain) _state.Wake();
         }
 
         if (decoded is MovedEntry && !isReplay) ReleaseAtOnce();
@@ -296,7 +302,7 @@ internal sealed partial class GroupRunner : IGroupMachine
         {
             // The table first, which may be full: the state is replaced when all of it is there.
             _snapshots.PutIntoTable(snapshot);
-            AppliedIndex = index;
+            (AppliedIndex, _state.IsAheadOfTable) = (index, false);
             _effects.Clear();
             _kept.Restored(index, snapshot.Operations);
             _state.Replace(snapshot.State);

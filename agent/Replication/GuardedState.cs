@@ -27,6 +27,15 @@ internal sealed class GuardedState(GroupState state)
     /// <summary>Completes when something in the state has changed since the call.</summary>
     public Task Changed => Look(_ => _changed.Task);
 
+    /// <summary>Whether the state has an entry whose effects the table has not all taken in, as when the disk is full; under <see cref="Gate"/>.</summary>
+    public bool IsAheadOfTable { get; set; }
+
+    /// <summary>Completes when the table has what the state has now.</summary>
+    public async Task TableCaughtUpAsync(CancellationToken cancellation)
+    {
+        while (Look(_ => IsAheadOfTable ? _changed.Task : null) is { } changed) await changed.OrCancelled(cancellation);
+    }
+
     /// <summary>A signal whose waiters go on elsewhere.</summary>
     public static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 

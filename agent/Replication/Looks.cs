@@ -140,7 +140,7 @@ internal sealed class Looks(
             if (answer.Status == 404 && await _versions.CollectionAsync(described, key, IsOperators(described), closing) != key.Collection)
                 return new SeenAt(site, LookKind.Unknown, Detail: $"{key.Service} at {site} does not serve {key.Collection}, by which it is asked for");
             if (answer.Status is 404 or 410) return localId is null ? await FindEqualAsync(described, resource) : new SeenAt(site, LookKind.Missing, IsReplica: true);
-            if (answer.Status is 401 or 403) return new SeenAt(site, LookKind.Refused, Detail: StandingWarnings.MessageIn(Encoding.UTF8.GetString(answer.Body.Span)));
+            if (answer.Status is 401 or 403) return new SeenAt(site, LookKind.Refused, Detail: AnswerText.MessageIn(Encoding.UTF8.GetString(answer.Body.Span)));
             if (answer.Status != 200) return new SeenAt(site, LookKind.Unknown, Detail: string.Create(CultureInfo.InvariantCulture, $"{key.Service} at {site} answers {answer.Status}"));
             var sameness = Sameness.Of(resource, answer.Body.Span);
             var isReplica = localId is not null && Sameness.AreSame(record!.Sameness.GetValueOrDefault(site, ""), sameness) != false;
@@ -150,6 +150,9 @@ internal sealed class Looks(
 
             // What each site has a share of is not to be equal.
             if (resource is not null && record?.Operator == Operation.Divided) resource = resource with { Bookkeeping = [.. resource.Bookkeeping, .. resource.Divisible] };
+
+            // What no change alters has not drifted, and each site has added its own to it.
+            if (resource is { Fixed.IsEmpty: false } && isReplica) resource = resource with { Bookkeeping = [.. resource.Bookkeeping, .. resource.Fixed] };
             return Likeness.Differences(resource, ManagedFields.Without(body, answer.Body), ManagedFields.Without(described.Body, answer.Body), isWhole) switch
             {
                 null => seen with { Detail = "what cannot be compared" },

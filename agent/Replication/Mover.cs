@@ -294,9 +294,7 @@ internal sealed partial class Mover(MoverParts parts)
         var (copies, refusal) = isNew ? await parts.Copying.CopyAsync(move.Closing.Move with { Origin = parts.Site }, record, kept, parts.Closing) : new CopyResult([], "");
         if (refusal.Length > 0) return Off(refusal);
         var staying = record.LocalIds.RemoveRange(record.LocalIds.Keys.Where(site => !move.Staying.Contains(site)).ToArray());
-
-        // A site that was left out a moment ago may still stand in the division: it comes as every new one does, without its former weight.
-        var shares = isNew && Division.Parse(record.Shares) is { } division ? division.For(move.From).ToString() : record.Shares;
+        var shares = Division.Parse(record.Shares) is { } division ? move.To.Except(move.From).Aggregate(division, static (now, added) => now.AddedAgain(added)).ToString() : record.Shares;
         return new OpeningEntry(move.Id, move.Key, from.Founding.Id, move.From, move.Index, record with { Group = to, LocalIds = staying, Shares = shares, Moves = record.Moves + 1 }, "", copies)
         {
             Former = from.Look(state => state.FormerAfter(move)),

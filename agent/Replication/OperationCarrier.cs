@@ -142,6 +142,9 @@ internal sealed class OperationCarrier(GroupFounding founding, GroupRunnerParts 
                 await parts.EarlierRunOver;
             }
 
+            // The table tells what it is about: a replica that it could not take in yet would be taken for missing.
+            await group.TableCaughtUpAsync(parts.Closing);
+
             // What this site may have recorded in an earlier life must not count once it has looked anew.
             if (next.Decides && mayBeExecuted) await ClaimAsync(state);
             var claim = group.Look(_ => state.Claim);
@@ -260,6 +263,7 @@ internal sealed class OperationCarrier(GroupFounding founding, GroupRunnerParts 
         var (state, decides) = next;
         var replicant = replicas.Of(state);
         var operation = parts.Execution.AtSite(await kept.ReadAsync(state), replicant, isDecided: !decides);
+        if (replicant is not null && parts.Execution.MayResetShare(operation)) parts.ShareMayChange(replicant);
         var doneBefore = _earlier.DoneHere;
         return new ExecutionTask(
             founding.Id, operation, state, replicant, decides, mayBeExecuted, () => _earlier.AreDone(state.Index, decides), () => IsToDo(next), reason => _waits[state.Id] = reason)

@@ -22,7 +22,7 @@ internal sealed class OwnShares(
     private readonly ConcurrentDictionary<ReplicantKey, ReplicantRecord> _changed = new();
     private Task _telling = Task.CompletedTask;
 
-    /// <summary>Who belongs to this site has changed its share, or may have.</summary>
+    /// <summary>This site's share may have changed: by those who belong to the site, or to its service's default.</summary>
     public void Note(ReplicantRecord record) => _changed[record.Key] = record;
 
     /// <summary>Tells what was changed since. Nobody waits for it.</summary>

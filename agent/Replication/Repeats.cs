@@ -3,6 +3,7 @@ using Cheops.Agent.Mesh;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.State;
 using Cheops.Agent.Translation;
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication;
@@ -83,7 +84,7 @@ internal sealed class Repeats(
     private async Task<ReadOnlyMemory<byte>?> SeeAsync(Operation operation, string path)
     {
         var reply = await calls.SendAsync(operation, mayRenew: false, caller => Task.FromResult((ReplicaRequests.Reading(operation, path, caller), (IAsyncDisposable?)null)), closing);
-        return reply.Answer is { Status: 200 } answer ? answer.Body : null;
+        return reply.Answer is { Status: 200 } answer ? answer.Body : Absent.Bytes;
     }
 
     // Where a service takes no trials, all that the change says must be there; what replaces a resource may take away what others have set since.

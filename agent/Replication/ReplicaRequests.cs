@@ -88,11 +88,11 @@ internal sealed partial class ReplicaRequests(string site, ProfileSet profiles, 
 
     /// <summary>Whether the request replaces at another site what it must fit to the replica there.</summary>
     public bool Replaces(Operation operation) =>
-        (operation is { Method: "PUT", Body.IsEmpty: false } && (IsJson(operation) || IsProtobuf(operation)) && ResourceOf(operation) is { SiteSpecific.IsEmpty: false })
+        (operation is { Method: "PUT", Body.IsEmpty: false } && (IsJson(operation) || IsProtobuf(operation)) && ResourceOf(operation) is { SiteSpecific.IsEmpty: false } or { Fixed.IsEmpty: false })
         || Owners?.ArePatched(operation) == true;
 
     private ReadOnlyMemory<byte>? Fitted(Operation operation, ReadOnlyMemory<byte> replica) =>
-        replica.IsEmpty || operation.Method != "PUT" ? null : SiteFields.Fit(ResourceOf(operation)!, operation.Body, replica);
+        replica.IsEmpty || operation.Method != "PUT" ? null : SiteFields.Fit(RequestBodies.AsReplaced(ResourceOf(operation)!), operation.Body, replica);
 
     // What is taken out of a body that is kept is known only when it was read once. How long ids make it is not known before it is
     // sent: another replicant may become known meanwhile.
@@ -128,13 +128,17 @@ internal sealed partial class ReplicaRequests(string site, ProfileSet profiles, 
         BodyEdit? Edit() => ForOthers(operation, withPreferred: !task.IsLeftToSite) is { } resource ? RequestBodies.SiteSpecificEdit(resource, MediaTypeOf(operation)) : null;
     }
 
-    /// <summary>A request that reads what stands at a target here, in JSON; for a body in Kubernetes' protobuf in that, where the service has it.</summary>
-    public static ServiceSend Reading(Operation operation, string target, Caller caller)
+    /// <summary>A request that reads what stands at a target here, in JSON.</summary>
+    /// <param name="operation">For which operation.</param>
+    /// <param name="target">What is read.</param>
+    /// <param name="caller">As whom.</param>
+    /// <param name="asSent">Whether it is to be held against the operation's body: one in Kubernetes' protobuf is read in that, where the service has it.</param>
+    public static ServiceSend Reading(Operation operation, string target, Caller caller, bool asSent = false)
     {
         var address = string.Concat(Address.Select(name => FieldText.ValueOf(operation.Fields.Span, name) is { Length: > 0 } value ? $"{name}: {value}\r\n" : ""));
         return new ServiceSend(
             operation.Replicant.Service, "GET", Encoding.ASCII.GetBytes(QueryCredentials.Add(target, caller.Query)),
-            (byte[])[.. Encoding.Latin1.GetBytes(address), .. IsProtobuf(operation) ? AcceptProtobuf : AcceptJson, .. caller.Fields.Span])
+            (byte[])[.. Encoding.Latin1.GetBytes(address), .. asSent && IsProtobuf(operation) ? AcceptProtobuf : AcceptJson, .. caller.Fields.Span])
         {
             AsFrontProxy = caller.AsFrontProxy,
         };

@@ -125,6 +125,8 @@ internal sealed partial class ReplicatedRequests : ICollaboration
                 return;
             }
 
+            if (captured.StaysHere && operation.Kind == OperationKind.Create && !Translation.RequestMarks.AnyIn(shape.Resource, operation.Body))
+                exchange.ResponseEdits.Added.Add("Warning"u8, WarningField.Of(_parts.Site, $"this is made at {_parts.Site} alone: it belongs to its site, as what has a controlling owner does"));
             if (captured.StaysHere || await IsOfAnotherUserAsync(plan, shape.Resource, operation))
             {
                 contents.AreKnown = true;

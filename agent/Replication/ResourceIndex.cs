@@ -12,7 +12,8 @@ namespace Cheops.Agent.Replication;
 
 /// <summary>
 /// The replicants that this site knows: what a path means here, and what becomes of replicants as the entries of their groups are applied. Their
-/// records, and what finds them, are kept by <see cref="ReplicantNames"/>.
+/// records, and what finds them, are kept by <see cref="ReplicantNames"/>. The type is long because each change of a record must be as good as
+/// once whatever other changes were applied before it, in any group: they have to be read together.
 /// </summary>
 /// <param name="site">This site.</param>
 /// <param name="profiles">What is known of the services.</param>
@@ -112,8 +113,8 @@ internal sealed partial class ResourceIndex(string site, ProfileSet profiles, IR
         return [.. found.OrderBy(record => record.Key.MetaId, StringComparer.Ordinal).Select(record => new Replicant(record.Key.MetaId, (ReplicationOperator)record.Operator, sitesOf(record.Group), record))];
     }
 
-    /// <summary>The group of which a replicant of that path is expected; null for none.</summary>
-    public GroupId? ExpectedAt(string service, ReadOnlySpan<byte> path)
+    /// <summary>What is expected at a path; null for nothing.</summary>
+    public Expectation? ExpectedAt(string service, ReadOnlySpan<byte> path)
     {
         var item = ItemOf(service, Normalized(path, stackalloc byte[KeyOnStackMax]));
         return item.IsEmpty ? null : Expected.At(service, item);

@@ -27,6 +27,7 @@ internal sealed class ShareTakers(
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(Bounds.FollowPauseMaxMs);
 
     private readonly Dictionary<string, long> _ledElsewhere = new(StringComparer.Ordinal);
+    private readonly List<ReplicantKey> _failed = [];
     private List<ReplicantRecord> _left = [];
     private string[] _lost = [];
     private string _looked = "";
@@ -50,16 +51,18 @@ internal sealed class ShareTakers(
             if (look != _looked) _left = parts.Profiles.ServiceNames.Any(index.HasDivided) ? index.AllDivided() : [];
             _looked = look;
             _left.RemoveAll(one => groups.Find(one.Group) is not null && Wanted(one) is null && Division.Parse(index.Find(one.Group, one.Key)?.Shares ?? "") is not { Away.IsEmpty: false });
-            foreach (var record in _left.Where(one => Wanted(one) is not null).ToArray())
+            _failed.RemoveAll(key => !_left.Exists(one => one.Key == key));
+            foreach (var record in _left.Where(one => Wanted(one) is not null).OrderBy(one => _failed.IndexOf(one.Key)).ToArray())
             {
                 using var bound = new CancellationTokenSource(TimeSpan.FromMilliseconds(Bounds.OperationWaitMaxMs), parts.Time);
                 using var both = CancellationTokenSource.CreateLinkedTokenSource(bound.Token, closing);
-                if (!await IsLedHereAsync(record.Group, both.Token) || Wanted(record) is not var (now, before, after)) continue;
+                if (!await IsLedHereAsync(record, both.Token) || Wanted(record) is not var (now, before, after)) continue;
 
                 // Behind the others, should it fail.
-                _left.Remove(record);
-                _left.Add(record);
+                _failed.Remove(record.Key);
+                _failed.Add(record.Key);
                 await divide(now, after.Since(before).KeepingWeights(), both.Token);
+                _failed.Remove(record.Key);
                 Tell(record.Key, before, after);
             }
         }
@@ -94,24 +97,26 @@ internal sealed class ShareTakers(
     private bool MayBeTakenOver(ReplicantRecord one) => parts.Profiles.For(one.Key.Service).Resources.GetValueOrDefault(one.Resource) is { Divisible: [_] };
 
     // Asking wakes the group, so it is not done all the time.
-    private async Task<bool> IsLedHereAsync(GroupId id, CancellationToken cancellation)
+    private async Task<bool> IsLedHereAsync(ReplicantRecord record, CancellationToken cancellation)
     {
-        if (groups.Find(id)?.Group is not { } group || (_ledElsewhere.TryGetValue($"{id}", out var asked) && parts.Time.GetElapsedTime(asked) < Pause)) return false;
+        if (groups.Find(record.Group) is not { Group: { } group } runner) return false;
+        var now = index.Find(record.Group, record.Key) ?? record;
+        var having = runner.SitesNow.RemoveAll(site => !now.LocalIds.ContainsKey(site));
+        var asking = $"{record.Group} {string.Join(' ', having)}";
+        if (_ledElsewhere.TryGetValue(asking, out var asked) && parts.Time.GetElapsedTime(asked) < Pause) return false;
         try
         {
             await group.BarrierAsync(cancellation);
-            var leader = group.Status.Leader;
-            var sites = groups.Find(id)!.SitesNow;
 
-            // A witness has none of it: then the first of its sites that is there decides.
-            if (leader == parts.Site || (leader is { Length: > 0 } && !sites.Contains(leader) && parts.Mesh.Sites.FirstThere(sites) == parts.Site)) return true;
+            // A witness has none of it, nor has a site that has lost its share: then the first that has one and is there decides.
+            if (group.Status.Leader is { Length: > 0 } leader && (having.Contains(leader) ? leader : parts.Mesh.Sites.FirstThere(having)) == parts.Site) return true;
         }
         catch (GroupException)
         {
             // No majority is reached: if there is one elsewhere, it decides.
         }
 
-        _ledElsewhere[$"{id}"] = parts.Time.GetTimestamp();
+        _ledElsewhere[asking] = parts.Time.GetTimestamp();
         return false;
     }
 

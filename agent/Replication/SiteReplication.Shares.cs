@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Translation;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication;
@@ -48,7 +49,7 @@ internal sealed partial class SiteReplication
             change);
         var (state, answer) = await runner.SubmitAsync(operation, cancellation);
         if (state.Decision != Decision.Accepted)
-            throw new MoveException(502, $"it was not changed at {state.Decider}: {(answer is null ? state.AnswerAt(state.Decider)?.Excerpt : StandingWarnings.MessageIn(Encoding.UTF8.GetString(answer.Body.Span)))}");
+            throw new MoveException(502, $"it was not changed at {state.Decider}: {(answer is null ? state.AnswerAt(state.Decider)?.Excerpt : AnswerText.MessageIn(Encoding.UTF8.GetString(answer.Body.Span)))}");
     }
 
     // What this site has of a total, as its service says.
@@ -58,6 +59,6 @@ internal sealed partial class SiteReplication
         var (reader, path) = (AsOperator(record.Key, record.Resource), ReplicaRequests.ItemPath(record.Key, localId));
         var reply = await _calls.SendAsync(reader, mayRenew: true, caller => Task.FromResult((ReplicaRequests.Reading(reader, path, caller), (IAsyncDisposable?)null)), cancellation);
         if (reply.Answer is not { Status: < 500 and not 429 } answer) throw new IOException($"{record.Key} cannot be read: {Execution.Describe(reply)}");
-        return answer.Status == 200 ? DividedOperations.TotalsIn(answer.Body, [FieldPath.Parse(field)!]).FirstOrDefault()?.Number : null;
+        return answer.Status == 200 ? DividedNumbers.In(answer.Body, [FieldPath.Parse(field)!]).FirstOrDefault()?.Number : null;
     }
 }

@@ -90,10 +90,12 @@ internal sealed partial class SiteReplication : IAsyncDisposable
         Index.IsChanging = record => Groups.Find(record.Group)?.Look(state => state.QueueOf(record.Key).Any(change => parts.Mesh.Sites.Any(one => (one.IsSelf || one.State == SiteState.Up) && change.StepAt(one.Name) is SiteStep.Pending or SiteStep.InDoubt))) == true;
         var recent = new RecentChanges(_requests);
         Rivals = new Rivals(recent, parts.Time, parts.Warn);
+        _ownShares = new OwnShares(parts, Groups, Index, ReadShareAsync, DivideAsync, _closing.Token);
         _shared = new GroupRunnerParts
         {
             Endings = endings,
             Recent = recent,
+            ShareMayChange = _ownShares.Note,
             EntriesReadAt = EntriesReadAt,
             Site = parts.Site,
             Groups = Groups,
@@ -134,7 +136,6 @@ internal sealed partial class SiteReplication : IAsyncDisposable
         Elsewhere = new Elsewhere(parts.Site, parts.Mesh, Groups, Index, Recovery, parts.Deadlines, parts.Time);
         _cures = new Cures(parts.Site, parts.Profiles, parts.Mesh, Groups, Index, recent, GiveAnewAsync, BringAsync, parts.Time, _closing.Token);
         Checks = new ReplicaChecks(parts.Site, this, parts.Time);
-        _ownShares = new OwnShares(parts, Groups, Index, ReadShareAsync, DivideAsync, _closing.Token);
         var silent = new SilentSites(parts.Mesh, parts.Time);
         _housekeeping = new Housekeeping(parts, Groups, Index, Mover, Remover, endings, new WitnessSearch(parts.Mesh, _shared), _cures, new Samples(parts, Groups, Index, recent, Checks),
             silent, new ShareTakers(parts, Groups, Index, silent, DivideAsync, _closing.Token), _ownShares, _closing.Token);

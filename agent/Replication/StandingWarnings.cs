@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text;
-using System.Text.Json;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.State;
+using Cheops.Agent.Translation;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
@@ -52,32 +52,6 @@ internal static class StandingWarnings
         return Encoding.UTF8.GetBytes(value.Append('"').ToString());
     }
 
-    /// <summary>What a service's answer says to a person: its <c>message</c>, wherever that stands, or all of it.</summary>
-    /// <param name="answer">The answer's body, which may have been cut.</param>
-    public static string MessageIn(string answer) => TextIn(answer, "message") ?? answer;
-
-    /// <summary>The first text of that name in a service's answer, wherever it stands; null for none.</summary>
-    /// <param name="answer">The answer's body, which may have been cut.</param>
-    /// <param name="name">The member's name.</param>
-    public static string? TextIn(string answer, string name)
-    {
-        var reader = new Utf8JsonReader(Encoding.UTF8.GetBytes(answer), isFinalBlock: false, default);
-        try
-        {
-            while (reader.Read())
-            {
-                if (reader.TokenType != JsonTokenType.PropertyName || !reader.ValueTextEquals(name)) continue;
-                if (reader.Read() && reader.TokenType == JsonTokenType.String && reader.GetString() is { Length: > 0 } text) return text;
-            }
-        }
-        catch (Exception e) when (e is JsonException or InvalidOperationException)
-        {
-            // No JSON: a page, or plain text.
-        }
-
-        return null;
-    }
-
     private static string NameOf(OperationState operation)
     {
         var kind = operation.Key.Collection[(operation.Key.Collection.LastIndexOf('/') + 1)..];
@@ -96,7 +70,7 @@ internal static class StandingWarnings
             case SiteStep.Skipped when operation.IsRefused:
                 return null;
             case SiteStep.Failed when answer is { Status: > 0 and < 400 }:
-                return $"accepted there, and failed since: {MessageIn(answer.Excerpt)}";
+                return $"accepted there, and failed since: {AnswerText.MessageIn(answer.Excerpt)}";
             case SiteStep.Failed:
                 return $"refused there{Said(answer)}";
             case SiteStep.Skipped:
@@ -117,7 +91,7 @@ internal static class StandingWarnings
         heard is { } at ? at.UtcDateTime.ToString(" 'since' yyyy-MM-dd HH:mm:ss 'UTC'", CultureInfo.InvariantCulture) : "";
 
     private static string Said(ServiceResult? answer) =>
-        (answer is { Status: > 0 } ? string.Create(CultureInfo.InvariantCulture, $" ({answer.Status})") : "") + (answer is { Excerpt.Length: > 0 } ? $": {MessageIn(answer.Excerpt)}" : "");
+        (answer is { Status: > 0 } ? string.Create(CultureInfo.InvariantCulture, $" ({answer.Status})") : "") + (answer is { Excerpt.Length: > 0 } ? $": {AnswerText.MessageIn(answer.Excerpt)}" : "");
 
     private static string OneLine(string text)
     {

@@ -42,9 +42,13 @@ internal sealed class TableRecovery(ResourceIndex index, ReplicaGroups groups, T
         try
         {
             await _replayed.OrCancelled(Bound, time, closing);
-            if (index.ExpectedAt(service, path.Span) is not { } group || groups.Find(group) is not { } runner) return null;
+            if (index.ExpectedAt(service, path.Span) is not { } expected || groups.Find(expected.Group) is not { } runner) return null;
             var why = await runner.WhyNotRecoveredAsync(Bound);
-            return isRead || why is null ? null : $"what was created just before this agent started is not known as agreed on yet: {why}";
+
+            // Asked by an id that it does not know, the service would say that there is no such thing.
+            return why is null || (isRead && (!expected.HasAnotherId || index.Find(service, path.Span) is not null))
+                ? null
+                : $"what was created just before this agent started is not known as agreed on yet: {why}";
         }
         catch (TimeoutException)
         {

@@ -6,6 +6,7 @@ using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.State;
+using Cheops.Agent.Translation;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
 using Cheops.Proto.Http;
@@ -155,7 +156,7 @@ internal sealed class Trials(
                 if (await RefusalHereAsync(operation, isOwn: false) is { } answer)
                 {
                     var body = Encoding.UTF8.GetString(answer.Body.Span);
-                    return new TrialRefusal(site, answer.Status, StandingWarnings.MessageIn(body), StandingWarnings.TextIn(body, "reason") == "AlreadyExists");
+                    return new TrialRefusal(site, answer.Status, AnswerText.MessageIn(body), AnswerText.TextIn(body, "reason") == "AlreadyExists");
                 }
 
                 // What makes a thing or changes it, such as a server-side apply, is taken also where another has the name.

@@ -121,9 +121,14 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
         { Plan: { } plan and (SpreadPlan or AllPlan), Replicant: null } when mayReplicate && Composition.Spreads(plan) && IsMadeByAll(exchange, profile) =>
             AskedOfAll(planned, Composition.Chosen(plan, mesh.Sites), exchange, profile),
         { Replicant: { Operator: ReplicationOperator.Divided } replicant, Asked: null or AllPlan } when IsRead(exchange.Request) && Division.Parse(replicant.Record?.Shares ?? "") is { Weights.Length: > 1 } division =>
-            planned with { Plan = new SpreadPlan([.. division.Sites.Select(site => new SitePlan(site, site == planner.Site))]), Asked = null },
+            OfAllShares(planned, division),
+        { Replicant: { Operator: ReplicationOperator.Divided } replicant, Plan: AllPlan } when IsTrialOfChange(exchange, profile) && Division.Parse(replicant.Record?.Shares ?? "") is { Weights.Length: > 1 } division
+            && division.Sites.Contains(planner.Site) => OfAllShares(planned, division),
         _ => planned,
     };
+
+    private Planned OfAllShares(in Planned planned, Division division) =>
+        planned with { Plan = new SpreadPlan([.. division.Sites.Select(site => new SitePlan(site, site == planner.Site))]), Asked = null };
 
     private static Planned AskedOfAll(in Planned planned, Plan plan, Exchange exchange, ServiceProfile profile)
     {
@@ -137,9 +142,19 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
     private static bool IsMadeByAll(Exchange exchange, ServiceProfile profile) => profile.Paths.Match(exchange.Path) switch
     {
         { Kind: PathKind.Collection, Resource: { Divisible.IsEmpty: false } or { HoldsOthers: true } } => exchange.Request.Method == HttpMethod.Post,
-        { Kind: PathKind.Item, Resource.HoldsOthers: true } => exchange.Request.Method is HttpMethod.Get or HttpMethod.Put or HttpMethod.Patch && profile.Apply?.IsBy(exchange.Request) == true,
+        { Kind: PathKind.Item, Resource.HoldsOthers: true } match => MayCreate(exchange, match)
+            || (exchange.Request.Method is HttpMethod.Get or HttpMethod.Put or HttpMethod.Patch && profile.Apply?.IsBy(exchange.Request) == true),
         _ => false,
     };
+
+    /// <summary>Whether a request makes its resource where that is not there, as server-side apply does.</summary>
+    public static bool MayCreate(Exchange exchange, in PathMatch match) => OperationRules.MayCreate(
+        match, exchange.Request.MethodBytes, exchange.Request.TryGet(KnownField.ContentType, out var type) ? exchange.Request.Value(type) : default);
+
+    /// <summary>Whether a client of this site asks what a change would make of a resource, without making it.</summary>
+    public static bool IsTrialOfChange(Exchange exchange, ServiceProfile profile) =>
+        exchange is { Request.Method: HttpMethod.Put or HttpMethod.Patch, Origin.Link: null } && profile.Paths.Match(exchange.Path).Resource is { } resource
+        && Translation.RequestMarks.AnyIn(resource, System.Text.Encoding.ASCII.GetString(TargetParts.QueryOf(exchange.Target)));
 
     /// <summary>The sites that a plan to replicate comes to, in ordinal order.</summary>
     public ImmutableArray<string> SitesOf(AllPlan plan) => ReplicaSites.Of(plan, mesh.Sites);

@@ -1,7 +1,5 @@
 using Cheops.Agent.Calls;
-using Cheops.Agent.Interception;
 using Cheops.Agent.Planning;
-using Cheops.Agent.Profiles;
 using Cheops.Agent.Requests;
 using Cheops.Agent.Spread.Known;
 
@@ -13,10 +11,6 @@ namespace Cheops.Agent.Spread;
 /// <param name="atFirst">Makes what one site has.</param>
 internal sealed class NewResources(string site, ICollaboration? replicated, MadeAtFirst atFirst)
 {
-    /// <summary>Whether a request for one resource makes it where it is not there, as server-side apply does.</summary>
-    public static bool MayCreate(Exchange exchange, in PathMatch match) => OperationRules.MayCreate(
-        match, exchange.Request.MethodBytes, exchange.Request.TryGet(Proto.Http.KnownField.ContentType, out var type) ? exchange.Request.Value(type) : default);
-
     /// <summary>Answers the request.</summary>
     /// <param name="request">The request.</param>
     /// <param name="plan">Its sites, without alternatives.</param>
@@ -25,7 +19,7 @@ internal sealed class NewResources(string site, ICollaboration? replicated, Made
         var exchange = request.Exchange;
         var sites = Composition.SitesOf(plan);
         var match = request.Profile.Paths.Match(exchange.Path);
-        if (replicated is not null && request.Workflow is not null && sites.Length > 1 && match.Resource is { Divisible.IsEmpty: false } && MayCreate(exchange, match))
+        if (replicated is not null && request.Workflow is not null && sites.Length > 1 && match.Resource is { Divisible.IsEmpty: false } && RequestPlanner.MayCreate(exchange, match))
         {
             return Composition.WhyNotDivided(plan) is { } refusal
                 ? exchange.RespondAsync(RequestProblems.Refused(refusal, sites))

@@ -28,7 +28,7 @@ internal sealed class ResourceOfSites(string site, Places places, IReplicantInde
         var division = DividedResources.DivisionOf(replicants, request.Service, path);
         var isWhole = exchange.Request.Method == HttpMethod.Get && (match.Kind == PathKind.Item || division is not null) && !exchange.Request.IsUpgrade;
 
-        var mayBeMade = make is not null && sites.Names.Length > 1 && NewResources.MayCreate(exchange, match);
+        var mayBeMade = make is not null && sites.Names.Length > 1 && RequestPlanner.MayCreate(exchange, match);
         var mayBeSeveral = isRead && match.Resource?.HoldsOthers == true;
 
         // The answer to a plain GET is that of the site which is chosen; else all are asked for the resource first.

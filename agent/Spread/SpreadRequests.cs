@@ -32,6 +32,7 @@ internal sealed class SpreadRequests(string site, Places places, IMesh mesh, IRe
     private readonly CollectionDeletions _deletions = new(site, places, bodies);
     private readonly NewResources _new = new(site, replicated, new MadeAtFirst(site, places, mesh, known));
     private readonly ResourceOfSites _resources = new(site, places, replicants);
+    private readonly DividedTrials _trials = new(site, places, bodies, replicants);
 
     /// <inheritdoc/>
     public async ValueTask RunAsync(PlannedRequest request, Plan plan)
@@ -50,6 +51,7 @@ internal sealed class SpreadRequests(string site, Places places, IMesh mesh, IRe
         }
 
         var known = mesh.Sites;
+        if (RequestPlanner.IsTrialOfChange(exchange, request.Profile) && await _trials.TryAsync(request, known)) return;
         Plan[] alternatives = [.. (plan is FirstPlan first ? first.Alternatives : [plan]).Select(one => Composition.Chosen(one, known))];
         var isRead = RequestPlanner.IsRead(exchange.Request);
         var kind = request.Profile.KindOf(exchange.Path);

@@ -34,6 +34,16 @@ public static class Completion
         }
     }
 
+    /// <summary>What a table says of the whole instead of the word in one site's cell, such as a Job's status; null where that stays.</summary>
+    /// <param name="own">The cell that people get.</param>
+    /// <param name="other">The other site's; null when it tells nothing.</param>
+    public static string? Word(JsonNode? own, JsonNode? other) => (own?.ToString(), other?.ToString()) switch
+    {
+        (not "Failed", ("Failed" or "FailureTarget") and var failed) => failed,
+        ("Complete" or "SuccessCriteriaMet", not "Complete" and var word) => word ?? "Running",
+        _ => null,
+    };
+
     /// <summary>A site has still to learn what is asked for.</summary>
     public static void Hold(JsonNode whole)
     {

@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Profiles;
 using Cheops.Proto;
+using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Translation;
 
@@ -30,6 +31,19 @@ internal static class DividedNumbers
         }
 
         return isChanged ? Encoding.UTF8.GetBytes(body.ToJsonString()) : text;
+    }
+
+    /// <summary>The numbers that a body says of some fields.</summary>
+    public static ImmutableArray<Named> In(ReadOnlyMemory<byte> body, ImmutableArray<FieldPath> fields)
+    {
+        var totals = ImmutableArray.CreateBuilder<Named>();
+        Change(body, fields, (field, total) =>
+        {
+            totals.RemoveAll(one => one.Name == field);
+            totals.Add(new Named(field, total));
+            return total;
+        });
+        return totals.ToImmutable();
     }
 
     /// <summary>

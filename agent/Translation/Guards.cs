@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Profiles;
+using Cheops.Proto;
 
 namespace Cheops.Agent.Translation;
 
@@ -38,10 +39,10 @@ public static class Guards
         };
         if (field is null || sameness.Contains('\n', StringComparison.Ordinal)) return null;
         if (body.IsEmpty) return Deletion(field, target, sameness);
-        if (body.Span.StartsWith(KubernetesObject.Magic)) return method == "PUT" && Object(body.Span, sameness, isOwn) is { } edited ? edited : null;
+        if (body.Span.StartsWith(KubernetesObject.Magic)) return method == "PUT" && Object(body.Span, sameness, isOwn) is { } edited ? edited : Absent.Bytes;
         if (!RequestBodies.IsJson(mediaType)) return null;
         var first = body.Span.TrimStart(" \t\r\n"u8);
-        if (mediaType.Contains("json-patch", StringComparison.Ordinal)) return first is [(byte)'[', ..] ? Test(field, first[1..], sameness) : null;
+        if (mediaType.Contains("json-patch", StringComparison.Ordinal)) return first is [(byte)'[', ..] ? Test(field, first[1..], sameness) : Absent.Bytes;
 
         // What is applied may be YAML.
         if (first is not [(byte)'{', ..] || (isOwn && Has(field, body.Span))) return null;

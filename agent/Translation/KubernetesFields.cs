@@ -15,6 +15,8 @@ internal sealed class KubernetesFields(params KubernetesFields.Field[] fields)
         new(9, "deletionTimestamp"), new(10, "deletionGracePeriodSeconds"), new(11, "labels", IsMap: true), new(12, "annotations", IsMap: true),
         new(KubernetesOwners.MetaOwners, "ownerReferences", Owner), new(14, "finalizers"), new(17, "managedFields")));
 
+    private static readonly KubernetesFields Container = new(new Field(9, "volumeMounts"));
+
     private static readonly KubernetesFields Any = new(Metadata);
 
     private static readonly FrozenDictionary<string, KubernetesFields> Kinds = new Dictionary<string, KubernetesFields>
@@ -22,7 +24,7 @@ internal sealed class KubernetesFields(params KubernetesFields.Field[] fields)
         ["PersistentVolumeClaim"] = WithSpec(new Field(3, "volumeName")),
         ["Secret"] = new(Metadata, new(3, "type")),
         ["ServiceAccount"] = new(Metadata, new(2, "secrets")),
-        ["Pod"] = WithSpec(new(10, "nodeName"), new(25, "priority")),
+        ["Pod"] = WithSpec(new(1, "volumes"), new(2, "containers", Container), new(10, "nodeName"), new(15, "imagePullSecrets"), new(20, "initContainers", Container), new(25, "priority")),
         ["Service"] = WithSpec(new(1, "ports", new KubernetesFields(new Field(5, "nodePort"))), new(3, "clusterIP"), new(12, "healthCheckNodePort"), new(18, "clusterIPs")),
         ["Job"] = WithSpec(new(4, "selector", new KubernetesFields(new Field(1, "matchLabels", IsMap: true))), new(6, "template", Any)),
         ["DeleteOptions"] = new(new(2, "preconditions"), new(5, "dryRun")),

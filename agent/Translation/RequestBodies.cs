@@ -15,6 +15,7 @@ public static class RequestBodies
     private static readonly ConditionalWeakTable<ResourceProfile, BodyChanges> SiteSpecific = [];
     private static readonly ConditionalWeakTable<ResourceProfile, ResourceProfile> Chosen = [];
     private static readonly ConditionalWeakTable<ResourceProfile, ResourceProfile> Preferred = [];
+    private static readonly ConditionalWeakTable<ResourceProfile, ResourceProfile> Replaced = [];
 
     /// <summary>
     /// The kind of resource as requests have it that say themselves what they want, such as a create or a patch: what a client may choose of the
@@ -29,6 +30,10 @@ public static class RequestBodies
             ? Preferred.GetValue(resource, static resource => Without(resource, resource.Choosable.AddRange(resource.Preferred)))
             : Chosen.GetValue(resource, static resource => Without(resource, resource.Choosable));
     }
+
+    /// <summary>The kind of resource as a replacement has it that one site has accepted: it has not altered what is fixed, so each site keeps that as it has it.</summary>
+    public static ResourceProfile AsReplaced(ResourceProfile resource) =>
+        resource.Fixed.IsEmpty ? resource : Replaced.GetValue(resource, static resource => resource with { SiteSpecific = resource.SiteSpecific.AddRange(resource.Fixed) });
 
     private static ResourceProfile Without(ResourceProfile resource, ImmutableArray<FieldPath> chosen) => resource with { SiteSpecific = [.. resource.SiteSpecific.Except(chosen)] };
 

@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using Cheops.Agent.Profiles;
+using Cheops.Proto;
 
 namespace Cheops.Agent.Translation;
 
@@ -22,7 +23,7 @@ public static class SiteFields
     /// <returns>Null when one of them is no JSON.</returns>
     public static ReadOnlyMemory<byte>? Fit(ResourceProfile resource, ReadOnlyMemory<byte> sent, ReadOnlyMemory<byte> replica)
     {
-        if (sent.Span.StartsWith(KubernetesObject.Magic)) return KubernetesSiteFields.Fit(resource, sent.Span, replica.Span);
+        if (sent.Span.StartsWith(KubernetesObject.Magic)) return KubernetesSiteFields.Fit(resource, sent.Span, replica.Span) ?? Absent.Bytes;
         try
         {
             using var from = JsonDocument.Parse(sent, Reading);

@@ -21,7 +21,7 @@ public static class Sums
             if (CellsIn(other, table) is not { } others) return;
             for (var i = 0; i < cells.Count && i < others.Count; i++)
             {
-                if (Added(cells[i], others[i]) is { } added) cells[i] = added;
+                if ((Added(cells[i], others[i]) ?? Completion.Word(cells[i], others[i])) is { } added) cells[i] = added;
             }
 
             return;
@@ -44,6 +44,7 @@ public static class Sums
             for (var i = 0; i < cells.Count; i++)
             {
                 if (Added(cells[i], $"0/{first.ToString(CultureInfo.InvariantCulture)}") is { } added) cells[i] = added;
+                else if (first > 0 && Completion.Word(cells[i], null) is { } word) cells[i] = word;
             }
 
             return;

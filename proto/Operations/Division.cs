@@ -116,6 +116,13 @@ public sealed record Division(ImmutableArray<Named> Weights, ImmutableArray<Name
         return ByWeights() with { Weights = SomeOf(weights), Away = Away.RemoveAll(one => !sites.Contains(one)) };
     }
 
+    /// <summary>
+    /// The same when a site is added that was left out so shortly before that it still has a weight: it comes with 1, as every new one does. It counts
+    /// as away until that is divided anew, which tells that the sites do not have these shares yet. Work that is done once is never divided anew.
+    /// </summary>
+    public Division AddedAgain(string site) => Totals.Length > 1 || Weights.All(one => one.Name != site || one.Number == 1) ? this
+        : ByWeights() with { Weights = [.. Weights.Select(one => one.Name == site ? one with { Number = 1 } : one)], Away = Away.Remove(site).Add(site) };
+
     /// <summary>The same totals, divided as the weights say.</summary>
     public Division ByWeights() => Own.IsEmpty || Totals.IsEmpty ? this with { Own = [] } : this with { Totals = Totals.SetItem(0, Totals[0] with { Number = TotalOf(Totals[0].Name) }), Own = [] };
 

@@ -166,6 +166,22 @@ public sealed class RequestHeadTests
     }
 
     [Fact]
+    public void A_thousand_heads_that_are_held_at_once_have_the_same_buffers_the_next_time()
+    {
+        var bytes = HeadText.Lines("GET /v2/images HTTP/1.1", "Host: a", "Accept: */*");
+        var heads = Enumerable.Range(0, 1000).Select(_ => new RequestHead()).ToArray();
+        var parser = new HeadParser();
+        var allocated = Allocations.LeastOf(() =>
+        {
+            foreach (var head in heads) parser.Parse(bytes, head, out _, out _);
+            foreach (var head in heads) head.Reset();
+        });
+
+        // Tests beside this one may take a few of the pool's buffers.
+        Assert.InRange(allocated, 0, heads.Length * 128 / 4);
+    }
+
+    [Fact]
     public void Parsing_allocates_nothing()
     {
         var bytes = HeadText.Lines("POST /v2/images?x=1 HTTP/1.1", "Host: a", "Content-Length: 5", "Accept: */*", "Connection: keep-alive", "TE: trailers");

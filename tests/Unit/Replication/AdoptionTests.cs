@@ -117,6 +117,14 @@ public sealed class AdoptionTests : TwoClusters
     }
 
     [Fact]
+    public async Task What_a_controller_is_to_own_is_made_at_one_site_and_its_client_is_told()
+    {
+        var answer = await AskAsync("Site1", "POST", Maps, Both + Json, MapCluster.Object("web", "one", ""","ownerReferences":[{"uid":"u","controller":true}]"""));
+        Assert.Contains(" 201 ", answer.FirstLine, StringComparison.Ordinal);
+        Assert.Contains("this is made at Site1 alone", answer.Field("Warning"), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task What_a_controller_of_its_site_owns_is_changed_there_and_becomes_no_replicant()
     {
         await StatusAsync("Site1", "POST", Maps, Json, MapCluster.Object("web", "one", ""","ownerReferences":[{"uid":"u","controller":true}]"""));

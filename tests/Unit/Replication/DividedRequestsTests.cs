@@ -166,6 +166,20 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
         Assert.Equal(9, Replicas(await AskAsync("Site3", "GET", Web)));
     }
 
+    [Theory]
+    [InlineData("Site1", "- 3 2")]
+    [InlineData("Site2", "3 - 2")]
+    public async Task A_share_is_taken_over_also_where_the_leader_has_lost_its_own(string lost, string shares)
+    {
+        await AskAsync(lost, "POST", Deployments, Json + "Scope: Site1 % Site2 % Site3\r\n", """{"metadata":{"name":"web"},"spec":{"replicas":6}}""");
+        await HaveAsync("2 2 2");
+        await _clusters[lost].AnswerAsync(new Asked($"DELETE {Web} HTTP/1.1\r\n", ""));
+        await AskAsync("Site3", "PATCH", Web, Patch, """{"spec":{"image":"b"}}""");
+        await _sites.UntilAsync("all know that it is lost", () => Names.All(site => !_sites[site].Replication!.Index.Find(new ReplicantKey("kube", Deployments, "web"))!.LocalIds.ContainsKey(lost)));
+        CutOff("Site3", true);
+        await HaveAsync(shares);
+    }
+
     [Fact]
     public async Task An_autoscaler_changes_its_sites_share_alone()
     {
@@ -190,6 +204,59 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
         await HaveAsync("5 5 -");
 
         ReplicantRecord Record(string site) => _sites[site].Replication!.Index.Find(new ReplicantKey("kube", Deployments, "web"))!;
+    }
+
+    [Fact]
+    public async Task What_one_site_has_given_itself_does_not_undo_what_another_has_not_told_yet()
+    {
+        await AskAsync("Site1", "POST", Deployments, Json + Both, """{"metadata":{"name":"web"},"spec":{"replicas":6}}""");
+        await HaveAsync("3 3 -");
+        await _clusters["Site2"].AnswerAsync(new Asked($"PATCH {Web} HTTP/1.1\r\n", """{"spec":{"replicas":4}}"""));
+        await AskAsync("Site1", "PATCH", Web + "/scale", Patch + "Authorization: Bearer autoscaler\r\n", """{"spec":{"replicas":5}}""");
+        await _sites.UntilAsync("both have done it", () => TotalAt("Site2") == 8 && _sites["Site2"].Replication!.Groups.All(runner => runner.Look(state => state.OpenCount == 0)));
+        Assert.Equal("4", _clusters["Site2"].ReplicasOf("web"));
+    }
+
+    private long TotalAt(string site) => Division.Parse(_sites[site].Replication!.Index.Find(new ReplicantKey("kube", Deployments, "web"))!.Shares)!.TotalOf("spec.replicas");
+
+    [Fact]
+    public async Task Without_its_number_each_site_has_the_default_and_the_total_is_their_sum()
+    {
+        await AskAsync("Site1", "POST", Deployments, Json + "Scope: everywhere\r\n", """{"metadata":{"name":"web"},"spec":{"replicas":9}}""");
+        await HaveAsync("3 3 3");
+        await AskAsync("Site2", "PATCH", Web, Patch, """{"spec":{"replicas":null}}""");
+        await _sites.UntilAsync("all know the total", () => Names.All(site => TotalAt(site) == 3));
+        await HaveAsync("1 1 1");
+    }
+
+    [Theory]
+    [InlineData("PATCH", """{"spec":{"image":"b"}}""", 7)]
+    [InlineData("PATCH", """{"spec":{"replicas":3}}""", 3)]
+    [InlineData("PUT", """{"metadata":{"name":"web"},"spec":{"replicas":9}}""", 9)]
+    public async Task A_dry_run_tells_of_the_whole_and_changes_nothing(string method, string body, int total)
+    {
+        await AskAsync("Site1", "POST", Deployments, Json + Both, """{"metadata":{"name":"web"},"spec":{"replicas":7}}""");
+        await HaveAsync("3 4 -");
+        _clusters["Site1"].Ready("web", 3);
+        _clusters["Site2"].Ready("web", 4);
+        foreach (var scope in (string[])["", Both])
+        {
+            var tried = await AskAsync("Site1", method, Web + "?dryRun=All", Patch + scope, body);
+            Assert.Equal((total, 7), (Replicas(tried), (int)tried["status"]!["readyReplicas"]!));
+        }
+
+        await HaveAsync("3 4 -");
+        Assert.Equal(7, TotalAt("Site2"));
+    }
+
+    [Fact]
+    public async Task A_job_whose_pods_have_indexes_is_not_divided()
+    {
+        var answer = await _sites.WithTimeAsync(_sites["Site1"].AskAsync(
+            "kube", "POST", "/apis/batch/v1/namespaces/a/jobs", Json + Both, """{"metadata":{"name":"web"},"spec":{"completions":6,"completionMode":"Indexed"}}"""));
+        Assert.Contains(" 422 ", answer.FirstLine, StringComparison.Ordinal);
+        Assert.Contains("spec.completionMode=Indexed cannot be divided", answer.Content, StringComparison.Ordinal);
+        await HaveAsync("- - -");
     }
 
     [Fact]
@@ -341,12 +408,12 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
                 var isApplied = asked.Field("Content-Type")?.EndsWith("yaml", StringComparison.Ordinal) == true;
                 var said = asked.Content.Length == 0 ? null : JsonNode.Parse(isApplied ? YamlJson.Convert(Encoding.UTF8.GetBytes(asked.Content)).Span : Encoding.UTF8.GetBytes(asked.Content));
                 if (isApplied && said!["spec"]!["replicas"] is { } number) said["spec"]!["replicas"] = int.Parse(number.ToString(), System.Globalization.CultureInfo.InvariantCulture);
-                var (status, answer) = Answer(isApplied && !_objects.ContainsKey(name) ? "POST" : words[0], name, said);
+                var (status, answer) = Answer(isApplied && !_objects.ContainsKey(name) ? "POST" : words[0], name, said, words[1].Contains("dryRun=All", StringComparison.Ordinal));
                 return Task.FromResult<string?>(SimulatedSites.Answer(status, answer.ToJsonString(), "Content-Type: application/json\r\n"));
             }
         }
 
-        private (int Status, JsonNode Body) Answer(string method, string name, JsonNode? said)
+        private (int Status, JsonNode Body) Answer(string method, string name, JsonNode? said, bool isTrial)
         {
             if (method == "POST")
             {
@@ -359,10 +426,11 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
 
             if (name.Length == 0) return (200, new JsonObject { ["kind"] = "DeploymentList", ["metadata"] = new JsonObject { ["resourceVersion"] = $"{_changes.Count}" }, ["items"] = new JsonArray([.. _objects.Values.Select(one => one.DeepClone())]) });
             if (!_objects.TryGetValue(name, out var known)) return (404, new JsonObject());
+            if (isTrial) known = known.DeepClone().AsObject();
             if (method == "DELETE") _objects.Remove(name);
             if (said is JsonArray patch) known["spec"]!["replicas"] = patch.Single(one => one!["path"]!.ToString() == "/spec/replicas")!["value"]!.DeepClone();
-            else if (method == "PATCH") foreach (var (field, value) in said!["spec"]?.AsObject() ?? []) known["spec"]![field] = value!.DeepClone();
-            if (said is not null) Changed(known);
+            else if (method == "PATCH" || isTrial) foreach (var (field, value) in said!["spec"]?.AsObject() ?? []) known["spec"]![field] = value?.DeepClone() ?? 1;
+            if (said is not null && !isTrial) Changed(known);
             return (200, known.DeepClone());
         }
     }

@@ -194,4 +194,12 @@ public sealed class DivisionTests
     [InlineData("Site1=1; n=99999999999")]
     [InlineData("=1; n=1")]
     public void Nothing_else_is_taken_for_a_division(string text) => Assert.Null(Division.Parse(text));
+
+    [Theory]
+    [InlineData("Site1=2, Site2=3; n=9", "Site1=2, Site2=1; n=9; ; Site2")]
+    [InlineData("Site1=2, Site2=1; n=9", "Site1=2, Site2=1; n=9")]
+    [InlineData("Site1=2; n=9", "Site1=2; n=9")]
+    [InlineData("Site1=2, Site2=3; work=9, atOnce=2", "Site1=2, Site2=3; work=9, atOnce=2")]
+    public void A_site_that_is_added_again_loses_its_weight_and_that_is_still_to_be_divided(string before, string after) =>
+        Assert.Equal(after, Division.Parse(before)!.AddedAgain("Site2").ToString());
 }

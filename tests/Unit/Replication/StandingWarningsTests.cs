@@ -1,5 +1,6 @@
 using System.Text;
 using Cheops.Agent.Replication;
+using Cheops.Agent.Translation;
 using Cheops.Proto;
 
 namespace Cheops.Tests.Unit.Replication;
@@ -35,7 +36,11 @@ public sealed class StandingWarningsTests
     [InlineData("""{"kind":"Status","message":"cut behind it","reas""", "cut behind it")]
     [InlineData("""{"badRequest": {"code": 400, "message": "Invalid imageRef"}}""", "Invalid imageRef")]
     [InlineData("""{"message":{"more":1},"error":"x"}""", """{"message":{"more":1},"error":"x"}""")]
+    [InlineData("""{"kind":"Status","message": "Pod \"p\" is inval""", "Pod \"p\" is inval")]
+    [InlineData("""{"message":"cut in an escape \u00""", "cut in an escape ")]
+    [InlineData("""{"message":"cut in a pair \ud83d\ude""", "cut in a pair ")]
+    [InlineData("""{"message":""", """{"message":""")]
     [InlineData("<html>no</html>", "<html>no</html>")]
     [InlineData("", "")]
-    public void The_message_of_an_answer_is_found(string answer, string message) => Assert.Equal(message, StandingWarnings.MessageIn(answer));
+    public void The_message_of_an_answer_is_found(string answer, string message) => Assert.Equal(message, AnswerText.MessageIn(answer));
 }

@@ -56,6 +56,13 @@ public sealed class PlacesShownTests : IAsyncLifetime
         ' ', JsonNode.Parse((await AskAsync(site, "GET", target)).Content)!["items"]!.AsArray().Select(one => $"{one!["metadata"]!["name"]}@{one["metadata"]!["annotations"]?["cheops.io/site"]}").Order(StringComparer.Ordinal));
 
     [Fact]
+    public async Task One_that_any_client_applies_is_made_at_all_sites()
+    {
+        Assert.Equal(201, await DoAsync("Site1", "PATCH", "/api/v1/namespaces/chart?fieldManager=helm", Named("chart"), "Content-Type: application/apply-patch+yaml\r\nScope: Site1 % Site2\r\n"));
+        await _sites.UntilAsync("both have it", () => _clusters["Site1"].Has("/api/v1/namespaces/chart") && _clusters["Site2"].Has("/api/v1/namespaces/chart"));
+    }
+
+    [Fact]
     public async Task Lists_have_what_is_in_it_at_both_sites_and_else_what_is_here()
     {
         Assert.Equal("site1@Site1 site2@Site2", await ListAsync("Site1", Maps));
@@ -318,6 +325,7 @@ public sealed class PlacesShownTests : IAsyncLifetime
                 return (200, new JsonObject { ["kind"] = "List", ["metadata"] = new JsonObject { ["resourceVersion"] = $"{_changes.Count}" }, ["items"] = items });
             }
 
+            if (target.Contains("fieldManager=", StringComparison.Ordinal) && !_objects.ContainsKey(path)) return (201, Put(path, said).DeepClone());
             if (!_objects.TryGetValue(path, out var known)) return (404, new JsonObject { ["reason"] = "NotFound" });
             if (said["metadata"]?["resourceVersion"]?.ToString().Trim() is { } version && version != known["metadata"]!["resourceVersion"]!.ToString()) return (409, new JsonObject { ["reason"] = "Conflict" });
             if (method == "DELETE") _objects.Remove(path);

@@ -139,6 +139,7 @@ internal static class KubernetesBodies
             if (left <= 0x7F) break;
         }
 
-        return [(byte)((number << 3) | 2), .. length, .. bytes];
+        byte[] tag = number < 16 ? [(byte)((number << 3) | 2)] : [(byte)((number << 3) | 0x82), (byte)(number >> 4)];
+        return [.. tag, .. length, .. bytes];
     }
 }

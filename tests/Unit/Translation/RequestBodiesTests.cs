@@ -114,6 +114,29 @@ public sealed class RequestBodiesTests
     }
 
     [Fact]
+    public void A_pod_that_is_replaced_keeps_the_token_volume_that_its_own_site_gave_it()
+    {
+        var replaced = RequestBodies.AsReplaced(Pods);
+        Assert.Equal(Json("new", "token-2"), SiteFields.Fit(replaced, Json("new", "token-1"), Json("old", "token-2"))!.Value.ToArray());
+        Assert.Equal(Protobuf("new", "token-2"), SiteFields.Fit(replaced, Protobuf("new", "token-1"), Protobuf("old", "token-2"))!.Value.ToArray());
+
+        Assert.Null(SiteFields.Fit(replaced, Protobuf("new", "token-1").AsMemory(..^3), Protobuf("old", "token-2")));
+
+        // A create has the volumes that its client says.
+        Assert.Equal(Json("new", "data"), RequestBodies.WithoutSiteSpecific(Pods, "application/json", Json("new", "data")).ToArray());
+
+        static byte[] Json(string image, string volume) => Encoding.UTF8.GetBytes(
+            $$$"""{"spec":{"volumes":[{"name":"{{{volume}}}"}],"initContainers":[{"volumeMounts":[{"name":"{{{volume}}}"}]}],"containers":[{"image":"{{{image}}}","volumeMounts":[{"name":"{{{volume}}}"}]}]}}""");
+
+        static byte[] Protobuf(string image, string volume)
+        {
+            byte[] container = [.. KubernetesBodies.Field(2, image), .. KubernetesBodies.Field(9, KubernetesBodies.Field(1, volume))];
+            byte[] spec = [.. KubernetesBodies.Field(1, KubernetesBodies.Field(1, volume)), .. KubernetesBodies.Field(2, container), .. KubernetesBodies.Field(20, container)];
+            return [.. "k8s\0"u8, .. KubernetesBodies.Field(1, KubernetesBodies.Field(2, "Pod")), .. KubernetesBodies.Field(2, [.. KubernetesBodies.Field(1, KubernetesBodies.Field(1, "p")), .. KubernetesBodies.Field(2, spec)])];
+        }
+    }
+
+    [Fact]
     public void What_a_client_chose_for_all_sites_is_copied()
     {
         var chosen = RequestBodies.AsChosen(Services, withPreferred: false);

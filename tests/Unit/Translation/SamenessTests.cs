@@ -49,6 +49,7 @@ public sealed class SamenessTests
     [InlineData("PATCH", "application/apply-patch+yaml", "", "data: {}", null)]
     [InlineData("PATCH", "application/json-patch+json", "", """[{"op":"remove","path":"/data"}]""", """[{"op":"test","path":"/metadata/uid","value":"u1"},{"op":"remove","path":"/data"}]""")]
     [InlineData("PATCH", "application/json-patch+json", "", "[]", """[{"op":"test","path":"/metadata/uid","value":"u1"}]""")]
+    [InlineData("PATCH", "application/json-patch+json", "", "{}", null)]
     [InlineData("POST", "application/json", "", "{}", null)]
     [InlineData("DELETE", "", "", "", """{"kind":"DeleteOptions","apiVersion":"v1","preconditions":{"uid":"u1"}}""")]
     [InlineData("DELETE", "", "?gracePeriodSeconds=0&propagationPolicy=Foreground&dryRun=", "", """{"kind":"DeleteOptions","apiVersion":"v1","gracePeriodSeconds":0,"propagationPolicy":"Foreground","preconditions":{"uid":"u1"}}""")]
@@ -62,6 +63,12 @@ public sealed class SamenessTests
     [Fact]
     public void What_its_client_says_of_the_object_stays() =>
         Assert.Null(Guards.Put(Maps, "PUT", "application/json", "/a", Encoding.UTF8.GetBytes("""{"metadata":{"uid":"u0"}}"""), "u1", isOwn: true));
+
+    [Theory]
+    [InlineData("PUT", "ConfigMap")]
+    [InlineData("DELETE", "DeleteOptions")]
+    public void Protobuf_without_a_place_for_it_is_not_replaced_by_nothing(string method, string kind) =>
+        Assert.Null(Guards.Put(Maps, method, "application/vnd.kubernetes.protobuf", "/a", KubernetesBodies.Of(kind, "a", "", "default"), "u1", isOwn: true));
 
     [Fact]
     public void An_object_in_protobuf_gets_it_too()

@@ -17,7 +17,12 @@ public sealed class SumsTests
     [InlineData("""{"rows":[{"cells":["web","1/3",3,1,"5s"]}]}""", """{"rows":[{"cells":["web","2/3",2,2,"9s"]}]}""", """{"rows":[{"cells":["web","3/6",5,3,"5s"]}]}""")]
     [InlineData("""{"cells":["web","0/3",0,"<none>"]}""", """{"rows":[{"cells":["web","0/3",1,"<none>"]}]}""", """{"cells":["web","0/6",1,"<none>"]}""")]
     [InlineData("""{"rows":[{"cells":["web","0/3"]}]}""", """{"kind":"Status"}""", """{"rows":[{"cells":["web","0/3"]}]}""")]
-    public void Numbers_and_cells_are_summed_and_nothing_else(string one, string other, string sum)
+    [InlineData("""{"cells":["job","Complete","0/0"]}""", """{"cells":["job","Running","0/1"]}""", """{"cells":["job","Running","0/1"]}""")]
+    [InlineData("""{"cells":["job","Running","0/1"]}""", """{"cells":["job","Complete","1/1"]}""", """{"cells":["job","Running","1/2"]}""")]
+    [InlineData("""{"cells":["job","Complete","1/1"]}""", """{"cells":["job","Complete","1/1"]}""", """{"cells":["job","Complete","2/2"]}""")]
+    [InlineData("""{"cells":["job","Running","0/1"]}""", """{"cells":["job","Failed","0/1"]}""", """{"cells":["job","Failed","0/2"]}""")]
+    [InlineData("""{"cells":["job","Failed","0/1"]}""", """{"cells":["job","FailureTarget","0/1"]}""", """{"cells":["job","Failed","0/2"]}""")]
+    public void Numbers_and_cells_are_summed_and_a_job_is_complete_when_all_shares_are(string one, string other, string sum)
     {
         var node = JsonNode.Parse(one)!;
         Sums.Add(node, JsonNode.Parse(other)!, Deployments, Kube.Lists.Table);
@@ -27,6 +32,7 @@ public sealed class SumsTests
     [Theory]
     [InlineData("""{"spec":{"replicas":3},"status":{"replicas":3}}""", """{"spec":{"replicas":6},"status":{"replicas":3}}""")]
     [InlineData("""{"cells":["web","2/3",2]}""", """{"cells":["web","2/6",2]}""")]
+    [InlineData("""{"cells":["job","Complete","3/3"]}""", """{"cells":["job","Running","3/6"]}""")]
     public void Of_a_site_that_does_not_answer_what_it_was_asked_for_counts(string one, string sum)
     {
         var node = JsonNode.Parse(one)!;
