@@ -7,6 +7,9 @@ namespace Cheops.Tests.System.Applications;
 /// <summary>The kinds of request and of resource that users of Kubernetes make.</summary>
 public sealed partial class KubernetesReplicationTests
 {
+    private const string Protobuf = "application/vnd.kubernetes.protobuf";
+    private const string Sending = $"-H 'Content-Type: {Protobuf}' --data-binary @- -X";
+
     private async Task GoneAsync(string kind, string name)
     {
         (await sites.RunAsync(2, "admin", "", "delete", kind, name)).Succeeded();
@@ -51,6 +54,42 @@ public sealed partial class KubernetesReplicationTests
             File.Delete(file);
         }
     }
+
+    // As the typed clients of client-go do: what was read is put back, with its UID, and the options of a deletion are its body.
+    [Fact]
+    public async Task WhatIsReplacedAndDeletedInProtobufIsSoAtBothSitesAndANamesakeStays()
+    {
+        var curl = Typed("/typed");
+        var send = $"{curl} {Sending}";
+        (await sites.RunAsync(1, "user", Both, "create", "configmap", "typed", "--from-literal=value=before")).Succeeded();
+        await AtBothAsync("configmap", "typed");
+        (await Commands.ShellAsync($"{curl} -H 'Accept: {Protobuf}' | LC_ALL=C sed s/before/behind/ | {send} PUT")).Succeeded();
+        foreach (var site in (int[])[1, 2]) await ComesToAsync(site, "configmap", "typed", "{.data.value}", "behind");
+        await QuietAsync();
+
+        // propagationPolicy Orphan: without a garbage collector its finalizer stays.
+        (await sites.RunAsync(2, "user", "direct", "delete", "configmap", "typed")).Succeeded();
+        (await sites.RunAsync(2, "user", "direct", "create", "configmap", "typed", "--from-literal=value=own")).Succeeded();
+        (await Commands.ShellAsync($@"printf 'k8s\0\n\x13\n\x02v1\x12\rDeleteOptions\x12\x08\x22\x06Orphan' | {send} DELETE")).Succeeded();
+        await ComesToAsync(1, "configmap", "typed", "{.metadata.finalizers[0]}", "orphan");
+        await QuietAsync();
+        Assert.Equal("own", await FieldAsync(2, "configmap", "typed", "{.data.value}{.metadata.deletionTimestamp}"));
+        (await sites.RunAsync(1, "user", "direct", "patch", "configmap", "typed", "--type=merge", "-p", """{"metadata":{"finalizers":null}}""")).Succeeded();
+        (await sites.RunAsync(2, "user", "direct", "delete", "configmap", "typed")).Succeeded();
+    }
+
+    [Fact]
+    public async Task ACollectionIsDeletedWithOptionsInProtobuf()
+    {
+        (await sites.RunAsync(1, "user", Both, "create", "configmap", "selected")).Succeeded();
+        await AtBothAsync("configmap", "selected");
+        (await Commands.ShellAsync($@"printf 'k8s\0\n\x13\n\x02v1\x12\rDeleteOptions\x12\x0c\x22\nBackground' | {Typed("?fieldSelector=metadata.name%3Dselected")} {Sending} DELETE")).Succeeded();
+        foreach (var site in (int[])[1, 2]) await ComesToAsync(site, "configmap", "selected", "{.metadata.name}", null);
+        await QuietAsync();
+    }
+
+    private string Typed(string below) =>
+        $"curl --fail-with-body -sS -m 30 --cacert '{sites.Pki(1, "ca.crt")}' --cert '{sites.Pki(1, "dev.crt")}' --key '{sites.Pki(1, "dev.key")}' 'https://127.0.1.1:16443/api/v1/namespaces/default/configmaps{below}'";
 
     [Fact]
     public async Task AProtobufCreateIsAtBothSites()

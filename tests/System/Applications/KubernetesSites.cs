@@ -3,7 +3,7 @@ using Cheops.Tests.System.Harness;
 namespace Cheops.Tests.System.Applications;
 
 /// <summary>
-/// Two sites with a real Kubernetes API each, every site with certificate authorities and users of its own, linked with mutual TLS.
+/// Two sites, or more, with a real Kubernetes API each, every site with certificate authorities and users of its own, linked with mutual TLS.
 /// </summary>
 public class KubernetesSites : IAsyncLifetime
 {
@@ -15,23 +15,31 @@ public class KubernetesSites : IAsyncLifetime
     /// <summary>Sites that have no Kubernetes.</summary>
     private protected virtual Site[] Further => [];
 
+    /// <summary>How many sites have Kubernetes.</summary>
+    private protected virtual int Count => 2;
+
+    /// <summary>The directory with the programs of another Kubernetes than that of the shared applications; null for that one.</summary>
+    private protected virtual string? Programs => null;
+
     public async Task InitializeAsync()
     {
-        var assets = await UnpackAsync("kube-apiserver");
+        var assets = Programs ?? await UnpackAsync("kube-apiserver");
         _application = new Application(
             Path.Combine(Places.Shared, "apps", "kubernetes", "kube-sites.sh"),
             new Dictionary<string, string>
             {
                 ["KUBE_SITES_DIR"] = _state,
                 ["KUBEBUILDER_ASSETS"] = assets,
-                ["KUBE_SITES_NO_KCM"] = "1",
+
+                // With its controller manager, an API server gives pods their tokens.
+                ["KUBE_SITES_NO_KCM"] = Programs is null ? "1" : "",
                 ["KUBE_SITES_TIMEOUT"] = "300",
                 ["HOME"] = _state,
             });
         try
         {
-            await _application.RunAsync(TimeSpan.FromMinutes(8), "up", "2");
-            Site[] sites = [SiteOf(1), SiteOf(2), .. Further];
+            await _application.RunAsync(TimeSpan.FromMinutes(8), "up", $"{Count}");
+            Site[] sites = [.. Enumerable.Range(1, Count).Select(SiteOf), .. Further];
             var certificates = await MeshCertificates.IssueAsync(_state, [.. sites.Select(site => (site.Name, site.Address))]);
             foreach (var site in sites) certificates.SetUp(site.Name, site.Settings);
             Mesh = await Mesh.StartAsync(sites);
@@ -49,7 +57,7 @@ public class KubernetesSites : IAsyncLifetime
     /// <summary>The line that runs kubectl as a site's user through its agent; <paramref name="scope"/> is a path prefix or empty.</summary>
     internal string[] Kubectl(int site, string user, string scope, params string[] arguments) =>
     [
-        "kubectl", "--kubeconfig", Path.Combine(_state, $"site-{site}", $"{user}.kubeconfig"), "--cache-dir", Path.Combine(_state, "cache", scope.Trim('/', '@')),
+        Path.Combine(Programs ?? "", "kubectl"), "--kubeconfig", Path.Combine(_state, $"site-{site}", $"{user}.kubeconfig"), "--cache-dir", Path.Combine(_state, "cache", scope.Trim('/', '@')),
         .. scope == "direct" ? [] : new[] { "--server", $"https://127.0.{site}.1:16443{scope}" },
         .. arguments,
     ];
@@ -60,6 +68,12 @@ public class KubernetesSites : IAsyncLifetime
     internal Task<Ran> RunWithAsync(string input, int site, string user, string scope, params string[] arguments) =>
         Commands.RunAsync(Kubectl(site, user, scope, arguments), new Dictionary<string, string> { ["HOME"] = _state }, input: input);
 
+    /// <summary>Runs Helm as a site's administrator through its agent, in a directory of the sites' own.</summary>
+    internal Task<Ran> HelmAsync(int site, string scope, params string[] arguments) => Commands.RunAsync(
+        ["env", "-C", _state, Path.Combine(Programs ?? "", "helm"), "--kubeconfig", $"site-{site}/admin.kubeconfig", "--kube-apiserver", $"https://127.0.{site}.1:16443{scope}", .. arguments],
+        new Dictionary<string, string> { ["HOME"] = _state },
+        TimeSpan.FromMinutes(3));
+
     /// <summary>Ends a site's API server as a crash would.</summary>
     internal Task StopApiServerAsync(int site) =>
         Commands.ShellAsync($"read -r pid _ <'{Path.Combine(_state, $"site-{site}", "run", "kube-apiserver.pid")}'; kill -KILL \"$pid\"; while kill -0 \"$pid\" 2>/dev/null; do sleep 0.05; done");
@@ -69,7 +83,7 @@ public class KubernetesSites : IAsyncLifetime
         (await Commands.ShellAsync($"read -r pid _ <'{Path.Combine(_state, $"site-{site}", "run", "kube-apiserver.pid")}'; kill -{signal} \"$pid\"")).Succeeded();
 
     /// <summary>Starts the API servers that do not run.</summary>
-    internal Task StartApiServersAsync() => _application.RunAsync(TimeSpan.FromMinutes(3), "up", "2");
+    internal Task StartApiServersAsync() => _application.RunAsync(TimeSpan.FromMinutes(3), "up", $"{Count}");
 
     /// <summary>
     /// Starts the controllers of a site that make ReplicaSets and Pods of Deployments, and remove what nothing owns any more. They reach
