@@ -46,9 +46,8 @@ internal sealed class TableRecovery(ResourceIndex index, ReplicaGroups groups, T
             var why = await runner.WhyNotRecoveredAsync(Bound);
 
             // Asked by an id that it does not know, the service would say that there is no such thing.
-            return why is null || (isRead && (!expected.HasAnotherId || index.Find(service, path.Span) is not null))
-                ? null
-                : $"what was created just before this agent started is not known as agreed on yet: {why}";
+            var goesOn = isRead && (!expected.HasAnotherId || index.Find(service, path.Span) is not null);
+            return goesOn || why is null ? null : $"what was created just before this agent started is not known as agreed on yet: {why}";
         }
         catch (TimeoutException)
         {

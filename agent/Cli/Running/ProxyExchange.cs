@@ -47,6 +47,9 @@ internal sealed class ProxyExchange(Socket client, string scope, Action<string> 
             await Task.WhenAny(answering, asking);
             if (asking.IsFaulted) await asking;
             await answering;
+
+            // The answer may overtake the end of the last send: a socket that is closed during a call is reset, unless it was shut down.
+            service.Shutdown(SocketShutdown.Send);
         }
     }
 
