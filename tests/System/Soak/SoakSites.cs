@@ -111,6 +111,28 @@ internal sealed class SoakSites : IAsyncDisposable
 
     public string Logs() => string.Join("\n", _sites.Select(site => $"==== {site.Name}\n{site.Log}"));
 
+    /// <summary>What each site says of its oldest open operations and of its groups: where sites disagree, one alone tells nothing.</summary>
+    public async Task<string> StandingAsync()
+    {
+        var lines = new List<string>();
+        for (var site = 1; site <= Count; site++)
+        {
+            try
+            {
+                var open = await OpenAsync(site);
+                lines.Add($"{NameOf(site)}: {open.Count} open");
+                lines.AddRange(open.Take(2).Select(one => $"  {JsonSerializer.Serialize(one)}"));
+                lines.Add($"  {JsonSerializer.Serialize((await AskAsync(site, HttpMethod.Get, "/_cheops/v1/groups")).Json)}");
+            }
+            catch (Exception e) when (e is HttpRequestException or TaskCanceledException or KeyNotFoundException)
+            {
+                lines.Add($"{NameOf(site)} does not tell: {e.Message}");
+            }
+        }
+
+        return string.Join('\n', lines);
+    }
+
     /// <summary>Writes down what every site holds, for the checkers: replicas, ids, and what is left to do.</summary>
     public async Task NoteRestAsync(IEnumerable<(string Key, IReadOnlyList<int> Sites)> replicants)
     {

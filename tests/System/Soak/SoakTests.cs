@@ -49,7 +49,7 @@ public sealed class SoakTests(ITestOutputHelper output)
         }
         catch (Exception e) when (e is TimeoutException or InvalidOperationException)
         {
-            throw new InvalidOperationException($"seed {seed}: {e.Message}\n{faults.Summary}\n{sites.Logs()}", e);
+            throw new InvalidOperationException($"seed {seed}: {e.Message}\n{await sites.StandingAsync()}\n{faults.Summary}\n{sites.Logs()}", e);
         }
 
         var broken = Check.Everything(sites.History).Select(one => $"{one.Promise}: {one.Detail}").Concat(clients.Lies).ToList();
