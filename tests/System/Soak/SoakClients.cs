@@ -10,7 +10,7 @@ namespace Cheops.Tests.System.Soak;
 /// Clients at every site that make, change, read and remove things of several groups, and note what they are told. Also the
 /// person who looks at what is in doubt, and tells the agent what is true.
 /// </summary>
-internal sealed class SoakClients(SoakSites sites, int seed)
+internal sealed class SoakClients(SoakSites sites)
 {
     // Per scope: enough to choose from, few enough that the service's list stays short.
     private const int LiveMax = 60;
@@ -55,7 +55,7 @@ internal sealed class SoakClients(SoakSites sites, int seed)
     private static string ScopeOf(IReadOnlyList<int> group) => string.Join(" & ", group.Select(SoakSites.NameOf));
 
     /// <summary>Works until it is told to stop; what is under way is finished.</summary>
-    public Task WorkAsync(CancellationToken stop)
+    public Task WorkAsync(int seed, CancellationToken stop)
     {
         var tasks = new List<Task>();
         for (var site = 1; site <= sites.Count; site++)
@@ -232,7 +232,6 @@ internal sealed class SoakClients(SoakSites sites, int seed)
     /// <summary>Resolves doubts until nothing is left to do anywhere.</summary>
     public async Task RestAsync(TimeSpan most)
     {
-        var last = "";
         await Wait.UntilAsync(
             "nothing is left to do at any site",
             async () =>
@@ -241,15 +240,12 @@ internal sealed class SoakClients(SoakSites sites, int seed)
                 await Task.Delay(LookPause);
                 for (var site = 1; site <= sites.Count; site++)
                 {
-                    var open = await sites.OpenAsync(site);
-                    last = $"{SoakSites.NameOf(site)}: {open.Count} open, such as\n{string.Join('\n', open.Take(5))}";
-                    if (open.Count > 0) return false;
+                    if ((await sites.OpenAsync(site)).Count > 0) return false;
                 }
 
                 return true;
             },
-            most,
-            () => last);
+            most);
     }
 
     /// <summary>Asks what became of operations of which clients were told nothing but their ids.</summary>

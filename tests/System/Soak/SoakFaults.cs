@@ -4,7 +4,7 @@ using Cheops.Tests.System.Harness;
 namespace Cheops.Tests.System.Soak;
 
 /// <summary>Breaks sites, links, disks and services at random, and repairs them: never more than two at once.</summary>
-internal sealed class SoakFaults(SoakSites sites, int seed, LinkTrouble linkTrouble)
+internal sealed class SoakFaults(SoakSites sites, LinkTrouble linkTrouble)
 {
     private const int ServiceHangMs = 3000;
 
@@ -19,7 +19,7 @@ internal sealed class SoakFaults(SoakSites sites, int seed, LinkTrouble linkTrou
     public int Count => _counts.Values.Sum();
 
     /// <summary>Goes on until it is told to stop; everything is repaired then.</summary>
-    public Task BreakAsync(CancellationToken stop) => Task.WhenAll(BreakAsync(new Random(seed), stop), BreakAsync(new Random(seed + 1), stop));
+    public Task BreakAsync(int seed, CancellationToken stop) => Task.WhenAll(BreakAsync(new Random(seed), stop), BreakAsync(new Random(seed + 1), stop));
 
     private async Task BreakAsync(Random random, CancellationToken stop)
     {

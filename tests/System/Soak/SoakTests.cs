@@ -9,8 +9,9 @@ namespace Cheops.Tests.System.Soak;
 
 /// <summary>
 /// The campaign of <c>scripts/soak</c>: agents as processes in network namespaces, clients that change and read, faults at
-/// random, and the checkers of the simulation as judges. Set by CHEOPS_TEST_MINUTES (default 5), CHEOPS_TEST_SITES (3 to 5)
-/// and CHEOPS_TEST_SEED, which repeats a run's choices; CHEOPS_TEST_PROGRESS names a file to follow it.
+/// random, and the checkers of the simulation as judges. Set by CHEOPS_TEST_MINUTES (default 5), CHEOPS_TEST_SITES (3 to 5),
+/// CHEOPS_TEST_RESTS (how often all has to come to rest, default 1) and CHEOPS_TEST_SEED, which repeats a run's choices;
+/// CHEOPS_TEST_PROGRESS names a file to follow it.
 /// </summary>
 public sealed class SoakTests(ITestOutputHelper output)
 {
@@ -27,6 +28,7 @@ public sealed class SoakTests(ITestOutputHelper output)
         var seed = (int)Number("CHEOPS_TEST_SEED", Environment.TickCount & 0xffff);
         var count = Math.Clamp((int)Number("CHEOPS_TEST_SITES", 3), 3, 5);
         var minutes = Number("CHEOPS_TEST_MINUTES", DefaultMinutes);
+        var rests = Math.Max(1, (int)Number("CHEOPS_TEST_RESTS", 1));
         Tell($"{count} sites, {minutes} minutes, CHEOPS_TEST_SEED={seed}");
         await using var sites = await SoakSites.StartAsync(count);
         var trouble = await sites.Hosts.FindTroubleAsync();
@@ -36,14 +38,19 @@ public sealed class SoakTests(ITestOutputHelper output)
             LinkTrouble.Loss => "this kernel has no netem: links are lossy by nftables, and never slow",
             _ => "this kernel has neither netem nor nftables' random numbers: links are cut, and never slow or lossy",
         });
-        var clients = new SoakClients(sites, seed);
-        var faults = new SoakFaults(sites, seed, trouble);
+        var clients = new SoakClients(sites);
+        var faults = new SoakFaults(sites, trouble);
         try
         {
-            await RunAsync(clients, faults, TimeSpan.FromMinutes(minutes));
-            Tell("the faults have ended: waiting until nothing is left to do");
-            await sites.LinkedAsync();
-            await clients.RestAsync(RestWithin);
+            // What is stuck until an agent starts again is seen only at a rest: the next kill would hide it.
+            for (var round = 0; round < rests; round++)
+            {
+                await RunAsync(clients, faults, seed + (round * 1000), TimeSpan.FromMinutes(minutes / rests));
+                Tell("the faults have ended: waiting until nothing is left to do");
+                await sites.LinkedAsync();
+                await clients.RestAsync(RestWithin);
+            }
+
             await clients.AskAgainAsync();
             await sites.NoteRestAsync(clients.Replicants);
         }
@@ -58,21 +65,23 @@ public sealed class SoakTests(ITestOutputHelper output)
         Assert.True(clients.Accepted > 0 && faults.Count > 0, "nothing happened");
     }
 
-    private async Task RunAsync(SoakClients clients, SoakFaults faults, TimeSpan most)
+    private async Task RunAsync(SoakClients clients, SoakFaults faults, int seed, TimeSpan most)
     {
         using var stop = new CancellationTokenSource(most);
-        var tasks = new[] { clients.WorkAsync(stop.Token), faults.BreakAsync(stop.Token), AttendAsync(clients, faults, stop.Token) };
+        var working = clients.WorkAsync(seed, stop.Token);
+        var tasks = new[] { working, faults.BreakAsync(seed, stop.Token), AttendAsync(clients, faults, working) };
 
         // One that fails ends the others.
-        await await Task.WhenAny(tasks);
+        await Task.WhenAny(tasks);
         await stop.CancelAsync();
         await Task.WhenAll(tasks);
     }
 
-    private async Task AttendAsync(SoakClients clients, SoakFaults faults, CancellationToken stop)
+    // Until the last client has its answer: it may wait behind what is in doubt.
+    private async Task AttendAsync(SoakClients clients, SoakFaults faults, Task working)
     {
         var told = Stopwatch.GetTimestamp();
-        while (!stop.IsCancellationRequested)
+        while (!working.IsCompleted)
         {
             await clients.ResolveAsync();
             if (Stopwatch.GetElapsedTime(told) >= TellEvery)
