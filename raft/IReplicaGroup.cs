@@ -229,6 +229,7 @@ public interface IGroupTransport
     GroupMessageHandler? Handler { get; set; }
 
     /// <summary>Told when what <see cref="Peer"/> answers for a site has changed: it came, went, or has other data.</summary>
+    /// <remarks>The mesh also tells at each heartbeat. Groups are compared each time, which makes up for a meeting that failed or that only one side saw the need for.</remarks>
     Action<string>? PeerChanged { get; set; }
 
     /// <summary>What is known of another site; null for one that is not configured.</summary>

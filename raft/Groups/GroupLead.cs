@@ -90,11 +90,11 @@ internal sealed class GroupLead(
     /// <summary>Gives the lead away when this site has it and it belongs to another one. Sends nothing otherwise.</summary>
     public async Task GiveLeadAsync()
     {
-        if (_node.Current is not { IsLeader: true } node || BetterLeader() is not { } site) return;
-        if (!MayBeGiven(site) || Interlocked.Exchange(ref _isGiving, 1) != 0) return;
+        if (_node.Current is not { IsLeader: true } node || BetterLeaders() is not [_, ..] sites) return;
+        if (Interlocked.Exchange(ref _isGiving, 1) != 0) return;
         try
         {
-            if (!GroupNode.IsLive(node) || !await HasCaughtUpAsync(node, site)) return;
+            if (!GroupNode.IsLive(node) || await FirstCaughtUpAsync(node, sites) is not { } site) return;
             // Whatever comes of it, not again at the next tick.
             if (!_members.IsWitness) _choice.Stay(_site.Now);
             await HandOverAsync(node, site, isAsked: false, _site.Closing);
@@ -109,7 +109,9 @@ internal sealed class GroupLead(
         }
     }
 
-    private string? BetterLeader() => _members.IsWitness ? _members.Others.FirstOrDefault(MayBeGiven) : _choice.Better(_site.Name, _site.Now);
+    // A witness asks either site: one that lacks more than the log holds gets it only from the other.
+    private string[] BetterLeaders() =>
+        _members.IsWitness ? [.. _members.Others.Where(MayBeGiven)] : _choice.Better(_site.Name, _site.Now) is { } site && MayBeGiven(site) ? [site] : [];
 
     // Not while the members change: a site that is let in, or left out, first.
     private bool MayBeGiven(string site) =>
@@ -117,11 +119,11 @@ internal sealed class GroupLead(
         && !_changes.IsUnderWay;
 
     // A site that lags would first have to be given all: until then nobody would lead.
-    private async ValueTask<bool> HasCaughtUpAsync(RaftNode node, string site)
+    private async ValueTask<string?> FirstCaughtUpAsync(RaftNode node, string[] sites)
     {
         var index = _log.LastIndex;
         await node.ForceReplicationAsync(_site.Closing);
-        return node.Members.Any(member => member.MatchIndex >= index && string.Equals(member.Site, site, StringComparison.Ordinal));
+        return sites.FirstOrDefault(site => node.Members.Any(member => member.MatchIndex >= index && string.Equals(member.Site, site, StringComparison.Ordinal)));
     }
 
     // ---- handed over ----------------------------------------------------------------------------------------------------

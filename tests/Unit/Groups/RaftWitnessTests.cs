@@ -1,5 +1,7 @@
+using Cheops.Proto.Operations;
 using Cheops.Raft;
 using Cheops.Raft.Groups;
+using Cheops.Raft.Protocol;
 
 namespace Cheops.Tests.Unit.Groups;
 
@@ -9,36 +11,8 @@ public sealed class RaftWitnessTests
     [Fact]
     public async Task A_witness_gives_no_snapshot_since_its_machine_holds_only_a_part()
     {
-        await using var cluster = new RaftCluster(6)
-        {
-            Options = new GroupOptions
-            {
-                ElectionTimeMin = TimeSpan.FromMilliseconds(300),
-                IdleTime = TimeSpan.FromSeconds(1),
-                ProposeTimeMax = TimeSpan.FromSeconds(4),
-                LogSizeKept = 8192,
-            },
-        };
-        foreach (var site in new[] { "A", "B", "W" }) await cluster.StartAsync(site);
-        var group = await cluster.RunAsync(cluster.Host("A").FoundAsync(["A", "B"], "W").AsTask());
-        var id = group.Founding.Id;
-        await cluster.ProposeAsync(group, "first");
-        await cluster.UntilAsync(() => cluster.Machine("B", id).Entries is ["first"], "B has the first");
-        await cluster.CrashAsync("B");
-        for (var i = 0; i < 100; i++) await cluster.InsistAsync(() => group, $"{i} {new string('x', 200)}");
-        foreach (var site in new[] { "A", "W" })
-        {
-            await cluster.UntilAsync(() => cluster.Machine(site, id).Entries.Count >= 101, $"{site} has all");
-            cluster.Machine(site, id).ReplayFrom = cluster.Machine(site, id).Applied[^1].Index + 1;
-            await cluster.UntilAsync(
-                () =>
-                {
-                    _ = cluster.Host(site).ReclaimAsync();
-                    return cluster.Log(site).DiskBytes < 16_000;
-                },
-                $"the log of {site} is reclaimed");
-        }
-
+        await using var cluster = Forgetful();
+        var id = await LeaveBehindAsync(cluster, "B", "A");
         foreach (var other in new[] { "B", "W" }) cluster.Network.Cut("A", other, true);
         await cluster.StartAsync("B");
         await Assert.ThrowsAsync<GroupException>(() => cluster.ProposeAsync(cluster.Host("B").Find(id)!, "too early"));
@@ -51,6 +25,24 @@ public sealed class RaftWitnessTests
         await cluster.InsistAsync(() => cluster.Host("A").Find(id)!, "last");
         foreach (var site in new[] { "A", "B" }) await cluster.UntilAsync(() => cluster.Machine(site, id).Entries is [.., "last"], $"{site} goes on");
         Assert.Equal(cluster.Machine("A", id).Applied, cluster.Machine("B", id).Applied);
+    }
+
+    [Theory]
+    [InlineData("A", "B")]
+    [InlineData("B", "A")]
+    public async Task A_witness_gives_the_lead_to_the_site_that_has_all_and_that_gives_the_other_a_snapshot(string behind, string whole)
+    {
+        await using var cluster = Forgetful();
+        var id = await LeaveBehindAsync(cluster, behind, whole);
+        await cluster.UntilAsync(() => cluster.Host(whole).AwakeCount + cluster.Host("W").AwakeCount == 0, "both are asleep");
+        var hasLed = false;
+        cluster.Network.Sent = (from, _, frame) =>
+        {
+            if (from == "W" && frame.Kind == GroupFrameKind.Append) Volatile.Write(ref hasLed, true);
+            if (from != "W" && frame.Kind is GroupFrameKind.PreVote or GroupFrameKind.Vote && !Volatile.Read(ref hasLed)) throw new IOException("it is lost");
+        };
+        await cluster.StartAsync(behind);
+        await cluster.UntilAsync(() => cluster.Machine(behind, id).Entries.Count >= 101, $"{behind} has all");
     }
 
     [Fact]
@@ -102,5 +94,43 @@ public sealed class RaftWitnessTests
         // On a busy machine leaders are lost, and the group may fall asleep before A has all: whoever uses it wakes it.
         for (var i = 0; i < 1000 && !(cluster.Host("A").Find(id) is not null && cluster.Machine("A", id).Entries.Contains("three")); i++) await cluster.InsistAsync(() => there, "more");
         foreach (var site in new[] { "A", "B" }) Assert.Equal(["one", "two", "three"], cluster.Machine(site, id).Entries.Distinct().Take(3));
+    }
+
+    private static RaftCluster Forgetful() => new(6)
+    {
+        Options = new GroupOptions
+        {
+            ElectionTimeMin = TimeSpan.FromMilliseconds(300),
+            IdleTime = TimeSpan.FromSeconds(1),
+            ProposeTimeMax = TimeSpan.FromSeconds(4),
+            LogSizeKept = 8192,
+        },
+    };
+
+    // One site is down, and lacks what neither the other one's log holds any more nor the witness's.
+    private static async Task<GroupId> LeaveBehindAsync(RaftCluster cluster, string behind, string whole)
+    {
+        foreach (var site in new[] { "A", "B", "W" }) await cluster.StartAsync(site);
+        var group = await cluster.RunAsync(cluster.Host(whole).FoundAsync(["A", "B"], "W").AsTask());
+        var id = group.Founding.Id;
+        await cluster.ProposeAsync(group, "first");
+        await cluster.FindAsync(behind, id);
+        await cluster.UntilAsync(() => cluster.Machine(behind, id).Entries is ["first"], $"{behind} has the first");
+        await cluster.CrashAsync(behind);
+        for (var i = 0; i < 100; i++) await cluster.InsistAsync(() => group, $"{i} {new string('x', 200)}");
+        foreach (var site in new[] { whole, "W" })
+        {
+            await cluster.UntilAsync(() => cluster.Machine(site, id).Entries.Count >= 101, $"{site} has all");
+            cluster.Machine(site, id).ReplayFrom = cluster.Machine(site, id).Applied[^1].Index + 1;
+            await cluster.UntilAsync(
+                () =>
+                {
+                    _ = cluster.Host(site).ReclaimAsync();
+                    return cluster.Log(site).DiskBytes < 16_000;
+                },
+                $"the log of {site} is reclaimed");
+        }
+
+        return id;
     }
 }
