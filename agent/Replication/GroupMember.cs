@@ -79,6 +79,10 @@ internal sealed class GroupMember(GroupFounding founding, GroupRunnerParts parts
 
     // ---- catching up ----------------------------------------------------------------------------------------------------
 
+    /// <summary>Completes when all is applied here that a majority has committed by now.</summary>
+    /// <exception cref="GroupException">No majority has told.</exception>
+    public async Task BarrierAsync(CancellationToken cancellation) => await (await GroupAsync()).BarrierAsync(cancellation);
+
     /// <summary>Completes when all is applied here that a majority had committed at the first call.</summary>
     /// <remarks>After a crash, what this site has recorded may be applied a moment after what it was recorded of: from then on, what is still to do really is.</remarks>
     public Task CaughtUpAsync()
@@ -95,7 +99,7 @@ internal sealed class GroupMember(GroupFounding founding, GroupRunnerParts parts
         {
             try
             {
-                await (await GroupAsync()).BarrierAsync(parts.Closing);
+                await BarrierAsync(parts.Closing);
                 _whyBehind = null;
                 return;
             }

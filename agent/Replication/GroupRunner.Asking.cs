@@ -35,15 +35,17 @@ internal sealed partial class GroupRunner
         }
     }
 
-    // The leader may die with a proposal in its hands. It is made again at the next one, since the same id is the same operation.
+    // The leader may die with a proposal in its hands. It is made again at the next one unless that has it: a second entry is the same
+    // operation only to who remembers the first.
     private async Task ProposeAsync(Operation operation, CancellationToken cancellation)
     {
         GroupException? unknown = null;
-        while (unknown is null || !Look(state => state.TryFind(operation.Id, out _)))
+        while (unknown is null || !IsKnown())
         {
             try
             {
-                await _member.ProposeAsync(new ProposedEntry(operation), drawsLead: true, cancellation);
+                if (unknown is not null) await _member.BarrierAsync(cancellation);
+                if (unknown is null || !IsKnown()) await _member.ProposeAsync(new ProposedEntry(operation), drawsLead: true, cancellation);
                 return;
             }
             catch (GroupException e) when (e.Error == GroupError.Unknown)
@@ -53,9 +55,11 @@ internal sealed partial class GroupRunner
             catch (GroupException) when (unknown is not null)
             {
                 // That nothing was done by this try says nothing of the one before.
-                throw unknown;
+                if (!IsKnown()) throw unknown;
             }
         }
+
+        bool IsKnown() => Look(state => state.TryFind(operation.Id, out _));
     }
 
     private string DescribeBacklog(GroupState state)
@@ -144,17 +148,18 @@ internal sealed partial class GroupRunner
     }
 
     /// <summary>Lets this site's operations go on that waited for those of earlier groups.</summary>
+    /// <exception cref="IOException">The table cannot be written; the next call goes on.</exception>
     public void ReleaseDrained()
     {
+        lock (_state.Gate) ActOnReleased();
         foreach (var (key, opened) in Look(state => state.Held))
         {
             if (!IsOver(key, opened)) continue;
             lock (_state.Gate)
             {
                 if (_state.Now.Release(key, opened) is { } next) _carrier.Begin(next);
-                var effects = new List<Effect>();
-                _state.Now.LeaveIfDone(key, effects);
-                foreach (var effect in effects) Act(effect, AppliedIndex);
+                _state.Now.LeaveIfDone(key, _released);
+                ActOnReleased();
             }
         }
     }

@@ -67,6 +67,9 @@ internal sealed partial class GroupRunner : IGroupMachine
     private readonly OperationCarrier _carrier;
     private readonly GroupReplicas _replicas;
     private readonly List<Effect> _effects = [];
+
+    // Effects of no entry: of what was released when an earlier group was done.
+    private readonly List<Effect> _released = [];
     private int _effectsDone;
     private long _takenIndex;
     private long _replayFrom;
@@ -115,6 +118,10 @@ internal sealed partial class GroupRunner : IGroupMachine
         var decoded = GroupEntry.Decode(entry.ToArray());
         lock (_state.Gate)
         {
+            // A snapshot that could not be made durable stands for its entries all the same, when another leader sends them.
+            if (index <= AppliedIndex) return default;
+            ActOnReleased();
+
             // An entry whose effects the table could not all take is given again: the state has it already.
             var isAgain = index == _takenIndex;
             if (!isAgain) Take(index, decoded);
@@ -138,7 +145,7 @@ internal sealed partial class GroupRunner : IGroupMachine
             return;
         }
 
-        if (entry is ProposedEntry proposed) _kept.Keep(proposed.Operation);
+        if (entry is ProposedEntry proposed && !_state.Now.TryFind(proposed.Operation.Id, out _)) _kept.Keep(proposed.Operation);
         if (entry is ResolvedEntry { How: Resolve.Retry } retry && retry.Site == _parts.Site) _carrier.Retry(retry.Id, index);
         _state.Now.Apply(index, entry, _effects);
         if (entry is OpeningEntry opening) _kept.KeepCopies(opening.Copies, index);
@@ -212,6 +219,12 @@ internal sealed partial class GroupRunner : IGroupMachine
         }
     }
 
+    // Each stays until the table has it, and no later entry goes before it: that may bring the replicant back.
+    private void ActOnReleased()
+    {
+        for (; _released.Count > 0; _released.RemoveAt(0)) Act(_released[0], AppliedIndex);
+    }
+
     private long PositionOf(GroupId other) => _parts.Groups.Find(other)?.Position ?? 0;
 
     private void Wake(OperationState operation)
@@ -277,10 +290,10 @@ internal sealed partial class GroupRunner : IGroupMachine
         lock (_state.Gate)
         {
             // What an entry made, and the table has not taken in, is made again from all that the log holds now.
-            if (_effectsDone < _effects.Count) return _replayFrom;
+            if (_effectsDone < _effects.Count || _released.Count > 0) return _replayFrom;
             var oldest = _state.Now.OldestNeeded;
             _kept.ForgetRestored(oldest);
-            return Math.Max(oldest ?? Math.Max(AppliedIndex + 1, _replayFrom), _kept.RestoredAt + 1);
+            return Math.Max(Math.Max(oldest ?? AppliedIndex + 1, _replayFrom), _kept.RestoredAt + 1);
         }
     }
 
@@ -301,6 +314,7 @@ internal sealed partial class GroupRunner : IGroupMachine
         lock (_state.Gate)
         {
             // The table first, which may be full: the state is replaced when all of it is there.
+            ActOnReleased();
             _snapshots.PutIntoTable(snapshot);
             (AppliedIndex, _state.IsAheadOfTable) = (index, false);
             _effects.Clear();
@@ -310,8 +324,14 @@ internal sealed partial class GroupRunner : IGroupMachine
             _carrier.Restored(index);
         }
 
-        // From here on the log does not hold what came before.
-        await _parts.Groups.CheckpointAsync();
-        lock (_state.Gate) _carrier.BeginAll();
+        try
+        {
+            // From here on the log does not hold what came before.
+            await _parts.Groups.CheckpointAsync();
+        }
+        finally
+        {
+            lock (_state.Gate) _carrier.BeginAll();
+        }
     }
 }

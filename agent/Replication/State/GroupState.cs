@@ -28,6 +28,7 @@ public sealed partial class GroupState(
     private readonly Dictionary<ReplicantKey, List<OperationState>> _queues = [];
     private readonly Queue<OperationState> _finished = [];
     private readonly SortedDictionary<(long Index, int Part), OperationState> _open = [];
+    private readonly List<(long First, long Again)> _repeated = [];
     private readonly Moves _moves = new(self, kept ?? (static _ => null));
 
     /// <summary>Operations that are not finished, or have diverged; oldest first.</summary>
@@ -40,13 +41,17 @@ public sealed partial class GroupState(
     public IEnumerable<OperationState> RecentlyFinished => _finished;
 
     /// <summary>Index of the oldest entry that an open operation, or a move that is not over, still needs; null for none.</summary>
-    /// <remarks>A move is over here when this site has let go of what it leaves.</remarks>
+    /// <remarks>
+    /// A move is over here when this site has let go of what it leaves. The index never lies between two proposals of one operation: whoever
+    /// applies entries from there on would take the second for a new operation, and never learn what had become of it.
+    /// </remarks>
     public long? OldestNeeded
     {
         get
         {
             var oldest = Math.Min(_open.Count == 0 ? long.MaxValue : _open.First().Key.Index, _moves.OldestOpen ?? long.MaxValue);
             foreach (var closedAt in _leaving.Values) oldest = Math.Min(oldest, closedAt);
+            for (var at = _repeated.Count - 1; at >= 0 && _repeated[at].Again >= oldest; at--) oldest = Math.Min(oldest, _repeated[at].First);
             return oldest == long.MaxValue ? null : oldest;
         }
     }
@@ -109,7 +114,14 @@ public sealed partial class GroupState(
     private void Propose(long index, Operation operation, List<Effect> effects)
     {
         // A proposal whose answer was lost is made again: the same id is the same operation.
-        if (_operations.ContainsKey(operation.Id)) return;
+        if (_operations.TryGetValue(operation.Id, out var known))
+        {
+            _repeated.Add((known.Index, index));
+            var needed = OldestNeeded ?? index;
+            _repeated.RemoveAll(one => one.Again < needed);
+            return;
+        }
+
         var state = new OperationState(operation, index, DeciderOf(operation, index), sites);
         if (_moves.IsAway(state.Key, index))
         {

@@ -190,6 +190,67 @@ public sealed class GroupRunnerTests(ITestOutputHelper output)
         Assert.Equal("17", replicants.Find(to.Founding.Id, new ReplicantKey("numbers", "/v1/things", "m"))?.LocalIds["Site1"]);
     }
 
+    [Theory]
+    [InlineData(3)]
+    [InlineData(6)]
+    [InlineData(9)]
+    [InlineData(10)]
+    public async Task What_was_proposed_twice_is_no_new_operation_after_a_start(int checkpointAt)
+    {
+        using var all = new SimulatedReplicas(1);
+        var (a, b, c) = (all.Create(1, "Site1", "a"), all.Create(2, "Site1", "b"), all.Create(3, "Site1", "c"));
+        GroupEntry[] log =
+        [
+            new ProposedEntry(a), Ended(a, Decision.Accepted), new ProposedEntry(b), new ProposedEntry(a),
+            new AppliedEntry(a.Id, "Site2", SiteResult.Applied, new ServiceResult(201, "8", "")), new AppliedEntry(a.Id, "Site3", SiteResult.Applied, new ServiceResult(201, "9", "")),
+            new ProposedEntry(c), new ProposedEntry(b), Ended(b, Decision.Refused), Ended(c, Decision.Refused),
+        ];
+        var (before, _) = all.Sites[1].ByHand();
+        for (var index = 1; index <= checkpointAt; index++) await before.ApplyAsync(index, log[index - 1].Encode(), true);
+        await all.Sites[1].CheckpointAsync();
+        var (after, _) = all.Sites[1].ByHand();
+        for (var index = after.ReplayFrom; index <= log.Length; index++) await after.ApplyAsync(index, log[index - 1].Encode(), true);
+        Assert.Empty(after.Look(state => state.Open.ToArray()));
+        Assert.Equal(log.Length + 1, after.ReplayFromNow());
+
+        static OutcomeEntry Ended(Operation create, Decision decision) => new(create.Id, "Site1", decision, $"m{create.Id}", new ServiceResult(decision == Decision.Accepted ? 201 : 400, "7", ""));
+    }
+
+    [Fact]
+    public async Task What_a_lost_leader_has_committed_is_not_proposed_again()
+    {
+        using var all = new SimulatedReplicas(1, new SimulatedFaults { LeaderLostPerMille = 400, DelayMax = TimeSpan.FromMilliseconds(50) });
+        foreach (var site in all.Sites) site.Start();
+        await all.CompleteAsync(all.Sites[0].FoundAsync());
+        var runner = all.Sites[0].Runner!;
+        for (var number = 1; number <= 30; number++) await all.CompleteAsync(runner.SubmitAsync(all.Create(number, "Site1", $"k{number}"), CancellationToken.None));
+        await all.QuietAsync();
+        var proposed = new List<OperationId>();
+        for (var index = 1; index <= runner.AppliedIndex; index++)
+        {
+            try
+            {
+                if (GroupEntry.Decode(await runner.Group!.ReadAsync(index)) is ProposedEntry one) proposed.Add(one.Operation.Id);
+            }
+            catch (GroupException)
+            {
+                // The first entry of a term.
+            }
+        }
+
+        Assert.Equal(Enumerable.Range(1, 30).Select(number => new OperationId((UInt128)number)), proposed);
+    }
+
+    [Fact]
+    public async Task Entries_that_a_snapshot_stands_for_do_nothing_when_they_come_after_it()
+    {
+        using var all = new SimulatedReplicas(1);
+        var (to, _) = all.Sites[1].ByHand();
+        await to.RestoreAsync(2, Each([]));
+        await to.ApplyAsync(1, new ProposedEntry(all.Create(1, "Site2", "a")).Encode(), false);
+        Assert.Equal((2, 0), (to.AppliedIndex, to.Look(state => state.OpenCount)));
+    }
+
     [Fact]
     public async Task What_a_snapshot_brought_is_there_after_a_start_until_it_is_over()
     {
@@ -242,6 +303,25 @@ public sealed class GroupRunnerTests(ITestOutputHelper output)
         runner.ReleaseDrained();
         Assert.Single(runner.Look(state => state.AllHere().ToArray()));
         Assert.Null(runner.WhyWaiting(runner.Look(state => state.Open.Single())));
+    }
+
+    [Fact]
+    public async Task What_the_table_could_not_let_go_of_is_tried_again_and_keeps_its_entries()
+    {
+        using var all = new SimulatedReplicas(1);
+        var (runner, _) = all.Sites[2].ByHand();
+        var key = new ReplicantKey("numbers", "/v1/things", "m");
+        var record = new ReplicantRecord { Key = key, Resource = "things", Group = runner.Founding.Id, CreatedBy = new OperationId(7) };
+        var move = all.Create(1, "Site1", "a") with { Kind = OperationKind.Move, Replicant = key };
+        await runner.ApplyAsync(1, new OpeningEntry(new OperationId(9), key, GroupId.Of(["Site3", "Site4"]), ["Site3", "Site4"], 4, record, "", []).Encode(), true);
+        await runner.ApplyAsync(2, new ClosingEntry(move, ["Site1", "Site2"], DeletesReplica: false).Encode(), true);
+        await runner.ApplyAsync(3, new MovedEntry(move.Id, key, 1).Encode(), true);
+        Assert.Single(runner.Look(state => state.Held));
+        all.Gone.Add("Site4");
+        all.Sites[2].BreakTable();
+        Assert.Throws<TableException>(runner.ReleaseDrained);
+        Assert.Throws<TableException>(runner.ReleaseDrained);
+        Assert.Equal(1, runner.ReplayFromNow());
     }
 
     [Fact]

@@ -173,6 +173,9 @@ internal sealed class SimulatedReplicas : IDisposable
         /// <summary>The disk has no more room for the table.</summary>
         public void FillTable() => _table!.Capacity = _table.DiskBytes;
 
+        /// <summary>The table cannot be written any more in this life.</summary>
+        public void BreakTable() => _table!.Fail();
+
         /// <summary>There is room for the table again.</summary>
         public void ExtendTable() => _table!.Capacity = long.MaxValue;
 
