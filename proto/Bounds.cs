@@ -375,6 +375,9 @@ public static class Bounds
     /// <summary>How long the local nats-server may keep a message from being taken.</summary>
     public const int LinkSendTimeMaxMs = 5_000;
 
+    /// <summary>How long a body waits for the bulk lane of a site that is up: nats-server dials again after a second or two.</summary>
+    public const int BulkLaneWaitMaxMs = 3_000;
+
     /// <summary>Longest value of a setting, in characters.</summary>
     public const int SettingLengthMax = 64 * 1024;
 

@@ -38,6 +38,7 @@ internal sealed class NatsLinkTransport : ILinkTransport, IAsyncDisposable
     private readonly NatsConnection?[] _connections = new NatsConnection?[2];
     private readonly CancellationTokenSource _stopping = new();
     private readonly string _nobody;
+    private readonly BulkProbe _probe;
 
     // The connection holds its subscriptions weakly: without this they would fall silent at the next collection.
     private readonly List<NatsSubscription>[] _subscriptions = [[], []];
@@ -57,6 +58,7 @@ internal sealed class NatsLinkTransport : ILinkTransport, IAsyncDisposable
         _signIn = signIn;
         _time = time;
         _nobody = "nobody." + self;
+        _probe = new BulkProbe(NatsNames.Inbox(peer, bulk: true), _nobody + ".probe", time);
         SharesBulk = sharesBulk;
     }
 
@@ -92,7 +94,9 @@ internal sealed class NatsLinkTransport : ILinkTransport, IAsyncDisposable
     private NatsSubscription Nobody(NatsConnection connection, Action<ulong> undeliverable) =>
         new(connection, _nobody + ".*", (subject, noResponders, _) =>
         {
-            if (noResponders && ulong.TryParse(subject.AsSpan(_nobody.Length + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var token))
+            if (!noResponders) return;
+            _probe.Missed();
+            if (ulong.TryParse(subject.AsSpan(_nobody.Length + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var token))
                 undeliverable(token);
         });
 
@@ -148,6 +152,7 @@ internal sealed class NatsLinkTransport : ILinkTransport, IAsyncDisposable
 
         // With the server gone a publish would hang, and be sent long after: refuse it now.
         if (connection is not { ConnectionState: NatsConnectionState.Open }) throw new NotSentException("the local nats-server is not connected");
+        if (lane == LinkLane.Bulk && !SharesBulk && !_peerSharesBulk) await _probe.WaitAsync(connection, cancellation);
         var replyTo = token == 0 ? null : string.Create(CultureInfo.InvariantCulture, $"{_nobody}.{token}");
         try
         {

@@ -1,0 +1,59 @@
+using Cheops.Proto;
+using NATS.Client.Core;
+
+namespace Cheops.Agent.Mesh.Nats;
+
+/// <summary>
+/// Waits for a link's bulk lane. Heartbeats tell of the control lane alone, and nats-server dials each lane by itself: the bulk lane may come
+/// a moment after its site is up, and a frame sent before that would end all streams of the link.
+/// </summary>
+/// <param name="inbox">Where the other site takes bulk.</param>
+/// <param name="replyTo">Where the local server tells that nobody has got a probe.</param>
+/// <param name="time">The clock.</param>
+internal sealed class BulkProbe(string inbox, string replyTo, TimeProvider time)
+{
+    // No frame: every version passes it over.
+    private static readonly byte[] Probe = [0];
+    private static readonly TimeSpan WaitMax = TimeSpan.FromMilliseconds(Bounds.BulkLaneWaitMaxMs);
+    private static readonly TimeSpan Trusted = TimeSpan.FromMilliseconds(Bounds.HeartbeatMs);
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
+
+    private volatile bool _isMissed = true;
+    private long _usedAt;
+
+    /// <summary>Nobody has got something that was sent over the link.</summary>
+    public void Missed() => _isMissed = true;
+
+    /// <summary>Completes when the lane is there, or was waited for in vain; at once while it is in use. One call at a time.</summary>
+    public async ValueTask WaitAsync(NatsConnection connection, CancellationToken cancellation)
+    {
+        var now = time.GetTimestamp();
+        if (_isMissed || time.GetElapsedTime(_usedAt, now) > Trusted)
+        {
+            try
+            {
+                using var bound = new CancellationTokenSource(WaitMax, time);
+                await ProbeAsync(connection, bound.Token).WaitAsync(WaitMax, time, cancellation);
+            }
+            catch (Exception e) when (e is NatsException or TimeoutException or OperationCanceledException or ObjectDisposedException or IOException)
+            {
+                // What becomes of the frame itself tells the link.
+            }
+        }
+
+        _usedAt = now;
+    }
+
+    // The server answers in order: that nobody is there comes before the answer to the ping.
+    private async Task ProbeAsync(NatsConnection connection, CancellationToken cancellation)
+    {
+        while (true)
+        {
+            _isMissed = false;
+            await MessageCopy.PublishAsync(connection, inbox, Probe, replyTo, cancellation);
+            await connection.PingAsync(cancellation);
+            if (!_isMissed) return;
+            await Task.Delay(Pause, time, cancellation);
+        }
+    }
+}
