@@ -4,6 +4,9 @@ using Cheops.Tests.System.Replication;
 namespace Cheops.Tests.System;
 
 /// <summary>The executable for arm64 (under qemu where this machine is of another kind) is a site like any other.</summary>
+[Collection(Busy.Name)]
+[Trait("Tier", "long")]
+[Trait("Needs", "arm64")]
 public sealed class Arm64Tests
 {
     [Fact]

@@ -3,6 +3,7 @@ using Cheops.Tests.System.Harness;
 namespace Cheops.Tests.System;
 
 /// <summary>Lists of three sites as one, through three agents: also long ones, and while a site goes away.</summary>
+[Trait("Tier", "first")]
 public sealed class JoinedListTests : IAsyncLifetime
 {
     private const int Count = 4_000;

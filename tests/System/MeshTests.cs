@@ -9,6 +9,7 @@ namespace Cheops.Tests.System;
 /// Two sites on two hosts (network namespaces, root needed), linked by nats leaf nodes with mutual TLS: cuts that nobody
 /// is told of, narrow lines, agents that are killed.
 /// </summary>
+[Trait("Needs", "root")]
 public sealed class MeshTests(ITestOutputHelper output) : IAsyncLifetime
 {
     private readonly string _directory = Places.NewDirectory();

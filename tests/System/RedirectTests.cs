@@ -6,6 +6,7 @@ namespace Cheops.Tests.System;
 /// <c>cheops redirect</c> in network namespaces: host 1 has a service and an agent, host 2 a client. Neither the service
 /// nor any client knows of the agent.
 /// </summary>
+[Trait("Needs", "root")]
 public sealed class RedirectTests : IAsyncLifetime
 {
     private const string AgentUser = "65533";

@@ -43,6 +43,7 @@ public sealed class ThreeSites : IAsyncLifetime
 }
 
 /// <summary>Scopes carried out by three agents.</summary>
+[Trait("Tier", "first")]
 public sealed class SharingTests(ThreeSites sites) : IClassFixture<ThreeSites>
 {
     private readonly Mesh _mesh = sites.Mesh;

@@ -3,6 +3,7 @@ using Cheops.Tests.System.Harness;
 namespace Cheops.Tests.System;
 
 /// <summary>Ten machines become one mesh by nine invitations, each given by another site.</summary>
+[Collection(Busy.Name)]
 public sealed class TenSitesTests() : HostsTest(10)
 {
     [Fact]

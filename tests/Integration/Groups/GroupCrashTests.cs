@@ -4,6 +4,7 @@ using Xunit.Abstractions;
 namespace Cheops.Tests.Integration.Groups;
 
 /// <summary>Three members in a process that is killed in the middle of what it does, and started again.</summary>
+[Trait("Tier", "full")]
 public sealed class GroupCrashTests(ITestOutputHelper output) : IDisposable
 {
     private const int Rounds = 12;

@@ -7,6 +7,8 @@ using Cheops.Agent.Redirection;
 namespace Cheops.Tests.Integration.Hosting;
 
 /// <summary>In a network namespace of its own (root needed), which one thread enters with its sockets.</summary>
+[Trait("Tier", "full")]
+[Trait("Needs", "root")]
 public sealed partial class OriginalDestinationTests
 {
     [Theory]

@@ -6,6 +6,7 @@ using Xunit.Abstractions;
 namespace Cheops.Tests.Integration.Store;
 
 /// <summary>The content store in a process of its own that is killed, and on a disk that is really full.</summary>
+[Trait("Tier", "full")]
 public sealed class ContentStoreCrashTests(ITestOutputHelper output) : IDisposable
 {
     private const int Rounds = 25;
@@ -48,6 +49,7 @@ public sealed class ContentStoreCrashTests(ITestOutputHelper output) : IDisposab
     }
 
     [Fact]
+    [Trait("Needs", "root")]
     public async Task A_disk_that_is_really_full_refuses_and_recovers_when_there_is_room()
     {
         var lines = await StoreProcess.RunOnSmallDiskAsync("contents-fill", _directory, "5m");

@@ -9,6 +9,8 @@ namespace Cheops.Tests.Integration.Store;
 /// A disk that takes what is written and then has no room for it, as thin and networked ones do: the sync fails, once, and the kernel goes on to show
 /// what was never written. It is a file system in an image that is larger than the disk that the image is on (root needed).
 /// </summary>
+[Trait("Tier", "full")]
+[Trait("Needs", "root")]
 public sealed class LostWriteTests : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("cheops-test-").FullName;

@@ -8,6 +8,7 @@ using Xunit.Abstractions;
 namespace Cheops.Tests.Integration.Store;
 
 /// <summary>The operation log in a process of its own that is killed, and on a disk that is really full.</summary>
+[Trait("Tier", "full")]
 public sealed class OperationLogCrashTests(ITestOutputHelper output) : IDisposable
 {
     private const int Rounds = 60;
@@ -78,6 +79,7 @@ public sealed class OperationLogCrashTests(ITestOutputHelper output) : IDisposab
     }
 
     [Fact]
+    [Trait("Needs", "root")]
     public async Task A_disk_that_is_really_full_refuses_and_recovers_when_there_is_room()
     {
         // A file system of its own, with room for two segments and a half.

@@ -7,6 +7,7 @@ using Xunit.Abstractions;
 namespace Cheops.Tests.Integration.Store;
 
 /// <summary>The replicant table in a process of its own that is killed, and on a disk that is really full.</summary>
+[Trait("Tier", "full")]
 public sealed class ReplicantTableCrashTests(ITestOutputHelper output) : IDisposable
 {
     private const int Rounds = 40;
@@ -50,6 +51,7 @@ public sealed class ReplicantTableCrashTests(ITestOutputHelper output) : IDispos
     }
 
     [Fact]
+    [Trait("Needs", "root")]
     public async Task A_disk_that_is_really_full_refuses_and_recovers_when_there_is_room()
     {
         var lines = await StoreProcess.RunOnSmallDiskAsync("table-fill", _directory, "30m");

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Cheops.Tests.System.Harness;
 
 namespace Cheops.Tests.System.Faults;
@@ -6,10 +5,8 @@ namespace Cheops.Tests.System.Faults;
 /// <summary>Processes that end without a word, and what the others then say and do.</summary>
 public sealed class CrashTests
 {
-    // A refusal that does not wait for anything; far above what it takes, far below any time-out.
-    private static readonly TimeSpan AtOnce = TimeSpan.FromSeconds(2);
-
     [Fact]
+    [Trait("Tier", "first")]
     public async Task AKilledAgentIsKnownAsDownAndComesBack()
     {
         await using var sites = await ApiSites.StartAsync(2, ApiSites.Hello);
@@ -122,10 +119,10 @@ public sealed class CrashTests
         Assert.False(answer.Json.GetProperty("retrySafe").GetBoolean());
     }
 
+    // The agent gives this reason before it sends anything. A request that waited for the site in vain gets another one.
     private static async Task RefusedAtOnceAsync(ApiSites sites)
     {
-        var started = Stopwatch.GetTimestamp();
-        (await Client.PostAsync(sites.At1, "/", "{}", "Site2")).Problem(503, "forward", true);
-        Assert.InRange(Stopwatch.GetElapsedTime(started), TimeSpan.Zero, AtOnce);
+        var problem = (await Client.PostAsync(sites.At1, "/", "{}", "Site2")).Problem(503, "forward", true);
+        Assert.StartsWith("Site2 is down: ", problem.GetProperty("detail").GetString(), StringComparison.Ordinal);
     }
 }

@@ -6,6 +6,7 @@ namespace Cheops.Tests.System.Faults;
 /// Links cut silently: three hosts as network namespaces, packets of one vanish. The services are Python's own
 /// http.server, since they must run inside the namespaces.
 /// </summary>
+[Trait("Needs", "root")]
 public sealed class CutTests
 {
     [Fact]

@@ -6,6 +6,7 @@ using Cheops.Tests.System.Harness;
 namespace Cheops.Tests.System.Faults;
 
 /// <summary>Attacks on memory: whatever is sent, how much an agent holds has a bound, and others are served meanwhile.</summary>
+[Collection(Busy.Name)]
 public sealed class ExhaustionTests
 {
     private const long Megabyte = 1024 * 1024;

@@ -5,6 +5,7 @@ using Cheops.Tests.System.Replication;
 namespace Cheops.Tests.System.Faults;
 
 /// <summary>The disk of a site that replicates is full: it refuses writes and says so, reads, and goes on by itself when there is room.</summary>
+[Trait("Needs", "root")]
 public sealed class FullDiskTests
 {
     private const int LargeSize = 400_000;

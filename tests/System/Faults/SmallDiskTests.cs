@@ -5,6 +5,8 @@ using Cheops.Tests.System.Replication;
 namespace Cheops.Tests.System.Faults;
 
 /// <summary>The operation log of a site that replicates does not fill a small disk for good: it is given back while it is written to.</summary>
+[Trait("Needs", "root")]
+[Collection(Busy.Name)]
 public sealed class SmallDiskTests
 {
     private const int DiskMiB = 48;

@@ -3,6 +3,7 @@ using Cheops.Tests.System.Harness;
 namespace Cheops.Tests.System.Faults;
 
 /// <summary>Bodies that may have to be sent again are kept past 256 KiB in files: what a full disk does to them.</summary>
+[Trait("Needs", "root")]
 public sealed class SpillTests
 {
     [Fact]

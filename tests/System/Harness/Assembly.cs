@@ -1,2 +1,5 @@
-// The tests start many processes and measure memory: one after the other.
-[assembly: CollectionBehavior(DisableTestParallelization = true)]
+// Most of these tests wait for agents that wait for each other, so several classes run at once. Those that compute are Busy.
+[assembly: CollectionBehavior(MaxParallelThreads = 6)]
+
+// Unless a test names another tier.
+[assembly: AssemblyTrait("Tier", "full")]

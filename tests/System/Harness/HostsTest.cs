@@ -4,6 +4,7 @@ namespace Cheops.Tests.System.Harness;
 
 /// <summary>Sites on hosts of their own (network namespaces, root needed), each with a service that says where it is.</summary>
 /// <param name="hosts">How many hosts there are.</param>
+[Trait("Needs", "root")]
 public abstract class HostsTest(int hosts) : IAsyncLifetime
 {
     private protected readonly string _directory = Places.NewDirectory();

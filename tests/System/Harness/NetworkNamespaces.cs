@@ -22,7 +22,9 @@ internal sealed partial class NetworkNamespaces : IAsyncDisposable
 {
     private const int CloneNewNet = 0x40000000;
 
-    private readonly string _tag = $"ch{Environment.ProcessId % 10000}{Random.Shared.Next(100, 999)}";
+    private static int Count;
+
+    private readonly string _tag = $"cheops-{Environment.ProcessId}-{Interlocked.Increment(ref Count)}";
     private readonly List<string> _made = [];
 
     private string Bridge => $"{_tag}b";

@@ -7,7 +7,8 @@ namespace Cheops.Tests.System.Harness;
 /// <summary>Where things are: the repository, the executable, what applications the tests use, addresses, directories.</summary>
 internal static class Places
 {
-    private static int Last = Random.Shared.Next(0, 50) * 200;
+    private static readonly Lazy<Socket> Reservation = new(Reserve);
+    private static int Last = -1;
 
     public static string Repository { get; } = FindRepository();
 
@@ -33,26 +34,40 @@ internal static class Places
         Environment.GetEnvironmentVariable("CHEOPS_SHARED") is { Length: > 0 } given ? given : Path.Combine(Path.GetDirectoryName(Repository)!, "shared"),
         "set CHEOPS_SHARED to the directory with apps/openstack and apps/kubernetes");
 
-    /// <summary>A loopback address that nothing of this run has used: 127.100.0.1 to 127.254.254.1.</summary>
+    /// <summary>A loopback address that no test has used: the next one of this process's network, from 127.100.1.1 on.</summary>
     public static string NewAddress()
     {
-        for (var tries = 0; tries < 1000; tries++)
+        var network = ((IPEndPoint)Reservation.Value.LocalEndPoint!).Address.GetAddressBytes()[1];
+        for (var n = Interlocked.Increment(ref Last); n < 250 * 250; n = Interlocked.Increment(ref Last))
         {
-            var n = Interlocked.Increment(ref Last);
-            var address = $"127.{100 + (n / 200 % 150)}.{1 + (n % 200)}.1";
-            using var probe = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-            try
-            {
-                probe.Bind(new IPEndPoint(IPAddress.Parse(address), 7070));
-                return address;
-            }
-            catch (SocketException)
-            {
-                // Somebody else's: the next one.
-            }
+            // An agent of a run that was killed may still have it.
+            var address = $"127.{network}.{1 + (n % 250)}.{1 + (n / 250)}";
+            using var probe = TryBind(address, listens: false);
+            if (probe is not null) return address;
         }
 
-        throw new InvalidOperationException("no loopback address is free");
+        throw new InvalidOperationException($"no address of 127.{network}.0.0/16 is free");
+    }
+
+    // Test processes run beside each other. Each has one network, for as long as it listens there.
+    private static Socket Reserve() =>
+        Enumerable.Range(100, 150).Select(network => TryBind($"127.{network}.0.1", listens: true)).FirstOrDefault(one => one is not null)
+        ?? throw new InvalidOperationException("all loopback networks from 127.100.0.0/16 on are taken");
+
+    private static Socket? TryBind(string address, bool listens)
+    {
+        var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        try
+        {
+            socket.Bind(new IPEndPoint(IPAddress.Parse(address), 7070));
+            if (listens) socket.Listen();
+            return socket;
+        }
+        catch (SocketException)
+        {
+            socket.Dispose();
+            return null;
+        }
     }
 
     public static string NewDirectory() => Directory.CreateTempSubdirectory("cheops-test-").FullName;

@@ -4,6 +4,7 @@ using Cheops.Tests.System.Harness;
 namespace Cheops.Tests.System.Replication;
 
 /// <summary>A site that is gone for long: what waits for it costs the others little, and is carried out in order when it is back.</summary>
+[Collection(Busy.Name)]
 public sealed class BacklogTests
 {
     private const int Things = 100;

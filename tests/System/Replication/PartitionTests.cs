@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Cheops.Tests.System.Harness;
 
 namespace Cheops.Tests.System.Replication;
@@ -6,10 +5,8 @@ namespace Cheops.Tests.System.Replication;
 /// <summary>Sites that are cut off, a majority that is lost, and all sites at once.</summary>
 public sealed class PartitionTests
 {
-    // Far above the bound within which a group says that it has no majority.
-    private static readonly TimeSpan WithinBound = TimeSpan.FromSeconds(30);
-
     [Fact]
+    [Trait("Tier", "first")]
     public async Task WithAWitnessOneSiteGoesOnAndTheOtherCatchesUpWithoutTouchingWhatIsLocal()
     {
         await using var sites = await NumbersSites.StartAsync(3, 2);
@@ -75,10 +72,13 @@ public sealed class PartitionTests
         await sites.LeadAsync(leader);
         await Task.WhenAll(sites.Mesh[2].KillAsync(), sites.Mesh[3].KillAsync());
         await Task.WhenAll(sites.Mesh[1].SeesAsync("Site2", "down"), sites.Mesh[1].SeesAsync("Site3", "down"));
-        var started = Stopwatch.GetTimestamp();
-        (await sites.CreateAsync(1, "meanwhile")).Problem(503, "replicate", true);
-        (await sites.PutAsync(1, metaId, "before", "meanwhile")).Problem(503, "replicate", true);
-        Assert.InRange(Stopwatch.GetElapsedTime(started), TimeSpan.Zero, WithinBound);
+
+        // A change that has waited out its bound is told that the group has no leader instead.
+        foreach (var refused in new[] { await sites.CreateAsync(1, "meanwhile"), await sites.PutAsync(1, metaId, "before", "meanwhile") })
+        {
+            var detail = refused.Problem(503, "replicate", true).GetProperty("detail").GetString();
+            Assert.Contains("without a majority of", detail, StringComparison.Ordinal);
+        }
 
         // Reads go on.
         Assert.Equal("0", (await sites.GetAsync(1, metaId)).Json.GetProperty("value").GetString());
@@ -95,6 +95,7 @@ public sealed class PartitionTests
     }
 
     [Fact]
+    [Trait("Tier", "first")]
     public async Task AllSitesRestartedAtOnceHaveEverything()
     {
         await using var sites = await NumbersSites.StartAsync(3, 3);

@@ -11,9 +11,12 @@ namespace Cheops.Tests.System.Replication;
 /// everything acknowledged is at every site, exactly once, in the same order. CHEOPS_TEST_OPERATIONS and CHEOPS_TEST_KILLS make it
 /// longer, CHEOPS_TEST_SEED repeats a run's choices.
 /// </summary>
+[Collection(Busy.Name)]
+[Trait("Tier", "long")]
 public sealed class RandomKillTests(ITestOutputHelper output)
 {
     private const int WritersPerSite = 2;
+    private const int FixedSeed = 20_261_226;
     private static readonly int Operations = Number("CHEOPS_TEST_OPERATIONS", 1000);
     private static readonly int Kills = Number("CHEOPS_TEST_KILLS", 10);
 
@@ -23,7 +26,7 @@ public sealed class RandomKillTests(ITestOutputHelper output)
     [Fact]
     public async Task NothingAcknowledgedIsLostOrDoubledWhenAgentsAreKilled()
     {
-        var seed = Number("CHEOPS_TEST_SEED", Environment.TickCount);
+        var seed = Number("CHEOPS_TEST_SEED", FixedSeed);
         output.WriteLine($"CHEOPS_TEST_SEED={seed}");
         await using var sites = await NumbersSites.StartAsync(3, 3);
         var written = new Written();

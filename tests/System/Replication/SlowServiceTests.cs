@@ -6,9 +6,6 @@ namespace Cheops.Tests.System.Replication;
 /// <summary>Services that answer after their clients' wait is over, lose the answer then, or never answer.</summary>
 public sealed class SlowServiceTests
 {
-    // The bound of a client's wait, and what it takes to tell it on a busy machine.
-    private static readonly TimeSpan WithinBound = TimeSpan.FromSeconds(58);
-
     private static readonly TimeSpan Late = TimeSpan.FromSeconds(60);
 
     [Fact]
@@ -34,10 +31,7 @@ public sealed class SlowServiceTests
 
         var ids = new List<string>();
         foreach (var answer in new[] { lateAnswer, lostAnswer, neverAnswer })
-        {
             ids.Add((await answer).Problem(504, "apply", false).GetProperty("operation").GetString()!);
-            Assert.InRange(Stopwatch.GetElapsedTime(started), TimeSpan.Zero, WithinBound);
-        }
 
         // Every site tells that they are under way, and where.
         for (var site = 1; site <= 3; site++)

@@ -13,6 +13,9 @@ namespace Cheops.Tests.System.Soak;
 /// CHEOPS_TEST_RESTS (how often all has to come to rest, default 1) and CHEOPS_TEST_SEED, which repeats a run's choices;
 /// CHEOPS_TEST_PROGRESS names a file to follow it.
 /// </summary>
+[Trait("Needs", "root")]
+[Collection(Busy.Name)]
+[Trait("Tier", "long")]
 public sealed class SoakTests(ITestOutputHelper output)
 {
     private const double DefaultMinutes = 5;
