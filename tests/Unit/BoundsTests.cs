@@ -17,4 +17,16 @@ public sealed class BoundsTests
         Assert.True(2 * Bounds.NameSearchTimeMaxMs < Bounds.ApiTimeMaxMs, "a command is still there when a search for a name was given up");
         Assert.True(Bounds.ElsewhereTimeMaxMs < Bounds.ElsewhereKeepMs, "what sites are still asked of is not forgotten");
     }
+
+    // What a regular expression takes on a client's input has no bound.
+    [Fact]
+    public void NoCodeOfOursHasRegularExpressions()
+    {
+        var ours = typeof(Agent.Transport.Channel).Assembly;
+        var parts = ours.GetReferencedAssemblies()
+            .Where(name => name.Name!.StartsWith("Cheops.", StringComparison.Ordinal)).Select(System.Reflection.Assembly.Load);
+
+        var used = parts.Append(ours).SelectMany(part => part.GetReferencedAssemblies());
+        Assert.DoesNotContain(used, name => name.Name == "System.Text.RegularExpressions");
+    }
 }
