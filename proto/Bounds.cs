@@ -949,7 +949,7 @@ public static class Bounds
     public const int JoinAnswerTimeMaxMs = 15_000;
 
     /// <summary>How often a newcomer tries the addresses of a line while the site there is not ready.</summary>
-    public const int JoinRoundsMax = 8;
+    public const int JoinRoundsMax = 16;
 
     /// <summary>Between two of these, in milliseconds.</summary>
     public const int JoinRoundPauseMs = 300;

@@ -148,18 +148,31 @@ internal static class Joining
 
     private static async Task<LeafCall> ConnectAsync(JoinLine line, X509Certificate2 certificate, TimeProvider time, CancellationToken cancellation)
     {
-        var failures = new List<LeafException>();
-        for (var round = 1; round == 1 || (round <= Bounds.JoinRoundsMax && failures.Any(one => one.Failure is LeafFailure.BrokenOff or LeafFailure.NoAgent)); round++)
+        // The server there may not listen yet, or be started again just now since another site comes or goes.
+        var failures = new OrderedDictionary<string, LeafException>();
+        string[] left = [.. line.Addresses];
+        for (var round = 1; round <= Bounds.JoinRoundsMax && left.Length > 0; round++)
         {
-            // Whoever has just invited may not listen yet.
-            if (failures.Count > 0) await Task.Delay(TimeSpan.FromMilliseconds(Bounds.JoinRoundPauseMs), time, cancellation);
-            failures.Clear();
-            if (await TryConnectAsync(line, certificate, failures, cancellation) is { } call) return call;
+            if (round > 1) await Task.Delay(TimeSpan.FromMilliseconds(Bounds.JoinRoundPauseMs), time, CancellationToken.None);
+            foreach (var address in left)
+            {
+                HostPort.TryParse(address, out var at);
+                try
+                {
+                    return await LeafCall.ConnectAsync(at.Host, at.Port, certificate, IsInviter, cancellation);
+                }
+                catch (LeafException e)
+                {
+                    failures[address] = e;
+                }
+            }
+
+            left = [.. left.Where(address => failures[address].IsTransient && !cancellation.IsCancellationRequested)];
         }
 
         // The one that came furthest says most.
-        var worst = failures.MaxBy(one => one.Failure)!;
-        var all = string.Join("; ", failures.Select(one => one.Message));
+        var worst = failures.Values.MaxBy(one => one.Failure)!;
+        var all = string.Join("; ", failures.Values.Select(one => one.Message));
         throw worst.Failure switch
         {
             LeafFailure.NotReached or LeafFailure.BrokenOff => new JoinException(
@@ -171,24 +184,8 @@ internal static class Joining
                 $"{line.Inviter} does not know the invitation any more ({all}): it was used, withdrawn or has expired long ago. Ask for a new one: cheops invite {line.Site}", isFinal: true),
             _ => new JoinException($"the agent of {line.Inviter} does not answer ({all}): is it running?", isFinal: false),
         };
-    }
 
-    private static async Task<LeafCall?> TryConnectAsync(JoinLine line, X509Certificate2 certificate, List<LeafException> failures, CancellationToken cancellation)
-    {
-        foreach (var address in line.Addresses)
-        {
-            HostPort.TryParse(address, out var at);
-            try
-            {
-                return await LeafCall.ConnectAsync(at.Host, at.Port, certificate, authority => SiteEntry.KeyOf(authority) == line.InviterKey, cancellation);
-            }
-            catch (LeafException e)
-            {
-                failures.Add(e);
-            }
-        }
-
-        return null;
+        bool IsInviter(X509Certificate2 authority) => SiteEntry.KeyOf(authority) == line.InviterKey;
     }
 
     private static void CheckClock(long there, JoinLine line, TimeProvider time, Action<string> warn)

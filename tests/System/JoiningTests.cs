@@ -33,6 +33,21 @@ public sealed class JoiningTests
         }
     }
 
+    // As it does whenever it gets a new neighbour to dial.
+    [Fact]
+    public async Task A_newcomer_gets_in_although_the_inviter_restarts_its_nats_server()
+    {
+        await using var first = new Site("Site1", Places.NewAddress());
+        await using var second = new Site("Site2", Places.NewAddress());
+        await using var firstService = await StartAsync(first);
+        await using var secondService = await StartAsync(second);
+        var line = (await first.CheopsAsync("invite", "Site2")).Succeeded().Output.TrimEnd('\n');
+
+        Daemon.Signal(first.NatsServer(), Daemon.SigKill);
+        (await second.CheopsAsync("join", line)).Succeeded();
+        await Task.WhenAll(first.SeesAsync("Site2", "up"), second.SeesAsync("Site1", "up"));
+    }
+
     private static async Task<RestService> StartAsync(Site site)
     {
         var service = new RestService(call => ApiSites.Hello(site.Name, call));

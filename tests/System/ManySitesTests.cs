@@ -50,7 +50,7 @@ public sealed class ManySitesTests : IAsyncLifetime
         for (var next = 1; next < Count; next++)
         {
             var line = (await _sites[next / 2].CheopsAsync("invite", _sites[next].Name)).Succeeded().Output.TrimEnd('\n');
-            await Wait.UntilAsync($"{_sites[next].Name} has joined", async () => (await _sites[next].CheopsAsync("join", line)).ExitCode == 0, more: Logs);
+            (await _sites[next].CheopsAsync("join", line)).Succeeded();
         }
 
         await UntilAsync("each is linked with five others", async site => (await InStateAsync(site, "up")).Length == Count - 3 && (await InStateAsync(site, "idle")).Length == 2);

@@ -30,6 +30,11 @@ internal sealed class LeafException(LeafFailure failure, string detail, Exceptio
 {
     /// <summary>What happened.</summary>
     public LeafFailure Failure { get; } = failure;
+
+    /// <summary>Whether a server that restarts fails so: it resets its connections, refuses new ones, then waits for its agent.</summary>
+    public bool IsTransient => Failure is LeafFailure.BrokenOff or LeafFailure.NoAgent
+        || (Failure == LeafFailure.NotReached && InnerException is IOException)
+        || InnerException is SocketException { SocketErrorCode: SocketError.ConnectionRefused or SocketError.ConnectionReset };
 }
 
 /// <summary>
