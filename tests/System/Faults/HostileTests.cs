@@ -39,6 +39,7 @@ public sealed class HostileTests
     }
 
     [Fact]
+    [Trait("Tier", "long")]
     public async Task BodiesThatStallOrDripAreCutWhileOthersAreServed()
     {
         var (begun, whole) = (0, 0);
