@@ -2,16 +2,18 @@ using Cheops.Tests.System.Harness;
 
 namespace Cheops.Tests.System.Applications;
 
-/// <summary>Three sites with the Kubernetes and the Helm that <c>scripts/setup-apps</c> has from conda-forge.</summary>
-public sealed class CurrentKubernetesSites : KubernetesSites
+/// <summary>Three sites with the current Kubernetes, whatever <c>KUBERNETES_VERSION</c> says: Helm 4 needs it.</summary>
+public sealed class CurrentKubernetesSites() : KubernetesSites("127.12", Current)
 {
     private protected override int Count => 3;
 
-    private protected override string Programs => Path.Combine(Places.Repository, ".work", "current-kubernetes", "bin");
+    // With its controller manager, an API server gives pods their tokens.
+    private protected override bool HasControllers => true;
 }
 
 /// <summary>Three sites as one place, with a Kubernetes of today, its controllers, and its own informers.</summary>
-[Trait("Needs", "conda-forge")]
+[Collection(WithKubernetes.Name)]
+[Trait("Needs", "kubernetes")]
 public sealed class CurrentKubernetesTests(CurrentKubernetesSites sites) : IClassFixture<CurrentKubernetesSites>
 {
     private const string All = "/@Site1+Site2+Site3";
@@ -71,7 +73,7 @@ public sealed class CurrentKubernetesTests(CurrentKubernetesSites sites) : IClas
         // With an autoscaler the chart says no number: each site has the default, and the division says so.
         (await sites.HelmAsync(1, All, "upgrade", "shop", "./shop", "-n", "chart", "--set", "autoscaling.enabled=true,serviceAccount.create=false")).Succeeded();
         await AreAsync("1 1 1", site => DirectAsync(site, "-n", "chart", "get", "deployment", "shop", "-o", "jsonpath={.spec.replicas}"));
-        await Wait.UntilAsync(
+        await Poll.UntilAsync(
             "the division is what the sites have",
             async () => (await sites.Mesh[2].CheopsAsync("replicants")).Output.Contains("spec.replicas Site1=1, Site2=1, Site3=1", StringComparison.Ordinal),
             more: sites.Mesh.Logs);
@@ -122,7 +124,7 @@ public sealed class CurrentKubernetesTests(CurrentKubernetesSites sites) : IClas
     private Task AreAsync(string expected, Func<int, Task<string>> of, int count = 3)
     {
         var seen = "";
-        return Wait.UntilAsync(
+        return Poll.UntilAsync(
             $"the sites have '{expected}'", async () => (seen = string.Join(' ', await Task.WhenAll(Three[..count].Select(of)))) == expected, TimeSpan.FromMinutes(3), () => $"they have '{seen}'\n{sites.Mesh.Logs()}");
     }
 }

@@ -24,7 +24,7 @@ public sealed partial class KubernetesReplicationTests
     private async Task<IReadOnlyList<Owned>> ComeToAsync(int site, string kind, int count, Daemon controllers)
     {
         IReadOnlyList<Owned> owned = [];
-        await Wait.UntilAsync(
+        await Poll.UntilAsync(
             $"Site{site} has {count} {kind}",
             async () => (owned = await OwnedAsync(site, kind)).Count == count,
             ControllersBegin,

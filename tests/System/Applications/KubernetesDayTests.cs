@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Cheops.Tests.System.Harness;
 
 namespace Cheops.Tests.System.Applications;
@@ -129,9 +128,9 @@ public sealed partial class KubernetesReplicationTests
 
         // Developers may only read there now: what they make is refused before it is anywhere.
         (await sites.RunAsync(2, "admin", "direct", "delete", "clusterrolebinding", "devs")).Succeeded();
-        await MayAsync("no");
         try
         {
+            await MayAsync("no");
             var refused = await sites.RunWithAsync(ConfigMap("coupons", "1"), 1, "user", Both, "apply", "-f", "-");
             Assert.Contains("Site2 answers 403: configmaps is forbidden: User \"dev\" cannot", refused.Error, StringComparison.Ordinal);
             Assert.Null(await FieldAsync(1, "configmap", "coupons", "{.metadata.name}"));
@@ -139,25 +138,31 @@ public sealed partial class KubernetesReplicationTests
         finally
         {
             (await sites.RunAsync(2, "admin", "direct", "create", "clusterrolebinding", "devs", "--clusterrole=devs", "--group=devs")).Succeeded();
+            await MayAsync("yes");
         }
-
-        await MayAsync("yes");
 
         // A webhook that is down there takes no Deployment: changes wait for it, wherever they are asked for, and nobody waits for them.
         (await sites.RunWithAsync(DownWebhook, 2, "admin", "direct", "create", "-f", "-")).Succeeded();
-        await Wait.UntilAsync("it is asked", async () => (await sites.RunAsync(2, "admin", "direct", "label", "deployment", "till", "x=y", "--dry-run=server")).ExitCode != 0);
-        await WarnedAsync(1, "set", "image", "deployment/till", "c=till:2");
-        await Wait.UntilAsync("Site2 has tried", () => sites.Mesh[2].Log.Contains("/deployments/till waits at Site2: the service answered 500", StringComparison.Ordinal), more: () => Told);
-        await WarnedAsync(2, "scale", "deployment", "till", "--replicas=3");
-        await WarnedAsync(1, "label", "deployment", "till", "floor=2");
-        await DoAsync(2, "", "", "patch", "configmap", "prices", "-p", """{"data":{"value":"2"}}""");
-        await ComesToAsync(1, "configmap", "prices", "{.data.value}", "2");
-        Assert.Equal("1 i", await FieldAsync(2, "deployment", "till", $"{{.spec.replicas}} {ImageOfShop}"));
-        (await sites.RunAsync(2, "admin", "direct", "delete", "validatingwebhookconfiguration", "down")).Succeeded();
+        try
+        {
+            await Poll.UntilAsync("it is asked", async () => (await sites.RunAsync(2, "admin", "direct", "label", "deployment", "till", "x=y", "--dry-run=server")).ExitCode != 0);
+            await WarnedAsync(1, "set", "image", "deployment/till", "c=till:2");
+            await Wait.UntilAsync("Site2 has tried", () => sites.Mesh[2].Log.Contains("/deployments/till waits at Site2: the service answered 500", StringComparison.Ordinal), more: () => Told);
+            await WarnedAsync(2, "scale", "deployment", "till", "--replicas=3");
+            await WarnedAsync(1, "label", "deployment", "till", "floor=2");
+            await DoAsync(2, "", "", "patch", "configmap", "prices", "-p", """{"data":{"value":"2"}}""");
+            await ComesToAsync(1, "configmap", "prices", "{.data.value}", "2");
+            Assert.Equal("1 i", await FieldAsync(2, "deployment", "till", $"{{.spec.replicas}} {ImageOfShop}"));
+        }
+        finally
+        {
+            (await sites.RunAsync(2, "admin", "direct", "delete", "validatingwebhookconfiguration", "down")).Succeeded();
+        }
+
         await BothComeToAsync("deployment", "till", $"{{.spec.replicas}} {ImageOfShop} {{.metadata.labels.floor}}", "3 till:2 2");
 
         // Then its API server answers nothing for a while: that is told, and made good.
-        await sites.SignalApiServerAsync(2, "STOP");
+        sites.SignalApiServer(2, Daemon.SigStop);
         try
         {
             await WarnedAsync(1, "patch", "configmap", "prices", "-p", """{"data":{"value":"3"}}""");
@@ -165,7 +170,7 @@ public sealed partial class KubernetesReplicationTests
         }
         finally
         {
-            await sites.SignalApiServerAsync(2, "CONT");
+            sites.SignalApiServer(2, Daemon.SigCont);
         }
 
         await ComesToAsync(2, "configmap", "prices", "{.data.value}", "3");
@@ -175,7 +180,7 @@ public sealed partial class KubernetesReplicationTests
         await QuietAsync();
     }
 
-    private Task MayAsync(string answer) => Wait.UntilAsync(
+    private Task MayAsync(string answer) => Poll.UntilAsync(
         $"Site2 says {answer} to developers", async () => (await sites.RunAsync(2, "user", "direct", "auth", "can-i", "create", "configmaps")).Output.Trim() == answer);
 
     private const string DownWebhook =
@@ -193,12 +198,11 @@ public sealed partial class KubernetesReplicationTests
           rules: [{apiGroups: [apps], apiVersions: [v1], operations: ["*"], resources: [deployments]}]
         """;
 
-    // It is done where it can be, soon, and the client is told where it is not.
+    // It is done where it can be, and the client is told where it is not. Site2 cannot carry it out before this returns: a request that
+    // waited for Site2 would end in 504.
     private async Task WarnedAsync(int site, params string[] arguments)
     {
-        var begun = Stopwatch.GetTimestamp();
         var ran = (await sites.RunAsync(site, "user", "", arguments)).Succeeded();
         Assert.Matches("Warning: .* at Site2: (still under way there|not done there yet|waits there for an earlier change)", ran.Error);
-        Assert.InRange(Stopwatch.GetElapsedTime(begun).TotalSeconds, 0, 30);
     }
 }

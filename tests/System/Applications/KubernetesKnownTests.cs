@@ -36,7 +36,7 @@ public sealed partial class KubernetesReplicationTests
             Daemon.Signal(frozen, Daemon.SigCont);
         }
 
-        await sites.Mesh[2].SeesAsync("Site1", "up");
+        await sites.Mesh.LinkedAsync();
         (await sites.RunAsync(2, "admin", "", "delete", "configmap", "colours")).Succeeded();
         Assert.Contains("(NotFound)", (await sites.RunAsync(1, "admin", "direct", "get", "configmap", "colours")).Error, StringComparison.Ordinal);
 

@@ -25,7 +25,7 @@ public sealed partial class KubernetesReplicationTests
             Assert.Equal($"pod/pod-{site}", own.Trim());
         }
 
-        await Wait.UntilAsync("the watch tells of both", () => watch.Log.Contains("pod-1", StringComparison.Ordinal) && watch.Log.Contains("pod-2", StringComparison.Ordinal), TimeSpan.FromSeconds(20), () => watch.Log);
+        await Wait.UntilAsync("the watch tells of both", () => watch.Log.Contains("pod-1", StringComparison.Ordinal) && watch.Log.Contains("pod-2", StringComparison.Ordinal), more: () => watch.Log);
         var taken = await sites.RunWithAsync(Pod("pod-2"), 1, "admin", "", "-n", "shop", "create", "-f", "-");
         Assert.Contains("(AlreadyExists)", taken.Error, StringComparison.Ordinal);
         (await sites.RunAsync(1, "admin", "", "-n", "shop", "label", "pod", "pod-2", "seen=1")).Succeeded();
@@ -33,7 +33,7 @@ public sealed partial class KubernetesReplicationTests
 
         // Cut off, each goes on with what it has; what both have made then is shown twice.
         var frozen = sites.Mesh[2].NatsServer();
-        (await Commands.ShellAsync($"kill -STOP {frozen}")).Succeeded();
+        Daemon.Signal(frozen, Daemon.SigStop);
         try
         {
             await sites.Mesh[1].SeesAsync("Site2", "down");
@@ -43,10 +43,10 @@ public sealed partial class KubernetesReplicationTests
         }
         finally
         {
-            (await Commands.ShellAsync($"kill -CONT {frozen}")).Succeeded();
+            Daemon.Signal(frozen, Daemon.SigCont);
         }
 
-        await sites.Mesh[1].SeesAsync("Site2", "up");
+        await sites.Mesh.LinkedAsync();
         Assert.Matches(@"pod-1 .* Site1\s+pod-2 .* Site1\s+pod-2 .* Site2\s+$", (await sites.RunAsync(1, "admin", "", "-n", "shop", "get", "pods")).Succeeded().Output);
     }
 }

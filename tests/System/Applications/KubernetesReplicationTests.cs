@@ -3,24 +3,13 @@ using Cheops.Tests.System.Harness;
 
 namespace Cheops.Tests.System.Applications;
 
-/// <summary>Two sites with Kubernetes, and a third that is their witness.</summary>
-public sealed class KubernetesSitesWithWitness : KubernetesSites
-{
-    private protected override Site[] Further
-    {
-        get
-        {
-            var witness = new Site("Site3", "127.0.3.1");
-            witness.Services.Add(new FrontedService("nothing", "http://127.0.3.1:9", 18080));
-            return [witness];
-        }
-    }
-}
-
 /// <summary>
 /// kubectl, unchanged, makes and changes resources at two sites at once: the thesis' Table 9.1, and what it left open.
 /// </summary>
-public sealed partial class KubernetesReplicationTests(KubernetesSitesWithWitness sites) : IClassFixture<KubernetesSitesWithWitness>
+[Collection(WithKubernetes.Name)]
+[Trait("Needs", "kubernetes")]
+[Trait("Covers", "kubernetes-versions")]
+public sealed partial class KubernetesReplicationTests(KubernetesSitesWithWitness sites) : IAsyncLifetime
 {
     private const string Both = "/@Site1&Site2";
 
@@ -38,6 +27,10 @@ public sealed partial class KubernetesReplicationTests(KubernetesSitesWithWitnes
     private string Told =>
         $"{sites.Mesh.Logs()}\n{string.Join("\n", sites.Mesh.Sites.Select(site => Api.GetStringAsync($"{site.ApiUrl}/_cheops/v1/operations?all=1").GetAwaiter().GetResult()))}";
 
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public Task DisposeAsync() => sites.RestoreAsync();
+
     // As the site itself has it, asked without Cheops.
     private async Task<string?> FieldAsync(int site, string kind, string name, string path)
     {
@@ -45,12 +38,12 @@ public sealed partial class KubernetesReplicationTests(KubernetesSitesWithWitnes
         return ran.ExitCode == 0 ? ran.Output : null;
     }
 
-    private Task ComesToAsync(int site, string kind, string name, string path, string? wanted) => Wait.UntilAsync(
+    private Task ComesToAsync(int site, string kind, string name, string path, string? wanted) => Poll.UntilAsync(
         $"{kind} {name} at Site{site} has {path} = {wanted ?? "nothing, being gone"}",
         async () => await FieldAsync(site, kind, name, path) == wanted,
         more: () => Told);
 
-    private async Task QuietAsync(int site = 1) => await Wait.UntilAsync(
+    private async Task QuietAsync(int site = 1) => await Poll.UntilAsync(
         $"no operation is open at Site{site}",
         async () =>
         {
@@ -133,7 +126,13 @@ public sealed partial class KubernetesReplicationTests(KubernetesSitesWithWitnes
         // What it has become since is made anew where it was deleted, and is one replicant again.
         (await sites.Mesh[1].CheopsAsync("replicants", "add-site", path, "Site2")).Succeeded();
         await ComesToAsync(2, kind, "mover", "{.metadata.labels.while}", "away");
-        if (kind == "job") Assert.Equal(await FieldAsync(2, kind, "mover", "{.metadata.uid}"), await FieldAsync(2, kind, "mover", "{.spec.selector.matchLabels.controller-uid}"));
+        if (kind == "job")
+        {
+            var label = sites.IsOldest ? "controller-uid" : @"batch\.kubernetes\.io/controller-uid";
+            var selected = await FieldAsync(2, kind, "mover", $"{{.spec.selector.matchLabels.{label}}}");
+            Assert.Equal(await FieldAsync(2, kind, "mover", "{.metadata.uid}"), selected);
+        }
+
         if (kind == "pvc") Assert.Equal(("of-site1", ""), (await FieldAsync(1, kind, "mover", "{.spec.volumeName}"), await FieldAsync(2, kind, "mover", "{.spec.volumeName}")));
         (await sites.RunAsync(2, "user", "", "label", kind, "mover", "by=Site2")).Succeeded();
         await ComesToAsync(1, kind, "mover", "{.metadata.labels.by}", "Site2");
@@ -149,7 +148,7 @@ public sealed partial class KubernetesReplicationTests(KubernetesSitesWithWitnes
     {
         if (kind is "job" or "pvc")
         {
-            await Wait.UntilAsync($"{kind} {name} at Site{site} is being deleted", async () => await FieldAsync(site, kind, name, "{.metadata.deletionTimestamp}") != "", more: () => Told);
+            await Poll.UntilAsync($"{kind} {name} at Site{site} is being deleted", async () => await FieldAsync(site, kind, name, "{.metadata.deletionTimestamp}") != "", more: () => Told);
             await sites.RunAsync(site, "admin", "direct", "patch", kind, name, "--type=merge", "-p", """{"metadata":{"finalizers":null}}""");
         }
 
@@ -214,10 +213,10 @@ public sealed partial class KubernetesReplicationTests(KubernetesSitesWithWitnes
         // Frozen, its nats-server lets nothing in or out, and nobody is told.
         IReadOnlyDictionary<string, string>[] local = [];
         var frozen = sites.Mesh[2].NatsServer();
-        (await Commands.ShellAsync($"kill -STOP {frozen}")).Succeeded();
+        Daemon.Signal(frozen, Daemon.SigStop);
         try
         {
-            await sites.Mesh[1].SeesAsync("Site2", "down");
+            await Task.WhenAll(sites.Mesh[1].SeesAsync("Site2", "down"), sites.Mesh[2].SeesAsync("Site1", "down"));
             (await sites.RunWithAsync(ConfigMap("shared", "during"), 1, "user", "", "apply", "-f", "-")).Succeeded();
             (await sites.RunWithAsync(ConfigMap("meanwhile", "new"), 1, "user", Both, "create", "-f", "-")).Succeeded();
             Assert.Equal("before", await FieldAsync(2, "configmap", "shared", "{.data.value}"));
@@ -236,7 +235,7 @@ public sealed partial class KubernetesReplicationTests(KubernetesSitesWithWitnes
         }
         finally
         {
-            (await Commands.ShellAsync($"kill -CONT {frozen}")).Succeeded();
+            Daemon.Signal(frozen, Daemon.SigCont);
         }
 
         await ComesToAsync(2, "configmap", "shared", "{.data.value}", "during");
@@ -264,7 +263,7 @@ public sealed partial class KubernetesReplicationTests(KubernetesSitesWithWitnes
     private async Task<(string Status, IReadOnlyDictionary<string, string> Fields)> CurlAsync(int site, string method, string name)
     {
         var user = $"--cacert '{sites.Pki(site, "ca.crt")}' --cert '{sites.Pki(site, "dev.crt")}' --key '{sites.Pki(site, "dev.key")}'";
-        var ran = (await Commands.ShellAsync($"curl -sS -m 40 -X {method} {user} -D - -o /dev/null 'https://127.0.{site}.1:16443/api/v1/namespaces/default/configmaps/{name}'")).Succeeded();
+        var ran = (await Commands.ShellAsync($"curl -sS -m 40 -X {method} {user} -D - -o /dev/null '{sites.UrlOf(site)}/api/v1/namespaces/default/configmaps/{name}'")).Succeeded();
         var lines = ran.Output.Split("\r\n", StringSplitOptions.RemoveEmptyEntries);
         return (lines[0].Split(' ')[1], lines[1..].Select(line => line.Split(": ", 2)).ToDictionary(field => field[0], field => field[1]));
     }

@@ -46,7 +46,7 @@ public sealed partial class KubernetesReplicationTests
             await File.WriteAllBytesAsync(file, body);
             var user = $"--cacert '{sites.Pki(1, "ca.crt")}' --cert '{sites.Pki(1, "dev.crt")}' --key '{sites.Pki(1, "dev.key")}'";
             return (await Commands.ShellAsync(
-                $"curl -sS -m 30 {user} -H 'Content-Type: application/vnd.kubernetes.protobuf' -H 'Accept: application/json' --data-binary '@{file}' 'https://127.0.1.1:16443/@Site1&Site2{target}'"))
+                $"curl -sS -m 30 {user} -H 'Content-Type: application/vnd.kubernetes.protobuf' -H 'Accept: application/json' --data-binary '@{file}' '{sites.UrlOf(1)}/@Site1&Site2{target}'"))
                 .Succeeded().Output;
         }
         finally
@@ -89,7 +89,7 @@ public sealed partial class KubernetesReplicationTests
     }
 
     private string Typed(string below) =>
-        $"curl --fail-with-body -sS -m 30 --cacert '{sites.Pki(1, "ca.crt")}' --cert '{sites.Pki(1, "dev.crt")}' --key '{sites.Pki(1, "dev.key")}' 'https://127.0.1.1:16443/api/v1/namespaces/default/configmaps{below}'";
+        $"curl --fail-with-body -sS -m 30 --cacert '{sites.Pki(1, "ca.crt")}' --cert '{sites.Pki(1, "dev.crt")}' --key '{sites.Pki(1, "dev.key")}' '{sites.UrlOf(1)}/api/v1/namespaces/default/configmaps{below}'";
 
     [Fact]
     public async Task AProtobufCreateIsAtBothSites()
@@ -128,7 +128,7 @@ public sealed partial class KubernetesReplicationTests
         var quota = """{"apiVersion":"v1","kind":"ResourceQuota","metadata":{"name":"none"},"spec":{"hard":{"secrets":"0"}},"status":{"hard":{"secrets":"0"},"used":{"secrets":"0"}}}""";
         (await sites.RunWithAsync(quota, 1, "admin", "direct", "replace", "--raw", "/api/v1/namespaces/limited/resourcequotas/none/status", "-f", "-")).Succeeded();
         Ran refused = default!;
-        await Wait.UntilAsync(
+        await Poll.UntilAsync(
             "the quota is known to the API server",
             async () =>
             {
@@ -167,7 +167,7 @@ public sealed partial class KubernetesReplicationTests
             """;
         (await sites.RunWithAsync(definition, 1, "admin", Both, "create", "-f", "-")).Succeeded();
         await AtBothAsync("customresourcedefinition", "things.example.com");
-        await Wait.UntilAsync("Site1 serves the kind", async () => (await sites.RunAsync(1, "admin", "direct", "get", "--raw", "/apis")).Output.Contains("example.com", StringComparison.Ordinal));
+        await Poll.UntilAsync("Site1 serves the kind", async () => (await sites.RunAsync(1, "admin", "direct", "get", "--raw", "/apis")).Output.Contains("example.com", StringComparison.Ordinal));
         var thing = """{"apiVersion":"example.com/v1","kind":"Thing","metadata":{"name":"one"},"size":3}""";
         (await sites.RunWithAsync(thing, 1, "admin", Both, "create", "--validate=false", "-f", "-")).Succeeded();
         foreach (var site in (int[])[1, 2]) await ComesToAsync(site, "things.example.com", "one", "{.size}", "3");
@@ -203,7 +203,8 @@ public sealed partial class KubernetesReplicationTests
         await AtBothAsync("pod", "kept");
         await QuietAsync();
         (await sites.RunAsync(2, "user", "", "delete", "pod", "kept", "--dry-run=server")).Succeeded();
-        var eviction = """{"apiVersion":"policy/v1beta1","kind":"Eviction","metadata":{"name":"kept","namespace":"default"}}""";
+        var policy = sites.IsOldest ? "policy/v1beta1" : "policy/v1";
+        var eviction = $$$"""{"apiVersion":"{{{policy}}}","kind":"Eviction","metadata":{"name":"kept","namespace":"default"}}""";
         var refused = await sites.RunWithAsync(eviction, 1, "admin", "", "create", "--raw", "/api/v1/namespaces/default/pods/kept/eviction", "-f", "-");
         Assert.NotEqual(0, refused.ExitCode);
 

@@ -5,10 +5,16 @@ namespace Cheops.Tests.System.Applications;
 /// <summary>
 /// Two sites, or more, with a real Kubernetes API each, every site with certificate authorities and users of its own, linked with mutual TLS.
 /// </summary>
-public class KubernetesSites : IAsyncLifetime
+/// <param name="prefix">Site K is at <c>PREFIX.K.1</c>: each fixture has its own, so that it can run beside any other.</param>
+/// <param name="version">The version of Kubernetes, of those that <c>scripts/setup-apps</c> installs.</param>
+public abstract class KubernetesSites(string prefix, string version) : IAsyncLifetime
 {
+    private protected const string Current = "1.34";
+    private protected const string Oldest = "1.20";
+
     private readonly string _state = Places.NewDirectory();
     private Application _application = null!;
+    private bool _stopped;
 
     internal Mesh Mesh { get; private set; } = null!;
 
@@ -18,21 +24,24 @@ public class KubernetesSites : IAsyncLifetime
     /// <summary>How many sites have Kubernetes.</summary>
     private protected virtual int Count => 2;
 
-    /// <summary>The directory with the programs of another Kubernetes than that of the shared applications; null for that one.</summary>
-    private protected virtual string? Programs => null;
+    /// <summary>Whether each site has all its controllers, which reach its API server directly.</summary>
+    private protected virtual bool HasControllers => false;
+
+    /// <summary>Whether it is the oldest Kubernetes that the manual names.</summary>
+    internal bool IsOldest => version == Oldest;
+
+    private string Programs => Path.Combine(Application.Cache, $"kubernetes-{version}", "bin");
 
     public async Task InitializeAsync()
     {
-        var assets = Programs ?? await UnpackAsync("kube-apiserver");
         _application = new Application(
-            Path.Combine(Places.Shared, "apps", "kubernetes", "kube-sites.sh"),
+            Application.Script("kubernetes", "kube-sites.sh"),
             new Dictionary<string, string>
             {
                 ["KUBE_SITES_DIR"] = _state,
-                ["KUBEBUILDER_ASSETS"] = assets,
-
-                // With its controller manager, an API server gives pods their tokens.
-                ["KUBE_SITES_NO_KCM"] = Programs is null ? "1" : "",
+                ["KUBE_SITES_PREFIX"] = prefix,
+                ["KUBEBUILDER_ASSETS"] = Programs,
+                ["KUBE_SITES_NO_KCM"] = HasControllers ? "" : "1",
                 ["KUBE_SITES_TIMEOUT"] = "300",
                 ["HOME"] = _state,
             });
@@ -51,14 +60,19 @@ public class KubernetesSites : IAsyncLifetime
         }
     }
 
+    internal string AddressOf(int site) => $"{prefix}.{site}.1";
+
+    /// <summary>Where clients reach a site's API server through its agent.</summary>
+    internal string UrlOf(int site) => $"https://{AddressOf(site)}:16443";
+
     /// <summary>A file of a site's certificates, such as <c>ca.crt</c>.</summary>
     internal string Pki(int site, string file) => Path.Combine(_state, $"site-{site}", "pki", file);
 
     /// <summary>The line that runs kubectl as a site's user through its agent; <paramref name="scope"/> is a path prefix or empty.</summary>
     internal string[] Kubectl(int site, string user, string scope, params string[] arguments) =>
     [
-        Path.Combine(Programs ?? "", "kubectl"), "--kubeconfig", Path.Combine(_state, $"site-{site}", $"{user}.kubeconfig"), "--cache-dir", Path.Combine(_state, "cache", scope.Trim('/', '@')),
-        .. scope == "direct" ? [] : new[] { "--server", $"https://127.0.{site}.1:16443{scope}" },
+        Path.Combine(Programs, "kubectl"), "--kubeconfig", Path.Combine(_state, $"site-{site}", $"{user}.kubeconfig"), "--cache-dir", Path.Combine(_state, "cache", scope.Trim('/', '@')),
+        .. scope == "direct" ? [] : new[] { "--server", UrlOf(site) + scope },
         .. arguments,
     ];
 
@@ -70,20 +84,33 @@ public class KubernetesSites : IAsyncLifetime
 
     /// <summary>Runs Helm as a site's administrator through its agent, in a directory of the sites' own.</summary>
     internal Task<Ran> HelmAsync(int site, string scope, params string[] arguments) => Commands.RunAsync(
-        ["env", "-C", _state, Path.Combine(Programs ?? "", "helm"), "--kubeconfig", $"site-{site}/admin.kubeconfig", "--kube-apiserver", $"https://127.0.{site}.1:16443{scope}", .. arguments],
+        ["env", "-C", _state, Path.Combine(Programs, "helm"), "--kubeconfig", $"site-{site}/admin.kubeconfig", "--kube-apiserver", UrlOf(site) + scope, .. arguments],
         new Dictionary<string, string> { ["HOME"] = _state },
         TimeSpan.FromMinutes(3));
 
     /// <summary>Ends a site's API server as a crash would.</summary>
-    internal Task StopApiServerAsync(int site) =>
-        Commands.ShellAsync($"read -r pid _ <'{Path.Combine(_state, $"site-{site}", "run", "kube-apiserver.pid")}'; kill -KILL \"$pid\"; while kill -0 \"$pid\" 2>/dev/null; do sleep 0.05; done");
+    internal Task StopApiServerAsync(int site)
+    {
+        _stopped = true;
+        return Application.EndAsync(PidFileOf(site), Daemon.SigKill);
+    }
 
-    /// <summary>Has a site's API server stop answering ("STOP"), or go on ("CONT").</summary>
-    internal async Task SignalApiServerAsync(int site, string signal) =>
-        (await Commands.ShellAsync($"read -r pid _ <'{Path.Combine(_state, $"site-{site}", "run", "kube-apiserver.pid")}'; kill -{signal} \"$pid\"")).Succeeded();
+    /// <summary>Has a site's API server stop answering, or go on.</summary>
+    internal void SignalApiServer(int site, int signal) => Daemon.Signal(Application.PidIn(PidFileOf(site)), signal);
 
     /// <summary>Starts the API servers that do not run.</summary>
-    internal Task StartApiServersAsync() => _application.RunAsync(TimeSpan.FromMinutes(3), "up", $"{Count}");
+    internal async Task StartApiServersAsync()
+    {
+        await _application.RunAsync(TimeSpan.FromMinutes(6), "up", $"{Count}");
+        _stopped = false;
+    }
+
+    /// <summary>Starts what a test has ended, and waits for all links: however that test went, the next one finds whole sites.</summary>
+    internal async Task RestoreAsync()
+    {
+        if (_stopped) await StartApiServersAsync();
+        await Application.RestoreAsync(Mesh);
+    }
 
     /// <summary>
     /// Starts the controllers of a site that make ReplicaSets and Pods of Deployments, and remove what nothing owns any more. They reach
@@ -98,18 +125,24 @@ public class KubernetesSites : IAsyncLifetime
         await File.WriteAllTextAsync(config, direct.Replace(":6443", ":16443", StringComparison.Ordinal));
         return Daemon.Start(
             [
-                Path.Combine(await UnpackAsync("kube-controller-manager"), "kube-controller-manager"), "--kubeconfig", config, "--leader-elect=false", "--port=0", "--secure-port=0",
+                Path.Combine(Programs, "kube-controller-manager"), "--kubeconfig", config, "--leader-elect=false", "--secure-port=0",
                 "--controllers=deployment,replicaset,garbagecollector",
+
+                // The old one would also open a port on every address.
+                .. IsOldest ? (string[])["--port=0"] : [],
             ],
             new Dictionary<string, string> { ["HOME"] = _state });
     }
 
     /// <summary>Starts what lets a site's pods run, as far as its API server can tell.</summary>
     internal Daemon StartNode(int site) => Daemon.Start(
-        ["bash", Path.Combine(Places.Shared, "apps", "kubernetes", "fake-node.sh"), Path.Combine(_state, $"site-{site}", "admin.kubeconfig")], new Dictionary<string, string> { ["HOME"] = _state });
+        ["bash", Application.Script("kubernetes", "fake-node.sh"), Path.Combine(_state, $"site-{site}", "admin.kubeconfig")],
+        new Dictionary<string, string> { ["HOME"] = _state, ["TMPDIR"] = _state, ["KUBECTL"] = Path.Combine(Programs, "kubectl") });
 
     public async Task DisposeAsync()
     {
+        // xunit also disposes of a fixture that has failed to start, and has cleared up already.
+        if (!Directory.Exists(_state)) return;
         if (Mesh is not null) await Mesh.DisposeAsync();
         await _application.DisposeAsync();
         Directory.Delete(_state, recursive: true);
@@ -117,7 +150,7 @@ public class KubernetesSites : IAsyncLifetime
 
     private Site SiteOf(int number)
     {
-        var site = new Site($"Site{number}", $"127.0.{number}.1");
+        var site = new Site($"Site{number}", AddressOf(number));
         site.Services.Add(new FrontedService("kube", $"https://{site.Address}:6443", 16443));
         site.Settings["CHEOPS_PROFILES"] = "kubernetes";
         site.Settings["CHEOPS_TLS_CERT"] = Pki(number, "apiserver.crt");
@@ -129,15 +162,21 @@ public class KubernetesSites : IAsyncLifetime
         return site;
     }
 
-    // The binaries are large: unpacked once, and used again by later runs.
-    private static async Task<string> UnpackAsync(string name)
+    private string PidFileOf(int site) => Path.Combine(_state, $"site-{site}", "run", "kube-apiserver.pid");
+}
+
+/// <summary>Two sites with the Kubernetes that <c>KUBERNETES_VERSION</c> names, and a third that is their witness.</summary>
+public sealed class KubernetesSitesWithWitness() : KubernetesSites(Wanted == Oldest ? "127.11" : "127.10", Wanted)
+{
+    private static string Wanted => Application.Variable("KUBERNETES_VERSION") ?? Current;
+
+    private protected override Site[] Further
     {
-        var assets = Path.Combine(Places.Repository, ".work", "kubernetes");
-        Directory.CreateDirectory(assets);
-        var binary = Path.Combine(assets, name);
-        if (File.Exists(binary)) return assets;
-        var packed = Path.Combine(Places.Shared, "apps", "kubernetes", $"{name}.xz");
-        (await Commands.ShellAsync($"xz -dc '{packed}' >'{binary}.new' && chmod +x '{binary}.new' && mv '{binary}.new' '{binary}'", most: TimeSpan.FromMinutes(3))).Succeeded();
-        return assets;
+        get
+        {
+            var witness = new Site("Site3", AddressOf(3));
+            witness.Services.Add(new FrontedService("nothing", $"http://{witness.Address}:9", 18080));
+            return [witness];
+        }
     }
 }

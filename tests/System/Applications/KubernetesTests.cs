@@ -3,7 +3,10 @@ using Cheops.Tests.System.Harness;
 namespace Cheops.Tests.System.Applications;
 
 /// <summary>kubectl, unchanged, at Site1: its agent takes it to either site by a path prefix in the server's URL.</summary>
-public sealed class KubernetesTests(KubernetesSites sites) : IClassFixture<KubernetesSites>
+[Collection(WithKubernetes.Name)]
+[Trait("Needs", "kubernetes")]
+[Trait("Covers", "kubernetes-versions")]
+public sealed class KubernetesTests(KubernetesSitesWithWitness sites)
 {
     private const string Here = "";
     private const string There = "/@Site2";
@@ -45,7 +48,7 @@ public sealed class KubernetesTests(KubernetesSites sites) : IClassFixture<Kuber
         {
             var name = $"watched-{site}-{i}";
             (await sites.RunWithAsync(Pod(name), site, "admin", "direct", "create", "-f", "-")).Succeeded();
-            await Wait.UntilAsync($"the watch tells of {name}", () => watch.Log.Contains(name, StringComparison.Ordinal), TimeSpan.FromSeconds(20), () => watch.Log);
+            await Wait.UntilAsync($"the watch tells of {name}", () => watch.Log.Contains(name, StringComparison.Ordinal), more: () => watch.Log);
             Assert.False(watch.HasExited);
         }
     }
@@ -126,6 +129,6 @@ public sealed class KubernetesTests(KubernetesSites sites) : IClassFixture<Kuber
 
     // Status and body.
     private async Task<string> CurlAsync(int site, string path, params string[] arguments) => (await Commands.RunAsync(
-        ["curl", "-sS", "-m", "30", "--cacert", sites.Pki(site, "ca.crt"), "-w", "\n%{http_code}", .. arguments, $"https://127.0.{site}.1:16443{path}"]))
+        ["curl", "-sS", "-m", "30", "--cacert", sites.Pki(site, "ca.crt"), "-w", "\n%{http_code}", .. arguments, sites.UrlOf(site) + path]))
         .Succeeded().Output.Split('\n').Reverse().Aggregate((status, line) => $"{status} {line}");
 }

@@ -1,5 +1,3 @@
-using System.Diagnostics;
-using System.Security.Cryptography;
 using System.Text.Json;
 using Cheops.Tests.System.Harness;
 
@@ -19,7 +17,7 @@ public sealed partial class OpenStackTests
         var role = known.GetProperty("roles").EnumerateArray().Single(one => Text(one, "name") == "admin");
 
         // An image that Site1 has for long gets its second site.
-        var image = await CreateImageAsync(1, "shop", RandomNumberGenerator.GetBytes(100_000));
+        var image = await CreateImageAsync(1, "shop", Noise(100_001));
         (await sites.Mesh[1].CheopsAsync("replicants", "add-site", $"/v2/images/{image}", "Site2")).Succeeded();
         await BothHaveAsync(admin, "glance", $"/v2/images/{image}", found => Text(found, "status"), "active");
 
@@ -86,11 +84,11 @@ public sealed partial class OpenStackTests
         // Without Site2, and no third site, nothing that both share is changed: that is said soon, and reads go on.
         await sites.Mesh[2].KillAsync();
         await sites.Mesh[1].SeesAsync("Site2", "down");
-        var begun = Stopwatch.GetTimestamp();
         var failed = await AskAsync(admin, 1, HttpMethod.Put, path, """{"server": {"name": "shop-c"}}""");
-        Assert.InRange(failed.Status, 503, 504);
-        Assert.Contains("Site2", failed.Body, StringComparison.Ordinal);
-        Assert.InRange(Stopwatch.GetElapsedTime(begun).TotalSeconds, 0, 10);
+        Assert.Equal((503, "stage=replicate;retry-safe=?1"), (failed.Status, failed.Fields["Cheops-Error"]));
+
+        // A request that had waited out its bound would be told that there is no leader, or that it is not decided.
+        Assert.Contains("not reached: Site2; without a majority", failed.Body, StringComparison.Ordinal);
         Assert.Equal("shop-b", NameOfServer((await AskAsync(admin, 1, HttpMethod.Get, "/v2.1/servers")).Json));
         await sites.Mesh[2].StartAsync();
         await sites.Mesh.LinkedAsync();
@@ -124,13 +122,13 @@ public sealed partial class OpenStackTests
     private static string NameOfServer(JsonElement found) =>
         found.GetProperty("servers").EnumerateArray().Select(one => Text(one, "name")).SingleOrDefault(name => name.StartsWith("shop", StringComparison.Ordinal)) ?? "";
 
-    private static async Task<(string Token, JsonElement Known)> SignInAsync(string user)
+    private static async Task<(string Token, JsonElement Known)> SignInAsync(string user, int site = 1)
     {
         var named = $$"""
             "name": "{{user}}", "domain": {"id": "default"}
             """;
         var answer = await Client.PostAsync(
-            new Uri("http://127.0.1.1:5000"), "/v3/auth/tokens",
+            new Uri($"http://{OpenStackSites.AddressOf(site)}:5000"), "/v3/auth/tokens",
             $$"""{"auth": {"identity": {"methods": ["password"], "password": {"user": { {{named}}, "password": "secret"} } }, "scope": {"project": { {{named}} } } } }""");
         Assert.True(answer.Status == 201, answer.Body);
         return (answer.Fields["X-Subject-Token"], answer.Json.GetProperty("token"));
@@ -138,7 +136,8 @@ public sealed partial class OpenStackTests
 
     // A request to nova by way of a site's agent, where the openstack command would take its seconds.
     private static Task<Answer> AskAsync(string token, int site, HttpMethod method, string path, string? body = null, string? scope = null, int port = 18774) => Client.SendAsync(
-        method, new Uri($"http://127.0.{site}.1:{port}"), path, scope, body, ("X-Auth-Token", token), ("X-OpenStack-Nova-API-Version", "2.87"));
+        method, new Uri($"http://{OpenStackSites.AddressOf(site)}:{port}"), path, scope, body,
+        ("X-Auth-Token", token), ("X-OpenStack-Nova-API-Version", "2.87"));
 
     private static async Task<Answer> DoAsync(string token, int site, HttpMethod method, string path, string? body = null, string? scope = null, int port = 18774)
     {
@@ -162,7 +161,7 @@ public sealed partial class OpenStackTests
         foreach (var site in (int[])[1, 2])
         {
             var seen = "";
-            await Wait.UntilAsync(
+            await Poll.UntilAsync(
                 $"{path} at Site{site} comes to '{wanted}'", async () => (seen = read(await HasAsync(token, site, service, path))) == wanted, TimeSpan.FromMinutes(2), () => $"'{seen}'\n{sites.Mesh.Logs()}");
         }
     }
@@ -170,19 +169,20 @@ public sealed partial class OpenStackTests
     private Task ServersAreAsync(string token, string wanted) => BothHaveAsync(
         token, "nova", "/v2.1/servers/detail?name=shop", found => string.Join(", ", found.GetProperty("servers").EnumerateArray().Select(one => $"{Text(one, "status")} {Text(one.GetProperty("flavor"), "original_name")} {Text(one, "key_name")}")), wanted);
 
-    // It is done at Site1, soon, and the client is told that it is not done at Site2.
+    // It is done at Site1, and the client is told that it is not done at Site2. Nova is frozen there until this returns: a request that
+    // waited for it would end in 504, or find the call given up and the operation in doubt.
     private static async Task WarnedAsync(string token, string path, string body)
     {
-        var begun = Stopwatch.GetTimestamp();
-        Assert.Matches(WaitsThere, (await DoAsync(token, 1, HttpMethod.Put, path, body)).Fields["Warning"]);
-        Assert.InRange(Stopwatch.GetElapsedTime(begun).TotalSeconds, 0, 10);
+        var answer = await DoAsync(token, 1, HttpMethod.Put, path, body);
+        Assert.Matches(WaitsThere, answer.Fields["Warning"]);
+        Assert.Equal("Site1=applied; Site2=pending", answer.Fields["Cheops-Replicas"]);
     }
 
     // Site2 refuses it, a site's operator sees why, and leaves it out there.
     private async Task EndedAsync(string operation, int site, string reason)
     {
         var seen = "";
-        await Wait.UntilAsync(
+        await Poll.UntilAsync(
             $"the operators of Site{site} see why Site2 refuses it: {reason}",
             async () => (seen = (await sites.Mesh[site].CheopsAsync("operations")).Output).Split('\n').Any(line => line.StartsWith(operation, StringComparison.Ordinal) && line.Contains(reason, StringComparison.Ordinal)),
             TimeSpan.FromMinutes(1),

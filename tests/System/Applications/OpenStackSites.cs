@@ -1,4 +1,3 @@
-using System.Globalization;
 using Cheops.Tests.System.Harness;
 
 namespace Cheops.Tests.System.Applications;
@@ -9,23 +8,33 @@ namespace Cheops.Tests.System.Applications;
 /// </summary>
 public sealed class OpenStackSites : IAsyncLifetime
 {
+    // No other fixture has these addresses, so that it can run beside any.
+    private const string Prefix = "127.20";
+
     private static readonly (string Name, int Port)[] Services = [("keystone", 5000), ("glance", 9292), ("placement", 8778), ("nova", 8774)];
 
     private readonly string _state = Places.NewDirectory();
     private readonly Dictionary<int, Dictionary<string, string>> _clients = [];
     private Application _application = null!;
+    private bool _stopped;
 
     internal Mesh Mesh { get; private set; } = null!;
 
     public async Task InitializeAsync()
     {
         _application = new Application(
-            Path.Combine(Places.Shared, "apps", "openstack", "openstack-sites.sh"),
-            new Dictionary<string, string> { ["OPENSTACK_SITES_DIR"] = _state, ["OPENSTACK_SITES_TIMEOUT"] = "400", ["HOME"] = _state, ["OS_DEFAULT__ALLOW_RESIZE_TO_SAME_HOST"] = "true" });
+            Application.Script("openstack", "openstack-sites.sh"),
+            new Dictionary<string, string>
+            {
+                ["OPENSTACK_SITES_DIR"] = _state,
+                ["OPENSTACK_SITES_PREFIX"] = Prefix,
+                ["OPENSTACK_SITES_CACHE"] = Application.Cache,
+                ["OPENSTACK_SITES_TIMEOUT"] = "400",
+                ["HOME"] = _state,
+                ["OS_DEFAULT__ALLOW_RESIZE_TO_SAME_HOST"] = "true",
+            });
         try
         {
-            await _application.RunAsync(TimeSpan.FromMinutes(12), "install");
-
             // The agents first: nova becomes ready only when glance and keystone answer at the addresses of the catalog.
             foreach (var number in (int[])[1, 2]) WriteCredential(number, "wrong");
             Mesh = await Mesh.StartAsync([SiteOf(1), SiteOf(2)]);
@@ -39,6 +48,8 @@ public sealed class OpenStackSites : IAsyncLifetime
         }
     }
 
+    internal static string AddressOf(int site) => $"{Prefix}.{site}.1";
+
     /// <summary>The variables with which the openstack command is a site's user.</summary>
     internal IReadOnlyDictionary<string, string> ClientOfSite(int site) => _clients[site];
 
@@ -48,7 +59,7 @@ public sealed class OpenStackSites : IAsyncLifetime
     /// <summary>Writes a site's own credential, which only the agent may read.</summary>
     internal void WriteCredential(int site, string password)
     {
-        File.WriteAllText(CredentialFile(site), $"OS_AUTH_URL=http://127.0.{site}.1:5000/v3\nOS_USERNAME=admin\nOS_PASSWORD={password}\nOS_PROJECT_NAME=admin\nOS_USER_DOMAIN_ID=default\nOS_PROJECT_DOMAIN_ID=default\n");
+        File.WriteAllText(CredentialFile(site), $"OS_AUTH_URL=http://{AddressOf(site)}:5000/v3\nOS_USERNAME=admin\nOS_PASSWORD={password}\nOS_PROJECT_NAME=admin\nOS_USER_DOMAIN_ID=default\nOS_PROJECT_DOMAIN_ID=default\n");
         File.SetUnixFileMode(CredentialFile(site), UnixFileMode.UserRead | UnixFileMode.UserWrite);
     }
 
@@ -57,7 +68,7 @@ public sealed class OpenStackSites : IAsyncLifetime
     /// </summary>
     internal async Task PurgeImagesAsync(int site) => (await Commands.ShellAsync(
         $$"""
-        python3 - '{{Path.Combine(_state, $"site-{site}", "db", "glance.sqlite")}}' <<'END'
+        /usr/bin/python3 - '{{Path.Combine(_state, $"site-{site}", "db", "glance.sqlite")}}' <<'END'
         import sqlite3, sys
         with sqlite3.connect(sys.argv[1], timeout=30) as db:
             for table in ('image_properties', 'image_tags', 'image_members', 'image_locations', 'images'):
@@ -66,16 +77,31 @@ public sealed class OpenStackSites : IAsyncLifetime
         """)).Succeeded();
 
     /// <summary>Sends a signal to a site's service.</summary>
-    internal void Signal(int site, string service, int signal) =>
-        Daemon.Signal(int.Parse(File.ReadAllText(Path.Combine(_state, $"site-{site}", "run", $"{service}.pid")).Split(' ')[0], CultureInfo.InvariantCulture), signal);
+    internal void Signal(int site, string service, int signal) => Daemon.Signal(Application.PidIn(PidFileOf(site, service)), signal);
 
     /// <summary>Ends a site's glance.</summary>
-    internal Task StopGlanceAsync(int site) =>
-        Commands.ShellAsync($"read -r pid _ <'{Path.Combine(_state, $"site-{site}", "run", "glance.pid")}'; kill -TERM \"$pid\"; while kill -0 \"$pid\" 2>/dev/null; do sleep 0.05; done");
+    internal Task StopGlanceAsync(int site)
+    {
+        _stopped = true;
+        return Application.EndAsync(PidFileOf(site, "glance"), Daemon.SigTerm);
+    }
 
     /// <summary>Starts what does not run.</summary>
-    internal Task StartAsync() => _application.RunAsync(
-        TimeSpan.FromMinutes(8), "up", "2", "--services", "keystone,glance,nova", "--shared-identity", "--front-port-offset", "10000", "--internal-port-offset", "20000");
+    internal async Task StartAsync()
+    {
+        await _application.RunAsync(
+            TimeSpan.FromMinutes(12),
+            "up", "2", "--services", "keystone,glance,nova", "--shared-identity",
+            "--front-port-offset", "10000", "--internal-port-offset", "20000");
+        _stopped = false;
+    }
+
+    /// <summary>Starts what a test has ended, and waits for all links: however that test went, the next one finds whole sites.</summary>
+    internal async Task RestoreAsync()
+    {
+        await Application.RestoreAsync(Mesh);
+        if (_stopped) await StartAsync();
+    }
 
     /// <summary>Runs the openstack command as a user of a site, whose requests carry a scope.</summary>
     internal async Task<Ran> OpenStackAsync(int site, string? scope, params string[] arguments)
@@ -92,14 +118,18 @@ public sealed class OpenStackSites : IAsyncLifetime
 
     public async Task DisposeAsync()
     {
+        // xunit also disposes of a fixture that has failed to start, and has cleared up already.
+        if (!Directory.Exists(_state)) return;
         if (Mesh is not null) await Mesh.DisposeAsync();
         await _application.DisposeAsync();
         Directory.Delete(_state, recursive: true);
     }
 
+    private string PidFileOf(int site, string service) => Path.Combine(_state, $"site-{site}", "run", $"{service}.pid");
+
     private Site SiteOf(int number)
     {
-        var site = new Site($"Site{number}", $"127.0.{number}.1");
+        var site = new Site($"Site{number}", AddressOf(number));
         site.Settings["CHEOPS_PROFILES"] = "openstack";
         site.Settings["CHEOPS_SERVICE_CREDENTIAL_GLANCE"] = CredentialFile(number);
         site.Settings["CHEOPS_SERVICES"] = string.Join(',', Services.SelectMany(service => new[] { 10_000, 20_000 }.Select(offset =>
