@@ -16,7 +16,8 @@ settings.configure(
     INSTALLED_APPS=["django.contrib.contenttypes", "django.contrib.auth", "rest_framework", "rest_framework.authtoken", "drf_spectacular"],
     MIDDLEWARE=["django.middleware.common.CommonMiddleware"],
     REST_FRAMEWORK={
-        "DEFAULT_AUTHENTICATION_CLASSES": ["rest_framework.authentication.TokenAuthentication", "rest_framework.authentication.BasicAuthentication"],
+        "DEFAULT_AUTHENTICATION_CLASSES": [
+            "rest_framework.authentication.TokenAuthentication", "rest_framework.authentication.BasicAuthentication"],
         "DEFAULT_PERMISSION_CLASSES": ["rest_framework.permissions.IsAuthenticated"],
         "DEFAULT_RENDERER_CLASSES": ["rest_framework.renderers.JSONRenderer"],
         "DEFAULT_PAGINATION_CLASS": "rest_framework.pagination.PageNumberPagination", "PAGE_SIZE": 3,
@@ -53,8 +54,10 @@ class Product(models.Model):
 
 router = routers.DefaultRouter()
 for model in (Supplier, Product):
-    form = type(model.__name__ + "Serializer", (serializers.ModelSerializer,), {"Meta": type("Meta", (), {"model": model, "fields": "__all__"})})
-    router.register(model.__name__.lower() + "s", type(model.__name__ + "ViewSet", (viewsets.ModelViewSet,), {"queryset": model.objects.all(), "serializer_class": form}))
+    meta = type("Meta", (), {"model": model, "fields": "__all__"})
+    form = type(model.__name__ + "Serializer", (serializers.ModelSerializer,), {"Meta": meta})
+    views = type(model.__name__ + "ViewSet", (viewsets.ModelViewSet,), {"queryset": model.objects.all(), "serializer_class": form})
+    router.register(model.__name__.lower() + "s", views)
 urlpatterns = [path("api/", include(router.urls)), path("api/token/", obtain_auth_token), path("api/schema/", SpectacularAPIView.as_view())]
 
 if "stock_product" not in connection.introspection.table_names():

@@ -569,7 +569,8 @@ cmd_smoke() {
     done
     step os server list
     step os server show "$server" -f value -c status -c OS-EXT-SRV-ATTR:host -c image
-    [[ $(os server show "$server" -f value -c status) == ACTIVE ]] || { os server show "$server" -f yaml -c fault; die "the server is not ACTIVE"; }
+    [[ $(os server show "$server" -f value -c status) == ACTIVE ]] ||
+      { os server show "$server" -f yaml -c fault; die "the server is not ACTIVE"; }
     # the client exits with 0 even if it prints "Error deleting server"
     step os server delete "$server" --wait
     if os server show "$server" -f value -c status 2>/dev/null; then die "the server is still there"; fi

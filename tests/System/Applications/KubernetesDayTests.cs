@@ -145,9 +145,15 @@ public sealed partial class KubernetesReplicationTests
         (await sites.RunWithAsync(DownWebhook, 2, "admin", "direct", "create", "-f", "-")).Succeeded();
         try
         {
-            await Poll.UntilAsync("it is asked", async () => (await sites.RunAsync(2, "admin", "direct", "label", "deployment", "till", "x=y", "--dry-run=server")).ExitCode != 0);
+            await Poll.UntilAsync(
+                "it is asked",
+                async () => (await sites.RunAsync(2, "admin", "direct", "label", "deployment", "till", "x=y", "--dry-run=server"))
+                    .ExitCode != 0);
             await WarnedAsync(1, "set", "image", "deployment/till", "c=till:2");
-            await Wait.UntilAsync("Site2 has tried", () => sites.Mesh[2].Log.Contains("/deployments/till waits at Site2: the service answered 500", StringComparison.Ordinal), more: () => Told);
+            await Wait.UntilAsync(
+                "Site2 has tried",
+                () => sites.Mesh[2].Log.Contains("/deployments/till waits at Site2: the service answered 500", StringComparison.Ordinal),
+                more: () => Told);
             await WarnedAsync(2, "scale", "deployment", "till", "--replicas=3");
             await WarnedAsync(1, "label", "deployment", "till", "floor=2");
             await DoAsync(2, "", "", "patch", "configmap", "prices", "-p", """{"data":{"value":"2"}}""");

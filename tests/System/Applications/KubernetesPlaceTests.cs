@@ -25,7 +25,10 @@ public sealed partial class KubernetesReplicationTests
             Assert.Equal($"pod/pod-{site}", own.Trim());
         }
 
-        await Wait.UntilAsync("the watch tells of both", () => watch.Log.Contains("pod-1", StringComparison.Ordinal) && watch.Log.Contains("pod-2", StringComparison.Ordinal), more: () => watch.Log);
+        await Wait.UntilAsync(
+            "the watch tells of both",
+            () => watch.Log.Contains("pod-1", StringComparison.Ordinal) && watch.Log.Contains("pod-2", StringComparison.Ordinal),
+            more: () => watch.Log);
         var taken = await sites.RunWithAsync(Pod("pod-2"), 1, "admin", "", "-n", "shop", "create", "-f", "-");
         Assert.Contains("(AlreadyExists)", taken.Error, StringComparison.Ordinal);
         (await sites.RunAsync(1, "admin", "", "-n", "shop", "label", "pod", "pod-2", "seen=1")).Succeeded();

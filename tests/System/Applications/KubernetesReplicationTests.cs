@@ -148,7 +148,10 @@ public sealed partial class KubernetesReplicationTests(KubernetesSitesWithWitnes
     {
         if (kind is "job" or "pvc")
         {
-            await Poll.UntilAsync($"{kind} {name} at Site{site} is being deleted", async () => await FieldAsync(site, kind, name, "{.metadata.deletionTimestamp}") != "", more: () => Told);
+            await Poll.UntilAsync(
+                $"{kind} {name} at Site{site} is being deleted",
+                async () => await FieldAsync(site, kind, name, "{.metadata.deletionTimestamp}") != "",
+                more: () => Told);
             await sites.RunAsync(site, "admin", "direct", "patch", kind, name, "--type=merge", "-p", """{"metadata":{"finalizers":null}}""");
         }
 
@@ -263,7 +266,8 @@ public sealed partial class KubernetesReplicationTests(KubernetesSitesWithWitnes
     private async Task<(string Status, IReadOnlyDictionary<string, string> Fields)> CurlAsync(int site, string method, string name)
     {
         var user = $"--cacert '{sites.Pki(site, "ca.crt")}' --cert '{sites.Pki(site, "dev.crt")}' --key '{sites.Pki(site, "dev.key")}'";
-        var ran = (await Commands.ShellAsync($"curl -sS -m 40 -X {method} {user} -D - -o /dev/null '{sites.UrlOf(site)}/api/v1/namespaces/default/configmaps/{name}'")).Succeeded();
+        var url = $"{sites.UrlOf(site)}/api/v1/namespaces/default/configmaps/{name}";
+        var ran = (await Commands.ShellAsync($"curl -sS -m 40 -X {method} {user} -D - -o /dev/null '{url}'")).Succeeded();
         var lines = ran.Output.Split("\r\n", StringSplitOptions.RemoveEmptyEntries);
         return (lines[0].Split(' ')[1], lines[1..].Select(line => line.Split(": ", 2)).ToDictionary(field => field[0], field => field[1]));
     }

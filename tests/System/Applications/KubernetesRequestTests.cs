@@ -46,7 +46,8 @@ public sealed partial class KubernetesReplicationTests
             await File.WriteAllBytesAsync(file, body);
             var user = $"--cacert '{sites.Pki(1, "ca.crt")}' --cert '{sites.Pki(1, "dev.crt")}' --key '{sites.Pki(1, "dev.key")}'";
             return (await Commands.ShellAsync(
-                $"curl -sS -m 30 {user} -H 'Content-Type: application/vnd.kubernetes.protobuf' -H 'Accept: application/json' --data-binary '@{file}' '{sites.UrlOf(1)}/@Site1&Site2{target}'"))
+                $"curl -sS -m 30 {user} -H 'Content-Type: {Protobuf}' -H 'Accept: application/json' --data-binary '@{file}' "
+                + $"'{sites.UrlOf(1)}/@Site1&Site2{target}'"))
                 .Succeeded().Output;
         }
         finally
@@ -89,7 +90,8 @@ public sealed partial class KubernetesReplicationTests
     }
 
     private string Typed(string below) =>
-        $"curl --fail-with-body -sS -m 30 --cacert '{sites.Pki(1, "ca.crt")}' --cert '{sites.Pki(1, "dev.crt")}' --key '{sites.Pki(1, "dev.key")}' '{sites.UrlOf(1)}/api/v1/namespaces/default/configmaps{below}'";
+        $"curl --fail-with-body -sS -m 30 --cacert '{sites.Pki(1, "ca.crt")}' --cert '{sites.Pki(1, "dev.crt")}' "
+        + $"--key '{sites.Pki(1, "dev.key")}' '{sites.UrlOf(1)}/api/v1/namespaces/default/configmaps{below}'";
 
     [Fact]
     public async Task AProtobufCreateIsAtBothSites()
@@ -167,7 +169,13 @@ public sealed partial class KubernetesReplicationTests
             """;
         (await sites.RunWithAsync(definition, 1, "admin", Both, "create", "-f", "-")).Succeeded();
         await AtBothAsync("customresourcedefinition", "things.example.com");
-        await Poll.UntilAsync("Site1 serves the kind", async () => (await sites.RunAsync(1, "admin", "direct", "get", "--raw", "/apis")).Output.Contains("example.com", StringComparison.Ordinal));
+        foreach (var site in (int[])[1, 2])
+        {
+            await Poll.UntilAsync(
+                $"Site{site} serves the kind",
+                async () => (await sites.RunAsync(site, "admin", "direct", "get", "things.example.com")).ExitCode == 0);
+        }
+
         var thing = """{"apiVersion":"example.com/v1","kind":"Thing","metadata":{"name":"one"},"size":3}""";
         (await sites.RunWithAsync(thing, 1, "admin", Both, "create", "--validate=false", "-f", "-")).Succeeded();
         foreach (var site in (int[])[1, 2]) await ComesToAsync(site, "things.example.com", "one", "{.size}", "3");

@@ -71,7 +71,8 @@ public abstract class KubernetesSites(string prefix, string version) : IAsyncLif
     /// <summary>The line that runs kubectl as a site's user through its agent; <paramref name="scope"/> is a path prefix or empty.</summary>
     internal string[] Kubectl(int site, string user, string scope, params string[] arguments) =>
     [
-        Path.Combine(Programs, "kubectl"), "--kubeconfig", Path.Combine(_state, $"site-{site}", $"{user}.kubeconfig"), "--cache-dir", Path.Combine(_state, "cache", scope.Trim('/', '@')),
+        Path.Combine(Programs, "kubectl"), "--kubeconfig", Path.Combine(_state, $"site-{site}", $"{user}.kubeconfig"),
+        "--cache-dir", Path.Combine(_state, "cache", scope.Trim('/', '@')),
         .. scope == "direct" ? [] : new[] { "--server", UrlOf(site) + scope },
         .. arguments,
     ];
@@ -84,7 +85,10 @@ public abstract class KubernetesSites(string prefix, string version) : IAsyncLif
 
     /// <summary>Runs Helm as a site's administrator through its agent, in a directory of the sites' own.</summary>
     internal Task<Ran> HelmAsync(int site, string scope, params string[] arguments) => Commands.RunAsync(
-        ["env", "-C", _state, Path.Combine(Programs, "helm"), "--kubeconfig", $"site-{site}/admin.kubeconfig", "--kube-apiserver", UrlOf(site) + scope, .. arguments],
+        [
+            "env", "-C", _state, Path.Combine(Programs, "helm"), "--kubeconfig", $"site-{site}/admin.kubeconfig",
+            "--kube-apiserver", UrlOf(site) + scope, .. arguments,
+        ],
         new Dictionary<string, string> { ["HOME"] = _state },
         TimeSpan.FromMinutes(3));
 

@@ -48,7 +48,8 @@ public sealed class KubernetesTests(KubernetesSitesWithWitness sites)
         {
             var name = $"watched-{site}-{i}";
             (await sites.RunWithAsync(Pod(name), site, "admin", "direct", "create", "-f", "-")).Succeeded();
-            await Wait.UntilAsync($"the watch tells of {name}", () => watch.Log.Contains(name, StringComparison.Ordinal), more: () => watch.Log);
+            await Wait.UntilAsync(
+                $"the watch tells of {name}", () => watch.Log.Contains(name, StringComparison.Ordinal), more: () => watch.Log);
             Assert.False(watch.HasExited);
         }
     }

@@ -59,7 +59,10 @@ public sealed class OpenStackSites : IAsyncLifetime
     /// <summary>Writes a site's own credential, which only the agent may read.</summary>
     internal void WriteCredential(int site, string password)
     {
-        File.WriteAllText(CredentialFile(site), $"OS_AUTH_URL=http://{AddressOf(site)}:5000/v3\nOS_USERNAME=admin\nOS_PASSWORD={password}\nOS_PROJECT_NAME=admin\nOS_USER_DOMAIN_ID=default\nOS_PROJECT_DOMAIN_ID=default\n");
+        File.WriteAllText(
+            CredentialFile(site),
+            $"OS_AUTH_URL=http://{AddressOf(site)}:5000/v3\nOS_USERNAME=admin\nOS_PASSWORD={password}\n"
+            + "OS_PROJECT_NAME=admin\nOS_USER_DOMAIN_ID=default\nOS_PROJECT_DOMAIN_ID=default\n");
         File.SetUnixFileMode(CredentialFile(site), UnixFileMode.UserRead | UnixFileMode.UserWrite);
     }
 

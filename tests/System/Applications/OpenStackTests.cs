@@ -123,11 +123,16 @@ public sealed partial class OpenStackTests(OpenStackSites sites) : IAsyncLifetim
         var (token, _) = await SignInAsync("admin");
         await sites.StopGlanceAsync(2);
         var create = await Commands.ShellAsync(
-            $$$"""curl -sS -m 60 -i -H 'X-Auth-Token: {{{token}}}' -H 'Scope: glance: Site1 & Site2' -H 'Content-Type: application/json' -d '{"name":"late","disk_format":"raw","container_format":"bare"}' http://{{{sites.Mesh[1].Address}}}:19292/v2/images""");
+            $$"""
+            curl -sS -m 60 -i -H 'X-Auth-Token: {{token}}' -H 'Scope: glance: Site1 & Site2' -H 'Content-Type: application/json' \
+              -d '{"name":"late","disk_format":"raw","container_format":"bare"}' http://{{sites.Mesh[1].Address}}:19292/v2/images
+            """);
         Assert.Contains(" 201 ", create.Succeeded().Output.Split('\n')[0], StringComparison.Ordinal);
         Assert.Contains("Site2=pending", create.Output, StringComparison.Ordinal);
         var image = await sites.TellAsync(1, null, "image", "show", "late", "-f", "value", "-c", "id");
-        var revoked = await Commands.ShellAsync($"curl -sS -m 60 -o /dev/null -w '%{{http_code}}' -X DELETE -H 'X-Auth-Token: {token}' -H 'X-Subject-Token: {token}' http://{sites.Mesh[2].Address}:5000/v3/auth/tokens");
+        var revoked = await Commands.ShellAsync(
+            $"curl -sS -m 60 -o /dev/null -w '%{{http_code}}' -X DELETE -H 'X-Auth-Token: {token}' -H 'X-Subject-Token: {token}' "
+            + $"http://{sites.Mesh[2].Address}:5000/v3/auth/tokens");
         Assert.Equal("204", revoked.Succeeded().Output);
 
         // The token is worth nothing at Site2 any more, and neither is Site2's own credential yet: it waits, and says why.
