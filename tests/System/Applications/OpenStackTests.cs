@@ -120,6 +120,11 @@ public sealed partial class OpenStackTests(OpenStackSites sites) : IAsyncLifetim
     public async Task AChangeWhoseTokenWasRevokedIsMadeInNobodyElsesName()
     {
         foreach (var site in (int[])[1, 2]) sites.WriteCredential(site, "wrong");
+
+        // An agent keeps the token that it got with a good credential in an earlier test, until it starts again.
+        await sites.Mesh[2].KillAsync();
+        await sites.Mesh[1].SeesAsync("Site2", "down");
+        await sites.RestoreAsync();
         var (token, _) = await SignInAsync("admin");
         await sites.StopGlanceAsync(2);
         var create = await Commands.ShellAsync(
@@ -157,7 +162,8 @@ public sealed partial class OpenStackTests(OpenStackSites sites) : IAsyncLifetim
         var said = "";
         await Poll.UntilAsync(
             $"Site2 says that it waits: {reason}",
-            async () => (said = (await Commands.ShellAsync($"curl -sS {sites.Mesh[2].ApiUrl}/_cheops/v1/operations")).Output).Contains(reason, StringComparison.Ordinal),
+            async () => (said = await sites.Mesh[2].Api.GetStringAsync($"{sites.Mesh[2].ApiUrl}/_cheops/v1/operations"))
+                .Contains(reason, StringComparison.Ordinal),
             TimeSpan.FromMinutes(2),
             sites.Mesh.Logs);
         return said;
