@@ -362,8 +362,7 @@ public abstract class ChannelContract
                 await writing;
                 Bytes.AssertSame(sent, received);
             }),
-            iter: 40,
-            threads: 1);
+            iter: 40);
     }
 
     private static async Task WritePatternAsync(Channel channel, byte[] bytes, List<(int Size, int Way)> writes)

@@ -20,8 +20,7 @@ public abstract class BodyStoreContract
                 CheckAsync(sizes).GetAwaiter().GetResult();
                 return true;
             },
-            iter: 60,
-            threads: 1);
+            iter: 60);
 
     private async Task CheckAsync(int[] sizes)
     {

@@ -64,8 +64,7 @@ public abstract class ContentStoreContract
             Assert.Equal(new ContentInfo(hash, whole.Length, Time.GetUtcNow()), Assert.Single(store.List()));
             store.Remove(hash);
         }).GetAwaiter().GetResult(),
-        iter: 20,
-        threads: 1);
+        iter: 20);
 
     [Fact]
     public async Task A_body_is_kept_once_and_forgotten_once()

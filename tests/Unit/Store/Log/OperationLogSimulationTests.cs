@@ -50,7 +50,7 @@ public sealed class OperationLogSimulationTests
 
     [Fact]
     public void Nothing_acknowledged_is_ever_lost() => Gen.Select(Gen.Int, Steps.Array[1, 120]).Sample(
-        (seed, steps) => LiveAsync(new Random(seed), steps).GetAwaiter().GetResult(), iter: 150, threads: 1);
+        (seed, steps) => LiveAsync(new Random(seed), steps).GetAwaiter().GetResult(), iter: 150);
 
     private static async Task LiveAsync(Random chance, Step[] steps)
     {

@@ -45,8 +45,7 @@ public abstract class SegmentFilesContract
                     next.Remove(i);
                 }
             },
-            iter: 30,
-            threads: 1);
+            iter: 30);
 
     [Fact]
     public void What_is_not_there_reads_as_zeros_and_cannot_be_written()

@@ -43,7 +43,7 @@ public sealed class ReplicantTableSimulationTests
 
     [Fact]
     public void The_table_is_always_what_a_checkpoint_was() => Gen.Select(Gen.Int, Steps.Array[1, 120]).Sample(
-        (seed, steps) => LiveAsync(new Random(seed), steps).GetAwaiter().GetResult(), iter: 150, threads: 1);
+        (seed, steps) => LiveAsync(new Random(seed), steps).GetAwaiter().GetResult(), iter: 150);
 
     [Fact]
     public async Task A_cut_at_every_step_of_a_life_leaves_a_checkpoint()
