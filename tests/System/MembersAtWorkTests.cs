@@ -5,6 +5,7 @@ using Cheops.Tests.System.Replication;
 namespace Cheops.Tests.System;
 
 /// <summary>What happens to sites on hosts of their own while they work: certificates and keys change, clocks are wrong, versions differ.</summary>
+[Trait("Needs", "root")]
 public sealed class MembersAtWorkTests() : HostsTest(3)
 {
     private const string ClockLibrary = "/usr/lib/x86_64-linux-gnu/faketime/libfaketime.so.1";
@@ -63,10 +64,10 @@ public sealed class MembersAtWorkTests() : HostsTest(3)
     }
 
     [Fact]
+    [Trait("Needs", "releases")]
+    [Trait("Needs", "nats-servers")]
     public async Task A_site_of_the_first_release_shares_and_replicates_with_one_of_today()
     {
-        var released = Path.Combine(_directory, "released");
-        (await Commands.ShellAsync($"xz -dc {Places.Shared}/releases/cac8c06.xz > {released} && chmod +x {released}")).Succeeded();
         var profile = Path.Combine(_directory, "numbers.json");
         await File.WriteAllTextAsync(profile, NumbersSites.Profile);
         await using var one = new NumbersService("127.0.0.1", 8083, () => _network.NewSocket(1));
@@ -84,7 +85,9 @@ public sealed class MembersAtWorkTests() : HostsTest(3)
             return all;
         }
 
-        _agents[1] = Daemon.Start([released, "agent"], settings(1, 2), _network.Of(1));
+        var released = settings(1, 2);
+        released["CHEOPS_NATS_SERVER"] = Releases.NatsServer;
+        _agents[1] = Daemon.Start([Releases.Executable(Releases.First), "agent"], released, _network.Of(1));
         _agents[2] = Daemon.Start([Places.Cheops, "agent"], settings(2, 1), _network.Of(2));
         await Task.WhenAll(SeesAsync(1, "Site2 up"), SeesAsync(2, "Site1 up"));
         Assert.Equal("Site2", await WhoAsync(1, "Site2"));

@@ -1,0 +1,152 @@
+using System.Text.Json.Nodes;
+using Cheops.Tests.System.Harness;
+
+namespace Cheops.Tests.System.Upgrades;
+
+/// <summary>Today's agents on the data directories that the releases have left behind (tests/Releases/README.md).</summary>
+[Trait("Tier", "first")]
+public sealed class ReleasedDataTests : IAsyncLifetime
+{
+    private const string Credential = "Bearer throwaway";
+
+    private readonly List<Site> _sites = [];
+    private readonly List<RecordedService> _services = [];
+
+    public static TheoryData<string> All => [.. Releases.All];
+
+    public static TheoryData<string> Later => [.. Releases.All.Where(release => release != Releases.First)];
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync()
+    {
+        foreach (var site in _sites) await site.DisposeAsync();
+        foreach (var service in _services) await service.DisposeAsync();
+    }
+
+    [Theory]
+    [MemberData(nameof(All))]
+    public async Task Each_site_finds_all_that_it_had_and_what_was_open_is_finished(string release)
+    {
+        var (reports, resources) = (Releases.Json(release, "reports.json"), Releases.Json(release, "services.json.gz"));
+        string[] names = ["Site1", "Site2", "Site3"];
+        foreach (var name in names)
+        {
+            var site = Restore(release, name, Places.NewAddress(), resources[name]!);
+
+            // Nobody dials, so that no site gets from another what it has failed to read.
+            site.Settings["CHEOPS_PEERS"] = string.Join(',', names.Where(other => other != name));
+        }
+
+        await Task.WhenAll(_sites.Select(site => site.StartAsync()));
+        foreach (var site in _sites)
+        {
+            var reported = reports[site.Name]!;
+            foreach (var what in new[] { "groups", "replicants", "operations" }) await ReportsAsync(site, what, reported[what]!);
+            Assert.Equal((string?)reported["incarnation"], File.ReadAllText(Path.Combine(site.Directory, "data", "incarnation")).Trim());
+        }
+
+        Assert.Equal(3, reports["Site1"]!["operations"]!.AsArray().Count);
+        foreach (var site in _sites) await site.KillAsync();
+        Mesh.Link(_sites);
+        await Task.WhenAll(_sites.Select(site => site.StartAsync()));
+        await QuietAsync();
+
+        // Site3 has caught up: with the large body, the sealed credential, and its own id in the reference. Nothing was done twice.
+        var (away, kept) = (_services[2], _services[2].Find("kept")!);
+        Assert.Equal(["DELETE", "POST", "PUT"], away.Changes.Select(change => change.Method).Order());
+        Assert.All(away.Changes, change => Assert.Equal(Credential, change.Credential));
+        Assert.Equal((string?)_services[0].Find("kept")!["value"], (string?)kept["value"]);
+        Assert.Equal((int)kept["id"]!, (int)away.Find("late")!["thing"]!);
+        Assert.Null(away.Find("note"));
+        Assert.Empty(_services[0].Changes.Concat(_services[1].Changes));
+
+        // Each replicant is changed by its meta-id, and the change comes to each of its replicas.
+        foreach (var replicant in reports["Site2"]!["replicants"]!.AsArray())
+        {
+            var path = (string)replicant!["path"]!;
+            var body = JsonNode.Parse((await Client.GetAsync(_sites[1].Of("shop"), path)).Body)!;
+            Assert.Equal((string?)replicant["metaId"], $"{body["id"]}");
+            body["value"] = "upgraded";
+            var answer = await Client.SendAsync(HttpMethod.Put, _sites[1].Of("shop"), path, null, body.ToJsonString());
+            Assert.True(answer.Status == 200, $"{path}: {answer.Status} {answer.Body}\n{Logs()}");
+            var replicas = replicant["replicas"]!.AsObject().Select(replica => _services[Array.IndexOf(names, replica.Key)]);
+            await Wait.UntilAsync(
+                $"all replicas of {path} are changed",
+                () => replicas.All(service => (string?)service.Find((string)body["key"]!)?["value"] == "upgraded"),
+                more: Logs);
+        }
+
+        await QuietAsync();
+    }
+
+    [Theory]
+    [MemberData(nameof(Later))]
+    public async Task Invited_sites_know_each_other(string release)
+    {
+        // Their data have the addresses at which they were recorded. Whether they link is not asked: their certificates expire.
+        var reported = Releases.Json(release, "members.json")["sites"]!;
+        var resources = JsonNode.Parse("""{ "/v1/things/1": { "id": 1 } }""")!;
+        Restore(release, "Member1", "127.77.4.1", resources);
+        Restore(release, "Member2", "127.77.5.1", resources);
+        await Task.WhenAll(_sites.Select(site => site.StartAsync()));
+        foreach (var site in _sites)
+        {
+            var known = reported[site.Name]!.AsArray().Select(one => new JsonObject(one!.AsObject()
+                .Where(member => member.Key is "name" or "self" or "proven" or "invitedBy")
+                .Select(member => KeyValuePair.Create(member.Key, member.Value?.DeepClone()))));
+            await ReportsAsync(site, "sites", new JsonArray([.. known]));
+        }
+    }
+
+    /// <summary>Whether today's report says all that the release's said. It may say more.</summary>
+    private static bool Covers(JsonNode? today, JsonNode? released, string name = "") => (today, released) switch
+    {
+        _ when name is "leader" or "awake" => true,
+
+        // A site that ends in order hands its lead over after it has reported.
+        (JsonValue, JsonValue) when name is "term" or "lastIndex" or "commitIndex" or "appliedIndex" => (long)today >= (long)released,
+        (JsonObject now, JsonObject then) => (name is not ("replicas" or "sites") || now.Count == then.Count)
+            && then.All(member => now.ContainsKey(member.Key) && Covers(now[member.Key], member.Value, member.Key)),
+        (JsonArray now, JsonArray then) => now.Count == then.Count && then.All(one => now.Any(other => Covers(other, one))),
+        _ => JsonNode.DeepEquals(today, released),
+    };
+
+    private static async Task<JsonNode?> ReportOf(Site site, string what) =>
+        JsonNode.Parse(await site.Api.GetStringAsync($"{site.ApiUrl}/_cheops/v1/{what}"))![what];
+
+    private static async Task ReportsAsync(Site site, string what, JsonNode released)
+    {
+        JsonNode? today = null;
+        await Wait.UntilAsync(
+            $"{site.Name} reports the {what} that the release did",
+            async () => Covers(today = await ReportOf(site, what), released),
+            more: () => $"the release: {released.ToJsonString()}\ntoday: {today?.ToJsonString()}\n{site.Log}");
+    }
+
+    private Site Restore(string release, string name, string address, JsonNode resources)
+    {
+        var site = new Site(name, address);
+        _sites.Add(site);
+        _services.Add(new RecordedService(address, resources));
+        Releases.Unpack(release, name, Path.Combine(site.Directory, "data"));
+        site.Services.AddRange(new FrontedService("shop", _services[^1].Url, 18000), new FrontedService("stock", _services[^1].Url, 18001));
+        site.Settings["CHEOPS_PROFILES"] = Path.Combine(Releases.Folder, "profile.json");
+        site.Settings["CHEOPS_MESH_LISTEN"] = site.MeshAddress;
+        return site;
+    }
+
+    private async Task QuietAsync()
+    {
+        foreach (var site in _sites)
+        {
+            JsonNode? open = null;
+            await Wait.UntilAsync(
+                $"no operation is open at {site.Name}",
+                async () => (open = await ReportOf(site, "operations")) is JsonArray { Count: 0 },
+                more: () => $"{open?.ToJsonString()}\n{Logs()}");
+        }
+    }
+
+    private string Logs() => string.Join('\n', _sites.Select(site => $"==== {site.Name}\n{site.Log}"));
+}

@@ -1,0 +1,200 @@
+using System.Buffers.Binary;
+using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Cheops.Agent.Mesh;
+using Cheops.Proto.Links;
+using Cheops.Proto.Operations;
+using Cheops.Raft.Protocol;
+
+namespace Cheops.Tests.Unit.Formats;
+
+/// <summary>
+/// Frames that the releases have sent. The expected values are what tests/Releases/frames.py read from them by the written layouts,
+/// so a reader and a writer that change together are noticed too.
+/// </summary>
+public sealed class ReleasedFrameTests
+{
+    public static TheoryData<string> All => [.. Releases.All];
+
+    [Theory]
+    [MemberData(nameof(All))]
+    public void Each_frame_is_read_as_it_was_meant_and_written_as_it_was(string release) => Assert.All(FramesOf(release), golden =>
+    {
+        var bytes = Convert.FromBase64String((string)golden["bytes"]!);
+        var values = golden["values"]!;
+        Assert.Equal(FrameStatus.Understood, Frame.Read(bytes, out var frame, out var payload));
+        Same(values["header"], Row(
+            frame.Kind, frame.Flags, frame.Epoch, frame.FromSession, frame.ToSession, frame.TimeToLiveMs, frame.SentAtMs, frame.Stream,
+            frame.Offset, frame.Sequence));
+        var header = new byte[Frame.HeaderSize];
+        frame.Write(header);
+        Assert.Equal(bytes[..^payload.Length], header);
+
+        if (frame.Kind == FrameKind.Heartbeat) CheckHeartbeat(values, payload);
+        if (frame.Kind == FrameKind.Open) CheckOpening(values["opening"]!, payload);
+        if (frame.Kind == FrameKind.Reset) Same(values["reset"], Row(LinkError.Reset, Encoding.UTF8.GetString(payload[1..])));
+        if (frame.Kind == FrameKind.Message) CheckMessage(values, payload.ToArray());
+    });
+
+    [Theory]
+    [MemberData(nameof(All))]
+    public void A_release_has_frames_of_every_kind(string release)
+    {
+        var values = FramesOf(release).Select(golden => golden["values"]!).ToArray();
+        Assert.Equal([1, 2, 3, 4, 5, 6, 7], values.Select(one => (int)one["header"]![0]!).Distinct().Order());
+        Assert.Superset(
+            new HashSet<int> { 1, 2, 3, 5, 7, 8, 9, 10, 11, 12, 14, 15, 64 },
+            values.Where(one => one["group"] is not null).Select(one => (int)one["group"]![0]!).ToHashSet());
+    }
+
+    private static IEnumerable<JsonNode> FramesOf(string release) => Releases.Json(release, "frames.json.gz").AsArray().Select(one => one!);
+
+    private static void CheckHeartbeat(JsonNode values, ReadOnlySpan<byte> payload)
+    {
+        var status = HeartbeatStatus.Decode(payload);
+        Assert.NotNull(status);
+        var said = values["status"]!;
+        Same(values["echo"], Row(status.Echo, status.HeldMicroseconds));
+        Same(
+            Row(said["draining"], said["agent"], said["incarnation"], said["sealingKey"], said["services"], said["roundTrips"]),
+            Row(status.Draining, status.AgentVersion, status.Incarnation, status.SealingKey, status.Services, status.RoundTrips));
+        Same(
+            Row(said["replicants"] ?? false, said["relays"] ?? false, said["asks"] ?? false, said["rest"] ?? 0, said["entries"] ?? 1),
+            Row(status.HoldsReplicants, status.Relays, status.Asks, status.RestMs, status.EntriesRead));
+
+        // The order of services and sites is that of a hash table, and means nothing.
+        var written = status.Encode().Span;
+        Assert.Equal(payload[..16], written[..16]);
+        Same(said, JsonNode.Parse(written[16..]));
+    }
+
+    private static void CheckOpening(JsonNode said, ReadOnlySpan<byte> payload)
+    {
+        var opening = payload.Slice(4, BinaryPrimitives.ReadInt32LittleEndian(payload));
+        var head = StreamHead.Decode(opening);
+        Assert.NotNull(head);
+        Same(
+            Row(said["service"], said["workflow"] ?? "", said["scope"] ?? "", said["user"] ?? "", said["client"], said["scheme"]),
+            Row(head.Service, head.WorkflowId, head.Scope, head.User, head.ClientAddress, head.Scheme));
+        Same(Row(said["replicate"] ?? false, said["shared"] ?? false), Row(head.Replicate, head.Shared));
+        Assert.Equal(opening, head.Encode().Span);
+    }
+
+    private static void CheckMessage(JsonNode values, byte[] message)
+    {
+        Assert.Equal(GroupFrameStatus.Understood, GroupFrame.Read(message, out var frame));
+        Same(values["group"], Row(
+            frame.Kind, frame.Generation, frame.Group.ToString(), Of(frame.Incarnation), frame.Request,
+            frame.A, frame.B, frame.C, frame.D));
+        var header = new byte[GroupFrame.HeaderSize];
+        frame.Write(header);
+        Assert.Equal(message[..GroupFrame.HeaderSize], header);
+
+        var body = message[GroupFrame.HeaderSize..];
+        if (body.Length > 0) Same(values["body"], BodyOf(frame.Kind, (GroupFrameKind)(int)values["answers"]!, body));
+    }
+
+    // Each of these also checks that what it has read is written to the same bytes.
+    private static IEnumerable<object?> BodyOf(GroupFrameKind kind, GroupFrameKind answers, byte[] body)
+    {
+        switch (kind, answers)
+        {
+            case (GroupFrameKind.Append, _):
+                var entries = EntryBatch.Read(body)!;
+                var written = new byte[entries.Sum(EntryBatch.SizeOf)];
+                EntryBatch.Write(written, [.. entries]);
+                Assert.Equal(body, written);
+                return entries.Select(one => Row(one.Term, one.Kind, one.CommitIndex, (int)one.Kind switch
+                {
+                    2 => EntryOf(one.Data),
+                    3 => FoundingOf(one.Data.Span),
+                    _ => null,
+                }));
+            case (GroupFrameKind.Propose, _):
+                return [EntryOf(body)];
+            case (GroupFrameKind.Found, _) or (_, GroupFrameKind.Found):
+                return [FoundingOf(body)];
+            case (GroupFrameKind.Compare, _):
+                var groups = ComparedGroup.Read(body)!;
+                Assert.Equal(body, ComparedGroup.ToBytes(groups));
+                return groups.Select(it => Row(
+                    it.Group.ToString(), it.Generation, Of(it.Yours), it.LastTerm, it.LastIndex, it.CommitIndex));
+            case (GroupFrameKind.HasMet, _):
+                var met = MetSites.Read(body)!;
+                Assert.Equal(body, MetSites.ToBytes(met));
+                return met.Select(one => Row(one.Key, Of(one.Value)));
+            case (_, GroupFrameKind.RemoveSite):
+                var removals = RemovedGroups.Read(body)!.Value;
+                Assert.Equal(body, RemovedGroups.ToBytes(removals));
+                return removals.Select(one => Row(one.Sites, one.Reason));
+            default:
+                // A name, or ids: they have no reader of their own.
+                return [Convert.ToHexStringLower(body)];
+        }
+    }
+
+    private static object?[] FoundingOf(ReadOnlySpan<byte> bytes)
+    {
+        var record = FoundingRecord.Read(bytes);
+        Assert.NotNull(record);
+        Assert.Equal(bytes.ToArray(), record.ToBytes());
+        return Row(
+            (record.HasWitness ? 1 : 0) + (record.IsOpen ? 2 : 0), record.Since, record.Generation, record.Index, record.Founder,
+            record.Members.Select(member => Row(member.Site, Of(member.Incarnation))));
+    }
+
+    private static object EntryOf(ReadOnlyMemory<byte> bytes)
+    {
+        var entry = GroupEntry.Decode(bytes);
+        Assert.NotNull(entry);
+        Assert.Equal(bytes.ToArray(), entry.Encode().ToArray());
+        var (tag, fields) = entry switch
+        {
+            ProposedEntry it => (1, Of(it.Operation)),
+            OutcomeEntry it => (2, Row(it.Id.ToString(), it.Site, it.Decision, Of(it.Answer), it.MetaId, it.Claim)),
+            AppliedEntry it => (3, Row(it.Id.ToString(), it.Site, it.Result, Of(it.Answer))),
+            DeciderEntry it => (4, Row(it.Id.ToString(), it.Before, it.Now)),
+            ResolvedEntry it => (5, Row(it.Id.ToString(), it.Site, it.How, it.LocalId, it.MetaId)),
+            ClosingEntry it => (6, Row(Of(it.Move), it.Sites, it.DeletesReplica ? 1 : 0)),
+            OpeningEntry it => (7, Row(
+                it.Move.ToString(), Of(it.Key), it.From.ToString(), it.FromSites, it.ClosedAt, Of(it.Record), it.Reason,
+                it.Copies.Select(Of))),
+            MovedEntry it => (8, Row(it.Move.ToString(), Of(it.Key), it.OpenedAt)),
+            RemovedEntry it => (9, Row(it.Site)),
+            FreedEntry it => (10, Row(it.Move.ToString(), Of(it.Key))),
+            TakenInEntry it => (11, Row(Of(it.Record), it.Copies.Select(Of))),
+            AppliedManyEntry it => (16, Row(
+                it.Site, it.Applied.Select(one => Row(one.Id.ToString(), one.Answer.Status, one.Answer.LocalId, one.Answer.Sameness)))),
+            _ => throw new NotSupportedException($"{entry.GetType().Name} is new: list its fields here and in tests/Releases/frames.py"),
+        };
+        return new { version = entry.Needs, tag, fields };
+    }
+
+    private static object?[] Of(Operation it) => Row(
+        it.Id.ToString(), it.Kind, it.Operator, it.Repetition, it.HasBody ? 1 : 0, it.AtUnixMs, it.Origin, Of(it.Replicant), it.Resource,
+        it.Method, it.Target, Digest(it.Fields), Digest(it.Body), Convert.ToHexStringLower(it.BodyHash.Span), it.BodySize, it.User,
+        it.UserGroups, it.Credentials.Select(one => Row(one.Site, Digest(one.Sealed))));
+
+    private static object?[]? Of(ReplicantRecord? it) => it is null ? null : Row(
+        it.Operator, Of(it.Key), it.Resource, it.Group.ToString(), it.CreatedBy.ToString(), it.CreatedUnixMs, it.Moves, it.Method, it.User,
+        it.UserGroups, it.LocalIds.Select(one => Row(one.Key, one.Value)));
+
+    private static object?[] Of(ServiceResult it) => Row(it.Status, it.LocalId, it.Excerpt, it.Sameness);
+
+    private static object?[] Of(ReplicantKey it) => Row(it.Service, it.Collection, it.MetaId);
+
+    private static string Of(Incarnation it) => it.Value.ToString("x32", CultureInfo.InvariantCulture);
+
+    private static string Digest(ReadOnlyMemory<byte> bytes) => Convert.ToHexStringLower(SHA256.HashData(bytes.Span))[..16];
+
+    private static object?[] Row(params object?[] values) => values;
+
+    private static void Same(object? expected, object? actual)
+    {
+        var (wanted, found) = (JsonSerializer.SerializeToElement(expected), JsonSerializer.SerializeToElement(actual));
+        Assert.True(JsonElement.DeepEquals(wanted, found), $"the release meant {wanted}\nand today's code reads {found}");
+    }
+}
