@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using Cheops.Tests.System.Harness;
 
@@ -11,6 +13,7 @@ public sealed class ReleasedDataTests : IAsyncLifetime
 
     private readonly List<Site> _sites = [];
     private readonly List<RecordedService> _services = [];
+    private TcpListener? _turn;
 
     public static TheoryData<string> All => [.. Releases.All];
 
@@ -22,6 +25,7 @@ public sealed class ReleasedDataTests : IAsyncLifetime
     {
         foreach (var site in _sites) await site.DisposeAsync();
         foreach (var service in _services) await service.DisposeAsync();
+        _turn?.Dispose();
     }
 
     [Theory]
@@ -84,7 +88,15 @@ public sealed class ReleasedDataTests : IAsyncLifetime
     [MemberData(nameof(Later))]
     public async Task Invited_sites_know_each_other(string release)
     {
-        // Their data have the addresses at which they were recorded. Whether they link is not asked: their certificates expire.
+        // Their data have the addresses at which they were recorded, so runs on one machine take turns.
+        await Wait.UntilAsync("no other run has the recorded addresses", () =>
+        {
+            _turn = new TcpListener(IPAddress.Parse("127.77.0.1"), 7070);
+            _turn.Start();
+            return true;
+        });
+
+        // Whether they link is not asked: their certificates expire.
         var reported = Releases.Json(release, "members.json")["sites"]!;
         var resources = JsonNode.Parse("""{ "/v1/things/1": { "id": 1 } }""")!;
         Restore(release, "Member1", "127.77.4.1", resources);

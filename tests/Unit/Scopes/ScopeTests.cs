@@ -1,6 +1,5 @@
 using Cheops.Proto;
 using Cheops.Proto.Scopes;
-using CsCheck;
 
 namespace Cheops.Tests.Unit.Scopes;
 
