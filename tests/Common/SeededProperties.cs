@@ -40,6 +40,9 @@ internal static class SeededProperties
         }
     }
 
+    /// <summary>One case, for a test that needs any.</summary>
+    public static T Single<T>(this Gen<T> gen) => Check.Single(new Seeded<T>(gen, TestSeed.Value));
+
     public static void SampleFrom<T>(
         int seed, Gen<T> gen, Action<T> assert, long iter = Iterations,
         [CallerFilePath] string file = "", [CallerMemberName] string member = "")

@@ -3,12 +3,11 @@ using Cheops.Agent.Mesh.Protocol;
 using Cheops.Proto;
 using Cheops.Proto.Links;
 using CsCheck;
-using Xunit.Abstractions;
 
 namespace Cheops.Tests.Unit.Mesh;
 
 /// <summary>Links that lose and double, and peers that keep no rule.</summary>
-public sealed class HostileLinkTests(ITestOutputHelper output)
+public sealed class HostileLinkTests
 {
     [Fact]
     public void With_losses_and_doubles_a_stream_is_whole_or_fails_and_afterwards_all_is_well() =>
@@ -34,8 +33,7 @@ public sealed class HostileLinkTests(ITestOutputHelper output)
                     Assert.Equal(0, mesh["Site2"].Traffic.Single().Streams);
                 });
             },
-            iter: 40,
-            writeLine: output.WriteLine);
+            iter: 40);
 
     [Fact]
     public void Doubles_alone_harm_no_stream() =>
@@ -51,8 +49,7 @@ public sealed class HostileLinkTests(ITestOutputHelper output)
                     Assert.All(await Task.WhenAll(streams), Assert.True);
                 });
             },
-            iter: 10,
-            writeLine: output.WriteLine);
+            iter: 10);
 
     [Fact]
     public void An_opening_is_late_by_when_it_was_sent_and_one_of_a_former_life_is_none()
@@ -160,8 +157,7 @@ public sealed class HostileLinkTests(ITestOutputHelper output)
                     Assert.InRange(mesh["Site1"].ReceivedHeld, 0, Bounds.LinkReceivedHeldMax);
                 });
             },
-            iter: 30,
-            writeLine: output.WriteLine);
+            iter: 30);
 
     // Mostly frames that go far: right sessions, epoch and sequence, and everything else by chance.
     private static (LinkLane, byte[]) AnyFrame(Random chance, in Frame theirs, ulong[] sequences)

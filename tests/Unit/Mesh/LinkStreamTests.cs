@@ -38,8 +38,7 @@ public sealed class LinkStreamTests(ITestOutputHelper output)
                 Assert.Equal(0, mesh["Site1"].Traffic.Single().Streams);
                 Assert.Equal(0, mesh["Site2"].Traffic.Single().Streams);
             },
-            iter: 60,
-            writeLine: output.WriteLine);
+            iter: 60);
 
     [Theory]
     [InlineData(65_535)]
