@@ -37,10 +37,11 @@ internal static partial class AgentCommands
     {
         Name = "check",
         Summary = "check the settings, with all mistakes at once",
-        Details = SettingsHelp + "\nFiles, keys and programs that the settings name are looked at too. Nothing is bound or changed.",
+        Details = SettingsHelp + "\nFiles, keys and programs that the settings name are looked at too, and the nats-server that the agent"
+            + "\nwill start checks the configurations that it will get. Nothing is bound or changed.",
         Options = [CommonOptions.EnvFile, CommonOptions.Output],
         Examples = ["cheops check --env-file /etc/cheops/cheops.env", "cheops check --output json"],
-        Run = invocation => Task.FromResult(RunCheck(invocation)),
+        Run = RunCheckAsync,
     };
 
     public static readonly Command Health = new()
@@ -78,9 +79,16 @@ internal static partial class AgentCommands
         return invocation.Fail(ExitCode.Mistake, mistakes.Count == 1 ? "1 mistake in the settings" : $"{mistakes.Count} mistakes in the settings");
     }
 
-    private static int RunCheck(Invocation invocation)
+    private static async Task<int> RunCheckAsync(Invocation invocation)
     {
         var settings = SettingsLoader.Load(invocation, out var mistakes);
+        if (settings is not null)
+        {
+            var found = await ServerCheck.MistakesOfAsync(settings, invocation.Context.SearchPath, invocation.Context.Time);
+            mistakes = [.. found.Where(one => !one.IsWarning).Select(one => one.ToString())];
+            settings = mistakes.IsEmpty ? settings with { Warnings = [.. settings.Warnings, .. found] } : null;
+        }
+
         if (settings?.Mesh.Tls is { } mesh && Native.EffectiveUser() == 0 && UnitUser.Installed() is { } user)
             settings = settings with { Warnings = [.. settings.Warnings, .. user.MistakesOf(mesh)] };
         if (invocation.WantsJson)

@@ -108,7 +108,7 @@ internal sealed record CliContext
     /// <summary>Makes the agent of <c>cheops agent</c>; null in a process that only has the other commands.</summary>
     public Func<Hosting.AgentContext, Hosting.IAgent>? Compose { get; init; }
 
-    public string SearchPath => Environment.GetValueOrDefault("PATH", "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin");
+    public string SearchPath => Environment.GetValueOrDefault("PATH", Hosting.Programs.DefaultSearchPath);
 }
 
 /// <summary>Options that several commands have.</summary>

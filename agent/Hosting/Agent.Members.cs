@@ -26,7 +26,7 @@ public sealed partial class Agent
             AllLinked = _settings.Mesh.AllLinked,
             Apply = options => ChangeMeshAsync(() => ApplyMembersAsync(options)),
             Know = sites => _named.Show(_mesh.Node, sites),
-            Missing = () => SiteMesh.Missing(_settings, Environment.GetEnvironmentVariable("PATH") ?? ""),
+            Missing = () => SiteMesh.Missing(_settings, Programs.SearchPath),
             Port = () => _mesh.MembersPort,
             Measure = Distance.ToAsync,
             Deadlines = _deadlines,

@@ -33,7 +33,7 @@ internal static class SiteMesh
         [.. settings.Mesh.Peers.Select(peer => new MeshPeer(peer.Site, peer.Address?.Host, peer.Address?.Port ?? 0))];
 
     /// <summary>What this machine lacks for links with invited sites; null for nothing.</summary>
-    public static string? Missing(AgentSettings settings, string searchPath) => SettingsFiles.FindProgram(settings.Mesh.NatsServer, searchPath) is null
+    public static string? Missing(AgentSettings settings, string searchPath) => Programs.Find(settings.Mesh.NatsServer, searchPath) is null
         ? $"'{settings.Mesh.NatsServer}' is no program that can be started here: install nats-server (2.9 or newer; apt-get install nats-server), or set CHEOPS_NATS_SERVER"
             + (settings.Mesh.NatsUrl is null ? "" : ". The server of CHEOPS_NATS_URL cannot take invited sites: the agent runs another one for them")
         : null;

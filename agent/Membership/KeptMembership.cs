@@ -26,10 +26,13 @@ internal sealed class KeptMembership(MembersParts parts) : IDisposable
 
     /// <summary>Reads a site's membership; null when it has none.</summary>
     /// <exception cref="IOException">It is damaged, or another site's.</exception>
-    public static MemberState? Read(DataDirectory data, string site)
+    public static MemberState? Read(DataDirectory data, string site) => Read(data.Read(FileName), data.PathOf(FileName), site);
+
+    /// <summary>Reads a site's membership from the text of its file; null when it has none.</summary>
+    /// <exception cref="IOException">It is damaged, or another site's.</exception>
+    public static MemberState? Read(string text, string path, string site)
     {
-        if (data.Read(FileName) is not { Length: > 0 } text) return null;
-        var path = data.PathOf(FileName);
+        if (text.Length == 0) return null;
         var state = MemberState.Read(text)
             ?? throw new IOException($"{path} is damaged, or of a newer Cheops: restore it from a backup, or remove it; the others then remove this site (cheops sites remove {site}) and invite it again");
         if (state.Own.Site == site) return state;

@@ -61,7 +61,7 @@ internal sealed class MemberLinks(MembersParts parts, KeptMembership kept) : IDi
             if (!told.Near.Span.SequenceEqual(state.Own.Facts.Near.Span)) await TellNearAsync(state);
             _doneAt = kept.NowMs;
             ShowCertificate(state);
-            var others = state.Others.Where(other => !SiteNames.AreSame(other.Site, parts.Site)).OrderBy(state.Catalog.IsContested).DistinctBy(other => other.Site).ToArray();
+            var others = state.OthersByName().ToArray();
             parts.Know(others.Select(other => OccasionalOf(state, other)));
             await parts.EndUnproven();
             var neighbourhood = kept.NeighbourhoodOf(state);

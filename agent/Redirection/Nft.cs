@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using System.Diagnostics;
+using Cheops.Agent.Hosting;
 
 namespace Cheops.Agent.Redirection;
 
@@ -24,7 +25,7 @@ internal static class Nft
 
     private static string Run(string[] arguments, string input)
     {
-        var start = new ProcessStartInfo("nft", arguments)
+        var start = new ProcessStartInfo(Programs.ToStart("nft"), arguments)
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,

@@ -189,19 +189,9 @@ public static class SettingsFiles
 
     private static void CheckProgram(List<SettingMistake> mistakes, MeshSettings mesh, string searchPath)
     {
-        if (mesh.Peers.IsEmpty || mesh.NatsUrl is not null || FindProgram(mesh.NatsServer, searchPath) is not null) return;
+        if (mesh.Peers.IsEmpty || mesh.NatsUrl is not null || Programs.Find(mesh.NatsServer, searchPath) is not null) return;
         mistakes.Add(new SettingMistake(
             Variables.NatsServer, $"'{Shown.Of(mesh.NatsServer)}' is no program that can be started; install nats-server (2.9 or newer), or say where it is"));
-    }
-
-    /// <summary>The path of a program; null when there is none that can be executed.</summary>
-    internal static string? FindProgram(string name, string searchPath)
-    {
-        var candidates = name.Contains('/', StringComparison.Ordinal)
-            ? [name]
-            : searchPath.Split(':', StringSplitOptions.RemoveEmptyEntries).Select(directory => Path.Combine(directory, name));
-        const UnixFileMode executable = UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
-        return candidates.FirstOrDefault(path => File.Exists(path) && (File.GetUnixFileMode(path) & executable) != 0);
     }
 
     private static void CheckData(List<SettingMistake> mistakes, string path)

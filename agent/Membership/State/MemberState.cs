@@ -59,6 +59,10 @@ internal sealed record MemberState
     /// <summary>The members beside this one.</summary>
     public IEnumerable<SiteEntry> Others => Catalog.Members.Where(one => one.Key != Own.Key);
 
+    /// <summary>One member for each name but this site's own: of several the one that is linked.</summary>
+    public IEnumerable<SiteEntry> OthersByName() =>
+        Others.Where(one => !SiteNames.AreSame(one.Site, Own.Site)).OrderBy(Catalog.IsContested).DistinctBy(one => one.Site);
+
     /// <summary>The other member with a name: of several the one that is linked.</summary>
     public SiteEntry? Other(string site) => Others.Where(one => one.Site == site).OrderBy(Catalog.IsContested).FirstOrDefault();
 

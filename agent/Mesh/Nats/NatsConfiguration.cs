@@ -49,6 +49,16 @@ internal static class NatsConfiguration
     // A newcomer may be a small machine that starts much else just now.
     private const int MembersTlsTimeS = 15;
 
+    /// <summary>What ends the URL that only tells the server a site's name: no search domain is tried, and no port can be dialed.</summary>
+    public const string NameOnly = ".:0";
+
+    // Of this many tries of the server, one is lost to the URL that is only a name.
+    private const int TriesPerName = 8;
+
+    // Since 2.10 links are compressed unless this says no: that costs memory for each, and lets sizes tell of secrets. 2.9 does not know
+    // the word, and passes over an unknown one only if it is used as a variable. So a switch that is off anyway takes its value.
+    private const string Uncompressed = "compression: off";
+
     /// <summary>Whether this site dials <paramref name="peer"/>. Exactly one side of a pair does.</summary>
     public static bool Dials(MeshOptions options, MeshPeer peer) =>
         peer.Member is { } member ? member.Tls is not null : peer.IsDialable && (options.Listen is null || string.CompareOrdinal(options.Site, peer.Site) > 0);
@@ -139,14 +149,14 @@ internal static class NatsConfiguration
     private static void WriteLeafNodes(StringBuilder text, MeshOptions options)
     {
         text.AppendLine("leafnodes {");
-        text.AppendLine("  reconnect: 1");
+        text.AppendLine($"  {Uncompressed}, no_advertise: $compression");
         if (options.Listen is { } listen)
         {
             text.AppendLine($"  listen: {Quoted(listen.ToString())}");
             if (options.Tls is { } tls)
             {
-                // Sites that dial an address compare the certificate with this name. With the port apart from it, nats-server keeps
-                // the name and does not take it for one more address, which a name server would have to know.
+                // Agents of 0.1.0 that dial an address compare the certificate with this name. With the port apart from it, nats-server
+                // keeps the name and does not take it for one more address, which a name server would have to know.
                 if (options.Advertise is not null || !options.IsOfMembers)
                     text.AppendLine($"  advertise: {Quoted(options.Advertise ?? $"{MeshTls.NameOf(options.Site, bulk: false)}/:{listen.Port}")}");
                 text.AppendLine($"  tls {{ {Files(tls.Certificate, tls.Key, tls.Ca)}, verify_and_map: true, timeout: {(options.IsOfMembers ? MembersTlsTimeS : 5)} }}");
@@ -174,31 +184,46 @@ internal static class NatsConfiguration
 
     private static void WriteRemote(StringBuilder text, MeshOptions options, MeshPeer peer, bool bulk)
     {
+        var both = $"account: {Quoted(NatsNames.Account(peer.Site, bulk))}, {Uncompressed}, hub: $compression";
         if (peer.Member is { Tls: { } given } member)
         {
-            var all = string.Join(", ", member.Addresses.Split(',').Select(address => Quoted($"nats-leaf://{address}")));
-            text.AppendLine($"    {{ urls: [{all}], no_randomize: true, account: {Quoted(NatsNames.Account(peer.Site, bulk))}");
+            text.AppendLine($"    {{ urls: [{Urls(member.Addresses.Split(','))}], no_randomize: true, {both}");
             text.AppendLine($"      tls {{ {Files(bulk ? MeshTls.BulkPath(given.Certificate) : given.Certificate, given.Key, given.Ca)}, timeout: {MembersTlsTimeS} }} }}");
             return;
         }
 
-        var host = peer.Host!.Contains(':', StringComparison.Ordinal) ? $"[{peer.Host}]" : peer.Host;
-        var account = Quoted(NatsNames.Account(peer.Site, bulk));
+        var address = peer.Host!.Contains(':', StringComparison.Ordinal) ? $"[{peer.Host}]:{peer.Port}" : $"{peer.Host}:{peer.Port}";
         if (options.Tls is not { } tls)
         {
             var user = (bulk ? "bulk_" : "link_") + options.Site;
-            text.AppendLine($"    {{ url: {Quoted($"nats-leaf://{user}:{LaboratoryPassword}@{host}:{peer.Port}")}, account: {account} }}");
+            text.AppendLine($"    {{ url: {Quoted($"nats-leaf://{user}:{LaboratoryPassword}@{address}")}, {both} }}");
             return;
         }
 
         var certificate = bulk ? MeshTls.BulkPath(tls.Certificate) : tls.Certificate;
         var key = bulk ? MeshTls.BulkPath(tls.Key) : tls.Key;
-        var urls = options.Addresses.TryGetValue(peer.Host, out var addresses)
-            ? addresses.Select(address => Quoted($"nats-leaf://{new IPEndPoint(address, peer.Port)}"))
-            : [Quoted($"nats-leaf://{host}:{peer.Port}")];
-        text.AppendLine($"    {{ urls: [{string.Join(", ", urls)}], account: {account}");
+        string[] addresses = options.Addresses.TryGetValue(peer.Host, out var found)
+            ? [.. found.Select(one => new IPEndPoint(one, peer.Port).ToString())]
+            : [address];
+        text.AppendLine($"    {{ urls: [{Urls(HasAddress(options, peer) ? WithName(addresses, peer.Site) : addresses)}]");
+        text.AppendLine($"      no_randomize: true, {both}");
         text.AppendLine($"      tls {{ {Files(certificate, key, tls.Ca)}, timeout: 5 }} }}");
     }
+
+    /// <summary>Whether the server has nothing to ask a name server for, except the names that stand for no address.</summary>
+    public static bool NeedsNoLookup(MeshOptions options) =>
+        options is { IsOfMembers: false, Tls: not null } && options.Peers.All(peer => !Dials(options, peer) || HasAddress(options, peer));
+
+    private static bool HasAddress(MeshOptions options, MeshPeer peer) =>
+        options.Addresses.ContainsKey(peer.Host!) || IPAddress.TryParse(peer.Host, out _);
+
+    // The server has no setting for the name that a certificate must have. At an address it wants the first host name among the URLs.
+    // It tries that URL too when its turn comes, in vain; so the addresses stand before it several times.
+    private static IEnumerable<string> WithName(string[] addresses, string site) =>
+        Enumerable.Range(0, Math.Max(addresses.Length, TriesPerName - 1)).Select(turn => addresses[turn % addresses.Length])
+            .Append(MeshTls.NameOf(site, bulk: false) + NameOnly);
+
+    private static string Urls(IEnumerable<string> addresses) => string.Join(", ", addresses.Select(one => Quoted($"nats-leaf://{one}")));
 
     private static IEnumerable<(MeshPeer Peer, bool Bulk)> Lanes(MeshOptions options) =>
         options.Peers.Concat(options.Former).SelectMany(peer => new[] { (peer, false), (peer, true) });

@@ -50,7 +50,8 @@ public sealed class NatsMesh : IAsyncDisposable
     /// <summary>The process number of nats-server; null when it does not run.</summary>
     public int? ServerProcessId => _server?.ProcessId;
 
-    private static MeshOptions WithBulk(MeshOptions options) =>
+    /// <summary>The options with what the files of certificates say of the bulk lane.</summary>
+    internal static MeshOptions WithBulk(MeshOptions options) =>
         options with { SharesBulk = options.Tls is { } tls && !File.Exists(MeshTls.BulkPath(tls.Certificate)) };
 
     private NatsLinkTransport MakeTransport(string peer) =>

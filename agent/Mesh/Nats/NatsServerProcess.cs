@@ -4,6 +4,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
+using Cheops.Agent.Hosting;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Mesh.Nats;
@@ -26,6 +27,7 @@ internal sealed partial class NatsServerProcess : IDisposable
     private readonly TaskCompletionSource _firstStart = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly ServerLines _lines = new();
     private readonly PeerAddresses _addresses = new(Dns.GetHostAddressesAsync);
+    private readonly ForgottenNames _forgotten = new(ForgottenNames.ShowsAsync);
     private readonly long _madeAt = TimeProvider.System.GetTimestamp();
     private readonly CancellationTokenSource _ending = new();
     private readonly string _password = Convert.ToHexString(RandomNumberGenerator.GetBytes(16));
@@ -80,7 +82,8 @@ internal sealed partial class NatsServerProcess : IDisposable
         {
             while (await timer.WaitForNextTickAsync(_ending.Token))
             {
-                if (await _addresses.RefreshAsync(_options)) Restart();
+                var hasMoved = await _addresses.RefreshAsync(_options);
+                if (hasMoved || await _forgotten.NeedRestartAsync(TimeProvider.System.GetElapsedTime(_madeAt))) Restart();
             }
         }
         catch (OperationCanceledException)
@@ -143,25 +146,22 @@ internal sealed partial class NatsServerProcess : IDisposable
 
     private void Check(string file)
     {
-        using var check = Process.Start(new ProcessStartInfo(_options.NatsServer, ["-t", "-c", file])
-        {
-            RedirectStandardError = true,
-            RedirectStandardOutput = true,
-        }) ?? throw new IOException($"{_options.NatsServer} could not be started");
-        var output = check.StandardError.ReadToEnd() + check.StandardOutput.ReadToEnd();
-        check.WaitForExit();
-        if (check.ExitCode != 0) throw new IOException($"{_options.NatsServer} refuses its configuration {file}: {output.Trim()}");
+        var program = Programs.ToStart(_options.NatsServer);
+        if (ConfigurationCheck.RefusalOf(program, file) is { } why) throw new IOException($"{program} refuses its configuration {file}: {why}");
     }
 
     private void Run(string file)
     {
         // The kernel ends it with this thread, and this thread ends with the agent, however the agent ends.
-        var start = new ProcessStartInfo("setpriv", ["--pdeathsig", "KILL", _options.NatsServer, "-c", file])
+        var start = new ProcessStartInfo("setpriv", ["--pdeathsig", "KILL", Programs.ToStart(_options.NatsServer), "-c", file])
         {
             RedirectStandardError = true,
             RedirectStandardInput = true,
         };
         start.Environment["GOMEMLIMIT"] = "40MiB";
+
+        // A site's name is no host's. With this, the C library's resolver says so at once, also when no name server answers.
+        if (NatsConfiguration.NeedsNoLookup(_addresses.In(_options))) start.Environment["RES_OPTIONS"] = "attempts:0";
         using var process = Process.Start(start) ?? throw new IOException("setpriv could not be started");
         process.StandardInput.Close();
         _process = process;
@@ -189,7 +189,9 @@ internal sealed partial class NatsServerProcess : IDisposable
         if (line.Contains("Reloaded server configuration", StringComparison.Ordinal)) _reloaded.Set();
         var now = TimeProvider.System.GetElapsedTime(_madeAt);
         _log(line, false);
-        if (_lines.NewsOf(line, _addresses.In(_options), now) is { } news) _log(news, true);
+        var options = _addresses.In(_options);
+        if (_lines.NewsOf(line, options, now) is { } news) _log(news, true);
+        if (ServerLines.ForgottenIn(line, options) is var (site, address)) _forgotten.Note(site, address);
         AskForName(line, now);
 
         // What this server takes over by a reload differs from version to version.

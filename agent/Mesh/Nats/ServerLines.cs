@@ -1,3 +1,5 @@
+using System.Net;
+
 namespace Cheops.Agent.Mesh.Nats;
 
 /// <summary>
@@ -10,7 +12,9 @@ internal sealed class ServerLines
     public static readonly TimeSpan Silence = TimeSpan.FromMinutes(2);
 
     private const int ComplaintsMax = 256;
-    private const string Closed = "Read Error account: LINK_";
+    private const string Closed = " connection closed: Read Error";
+    private const string OfSite = "ccount: LINK_";
+    private const string Connection = " - lid:";
     private const string Made = " - Leafnode connection created";
     private const string NotReached = "trying to connect as leafnode to remote server \"";
     private const string UnknownSite = "User in cert [";
@@ -22,10 +26,30 @@ internal sealed class ServerLines
 
     private readonly Dictionary<string, TimeSpan> _heard = new(StringComparer.Ordinal);
     private readonly Dictionary<string, TimeSpan> _closed = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, string> _dialedBy = new(StringComparer.Ordinal);
     private readonly HashSet<string> _reached = new(StringComparer.Ordinal);
 
     /// <summary>Whether the server refused a site with a certificate that is right. Which one, only its lines for debugging say.</summary>
-    public static bool HidesName(string line) => line.Contains("authentication error - User \"\"", StringComparison.Ordinal);
+    public static bool HidesName(string line) =>
+        line.Contains("authentication error - User \"\"", StringComparison.Ordinal)
+        || (line.Contains(Connection, StringComparison.Ordinal) && line.EndsWith(" - authentication error", StringComparison.Ordinal));
+
+    /// <summary>The site whose certificate the server has compared with its address and not its name; null for any other line.</summary>
+    public static (string Site, IPEndPoint Address)? ForgottenIn(string line, MeshOptions options)
+    {
+        if (options.IsOfMembers || !line.Contains("x509: ", StringComparison.Ordinal)) return null;
+        var address = AddressIn(line);
+        if (!IPEndPoint.TryParse(address, out var at)) return null;
+        var isCompared = line.Contains($"cannot validate certificate for {at.Address} ", StringComparison.Ordinal)
+            || line.Contains($", not {at.Address}", StringComparison.Ordinal);
+        return isCompared && options.Peers.FirstOrDefault(peer => IsAt(options, peer, address)) is { } dialed ? (dialed.Site, at) : null;
+    }
+
+    private static string AddressIn(string line) => line.Split(Connection)[0].Split(' ')[^1];
+
+    private static string ConnectionIn(string line) => line.Split(Connection)[^1].Split(' ')[0];
+
+    private static string? SiteIn(string line) => line.Split(OfSite) is [_, var rest] ? rest.Split(' ', ',')[0] : null;
 
     /// <summary>Whether this is the line for debugging that says whom the server refused.</summary>
     public static bool TellsName(string line) => line.Contains(UnknownSite, StringComparison.Ordinal);
@@ -48,7 +72,8 @@ internal sealed class ServerLines
     // Of a site that was reached before, the agent itself tells that it is away (Neighbours).
     private void NoteReached(string line, MeshOptions options)
     {
-        var address = line.Split(" - lid:")[0].Split(' ')[^1];
+        var address = AddressIn(line);
+        if (SiteIn(line) is { } site) _dialedBy[site] = ConnectionIn(line);
         if (options.Peers.Any(peer => IsAt(options, peer, address))) _reached.Add(address);
     }
 
@@ -102,7 +127,9 @@ internal sealed class ServerLines
     // A site that refuses the certificate of the one that dials says so to itself alone, and ends each connection at once.
     private string? Refusal(string line, TimeSpan now)
     {
-        var peer = line[(line.IndexOf(Closed, StringComparison.Ordinal) + Closed.Length)..].Trim();
+        // Newer servers name the account only when the connection is made.
+        var connection = ConnectionIn(line);
+        if ((SiteIn(line) ?? _dialedBy.FirstOrDefault(one => one.Value == connection).Key) is not { } peer) return null;
         var again = _closed.TryGetValue(peer, out var last) && now - last < RefusedWithin;
         _closed[peer] = now;
         return again ? $"{peer} ends each connection at once: it may refuse this site's certificate; 'cheops check' here and the log there tell why" : null;
@@ -112,10 +139,13 @@ internal sealed class ServerLines
     {
         // What a site advertises is a name to compare its certificate with, and no address.
         if (line.Contains("missing port in address", StringComparison.Ordinal) || HidesName(line)) return null;
+        if (line.Contains($"{NatsConfiguration.NameOnly}\" (attempt ", StringComparison.Ordinal)) return null;
+
+        // That the certificate has another name was told before. It need not have the address.
+        if (ForgottenIn(line, options) is not null) return null;
         if (line.IndexOf(NotReached, StringComparison.Ordinal) is > 0 and var begin && _reached.Contains(line[(begin + NotReached.Length)..].Split('"')[0])) return null;
         var text = line[(line.IndexOf("[ERR]", StringComparison.Ordinal) + "[ERR]".Length)..].Trim();
         if (text.IndexOf(": current time ", StringComparison.Ordinal) is > 0 and var time) text = text[..time];
-        const string Connection = " - lid:";
         if (text.IndexOf(Connection, StringComparison.Ordinal) is > 0 and var end)
         {
             var address = text[..end];
