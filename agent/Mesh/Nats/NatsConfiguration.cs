@@ -218,12 +218,15 @@ internal static class NatsConfiguration
         options.Addresses.ContainsKey(peer.Host!) || IPAddress.TryParse(peer.Host, out _);
 
     // The server has no setting for the name that a certificate must have. At an address it wants the first host name among the URLs.
-    // It tries that URL too when its turn comes, in vain; so the addresses stand before it several times.
+    // It tries that URL too when its turn comes, in vain; so the addresses stand before it several times. It refuses a URL that
+    // stands twice, and does not look at paths.
     private static IEnumerable<string> WithName(string[] addresses, string site) =>
-        Enumerable.Range(0, Math.Max(addresses.Length, TriesPerName - 1)).Select(turn => addresses[turn % addresses.Length])
+        Enumerable.Range(0, Math.Max(addresses.Length, TriesPerName - 1))
+            .Select(turn => turn < addresses.Length ? addresses[turn] : $"{addresses[turn % addresses.Length]}/{turn}")
             .Append(MeshTls.NameOf(site, bulk: false) + NameOnly);
 
-    private static string Urls(IEnumerable<string> addresses) => string.Join(", ", addresses.Select(one => Quoted($"nats-leaf://{one}")));
+    private static string Urls(IEnumerable<string> addresses) =>
+        string.Join(", ", addresses.Distinct().Select(one => Quoted($"nats-leaf://{one}")));
 
     private static IEnumerable<(MeshPeer Peer, bool Bulk)> Lanes(MeshOptions options) =>
         options.Peers.Concat(options.Former).SelectMany(peer => new[] { (peer, false), (peer, true) });
