@@ -6,6 +6,7 @@ using Cheops.Agent.Mesh.Nats;
 namespace Cheops.Tests.Integration.Mesh;
 
 /// <summary>Each lane is a connection of its own: one may stand before the other.</summary>
+[Trait("Covers", "links")]
 public sealed class LateBulkLaneTests : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("cheops-mesh-").FullName;

@@ -123,6 +123,7 @@ public sealed class NatsPair : IAsyncLifetime
 }
 
 /// <summary>Streams over a link of NATS leaf nodes are channels.</summary>
+[Trait("Covers", "links")]
 public sealed class NatsLinkChannelTests(NatsPair pair) : ChannelContract, IClassFixture<NatsPair>
 {
     protected override Task<(Channel Left, Channel Right)> ConnectAsync() => pair.ConnectAsync();

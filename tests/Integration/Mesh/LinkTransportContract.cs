@@ -229,6 +229,7 @@ public sealed class LinkedServers : IAsyncLifetime
 }
 
 /// <summary>Over two real nats-servers.</summary>
+[Trait("Covers", "links")]
 public sealed class NatsLinkTransportTests(LinkedServers servers) : LinkTransportContract, IClassFixture<LinkedServers>, IAsyncLifetime
 {
     private readonly List<NatsLinkTransport> _transports = [];

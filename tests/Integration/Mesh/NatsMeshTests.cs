@@ -9,9 +9,11 @@ using Xunit.Abstractions;
 namespace Cheops.Tests.Integration.Mesh;
 
 /// <summary>The contract over real nats-servers, one for each site, without certificates.</summary>
+[Trait("Covers", "links")]
 public class NatsMeshTests(ITestOutputHelper output) : MeshContract
 {
-    private static int LastPort = Random.Shared.Next(22_000);
+    // Processes of tests that run beside each other begin far apart.
+    private static int LastPort = Environment.ProcessId % 22_000 * 997 % 22_000;
 
     private readonly Dictionary<string, NatsMesh> _meshes = [];
     private readonly Dictionary<string, int> _ports = [];
@@ -269,6 +271,7 @@ public class NatsMeshTests(ITestOutputHelper output) : MeshContract
 }
 
 /// <summary>The same with mutual TLS, and a certificate for bulk.</summary>
+[Trait("Covers", "links")]
 public class NatsTlsMeshTests : NatsMeshTests
 {
     private readonly TestAuthority _authority;
@@ -323,6 +326,7 @@ public class NatsTlsMeshTests : NatsMeshTests
 }
 
 /// <summary>The same with one certificate for each site: both lanes share a link.</summary>
+[Trait("Covers", "links")]
 public sealed class NatsSharedLinkMeshTests(ITestOutputHelper output) : NatsTlsMeshTests(output)
 {
     protected override bool HasBulkCertificate => false;

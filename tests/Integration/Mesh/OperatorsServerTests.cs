@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Net;
+using Cheops.Agent.Hosting;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Mesh.Nats;
 
@@ -9,6 +10,7 @@ namespace Cheops.Tests.Integration.Mesh;
 /// The contract over servers that an operator runs, from the configuration that <c>cheops mesh config</c> prints: the agents
 /// start none.
 /// </summary>
+[Trait("Covers", "links")]
 public sealed class OperatorsServerTests : MeshContract
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("cheops-mesh-").FullName;
@@ -35,7 +37,8 @@ public sealed class OperatorsServerTests : MeshContract
         Assert.True(NatsMesh.TryConfigure(options, out var text), text);
         var file = Path.Combine(_folder, $"operator-{options.Site}.conf");
         File.WriteAllText(file, text);
-        _servers.Add(Process.Start(new ProcessStartInfo("nats-server", ["-c", file]) { RedirectStandardError = true })!);
+        var start = new ProcessStartInfo(Programs.ToStart("nats-server"), ["-c", file]) { RedirectStandardError = true };
+        _servers.Add(Process.Start(start)!);
     }
 
     protected override async Task<Dictionary<string, MeshNode>> StartAsync(Func<InboundStream, Task> handler, params string[] sites)

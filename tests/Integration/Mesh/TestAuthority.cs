@@ -1,11 +1,10 @@
-using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Cheops.Agent.Mesh;
 
 namespace Cheops.Tests.Integration.Mesh;
 
-/// <summary>An authority that signs mesh certificates into a folder.</summary>
+/// <summary>An authority that signs mesh certificates into a folder. They have no address: the manual asks for none.</summary>
 internal sealed class TestAuthority
 {
     private readonly string _directory;
@@ -41,7 +40,6 @@ internal sealed class TestAuthority
         var request = new CertificateRequest($"CN={name}", key, HashAlgorithmName.SHA256);
         var names = new SubjectAlternativeNameBuilder();
         names.AddDnsName(name + ".cheops.internal");
-        names.AddIpAddress(IPAddress.Loopback);
         request.CertificateExtensions.Add(names.Build());
         using var issuer = X509Certificate2.CreateFromPem(_certificatePem, _keyPem);
         using var signed = request.Create(issuer, DateTimeOffset.UtcNow.AddHours(-1), DateTimeOffset.UtcNow.AddDays(1), RandomNumberGenerator.GetBytes(8));

@@ -29,8 +29,11 @@ public sealed class PeerAddressesTests
         var addresses = new PeerAddresses(LookUp);
         string Configuration() => NatsConfiguration.Generate(addresses.In(Options), new NatsAccess(1, ""));
         Assert.Contains("\"nats-leaf://site1.example:7422\"", Configuration(), StringComparison.Ordinal);
+        Assert.False(NatsConfiguration.NeedsNoLookup(addresses.In(Options)));
         Assert.True(await addresses.RefreshAsync(Options));
-        Assert.Contains("urls: [\"nats-leaf://10.0.0.1:7422\", \"nats-leaf://[fd00::1]:7422\"]", Configuration(), StringComparison.Ordinal);
+        Assert.Contains("urls: [\"nats-leaf://10.0.0.1:7422\", \"nats-leaf://[fd00::1]:7422\", ", Configuration(), StringComparison.Ordinal);
+        Assert.Contains(", \"nats-leaf://site1.cheops.internal.:0\"]", Configuration(), StringComparison.Ordinal);
+        Assert.True(NatsConfiguration.NeedsNoLookup(addresses.In(Options)));
         Assert.DoesNotContain("site1.example", Configuration(), StringComparison.Ordinal);
 
         // Links are not interrupted for another order, for a part of the same, or when no name server answers.
@@ -43,5 +46,24 @@ public sealed class PeerAddressesTests
         _answer = ["10.0.0.2"];
         Assert.True(await addresses.RefreshAsync(Options));
         Assert.Contains("10.0.0.2:7422", Configuration(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_server_that_forgot_a_name_is_restarted_only_when_the_site_shows_it_and_not_again_at_once()
+    {
+        var shown = "site9.cheops.internal";
+        var names = new ForgottenNames((_, name) => Task.FromResult(name == shown));
+        Task<bool> RefusedAsync(TimeSpan now)
+        {
+            names.Note("Site1", IPEndPoint.Parse("10.0.0.1:7422"));
+            return names.NeedRestartAsync(now);
+        }
+
+        Assert.False(await RefusedAsync(TimeSpan.Zero));
+        shown = "site1.cheops.internal";
+        Assert.False(await names.NeedRestartAsync(TimeSpan.Zero));
+        Assert.True(await RefusedAsync(TimeSpan.Zero));
+        Assert.False(await RefusedAsync(ForgottenNames.Pause / 2));
+        Assert.True(await RefusedAsync(ForgottenNames.Pause));
     }
 }

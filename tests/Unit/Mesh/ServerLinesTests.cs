@@ -98,6 +98,47 @@ public sealed class ServerLinesTests
         Assert.Null(NewsOf(closed, 3604));
     }
 
+    [Theory]
+    [InlineData("account: LINK_Site1", "account: BULK_Site1")]
+    [InlineData("- Account: LINK_Site1", "- Account: BULK_Site1")]
+    [InlineData("- Remote: cheops-Site1-0a1b2c3d", "- Remote: cheops-Site1-0a1b2c3d")]
+    public void Each_version_tells_in_its_own_words_whose_connection_ended(string ofControl, string ofBulk)
+    {
+        string? Ends(int number, string account, string words)
+        {
+            Assert.Null(NewsOf($"[INF] 10.0.0.1:7422 - lid:{number} - Leafnode connection created for account: {account} ", number));
+            return NewsOf($"[INF] 10.0.0.1:7422 - lid:{number} - Leafnode connection closed: Read Error {words}", number);
+        }
+
+        Assert.Null(Ends(1, "LINK_Site1", ofControl));
+        Assert.Null(Ends(2, "BULK_Site1", ofBulk));
+        Assert.StartsWith("Site1 ends each connection at once", Ends(3, "LINK_Site1", ofControl), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void The_newest_server_names_no_user_that_it_refuses()
+    {
+        const string hidden = "[ERR] 10.0.0.9:54668 - lid:42 - authentication error";
+        Assert.True(ServerLines.HidesName(hidden));
+        Assert.False(ServerLines.HidesName("[ERR] 127.0.0.1:54668 - cid:42 - authentication error"));
+    }
+
+    [Theory]
+    [InlineData("cannot validate certificate for 10.0.0.1 because it doesn't contain any IP SANs", true)]
+    [InlineData("certificate is valid for 10.0.0.7, not 10.0.0.1 (CN=site1 SHA-256: 2ee1)", true)]
+    [InlineData("certificate is valid for site9.cheops.internal, not site1.cheops.internal.", false)]
+    [InlineData("certificate signed by unknown authority", false)]
+    public void A_server_that_wants_an_address_in_a_certificate_has_forgotten_the_name(string error, bool isForgotten)
+    {
+        var line = $"[ERR] 10.0.0.1:7422 - lid:7 - TLS leafnode handshake error: tls: failed to verify certificate: x509: {error}";
+        Assert.Equal(isForgotten ? "Site1" : null, ServerLines.ForgottenIn(line, Options)?.Site);
+        Assert.Equal(isForgotten, NewsOf(line) is null);
+    }
+
+    [Fact]
+    public void The_url_that_is_only_a_name_is_no_news() => Assert.Null(NewsOf(
+        "[ERR] Error trying to connect as leafnode to remote server \"site1.cheops.internal.:0\" (attempt 8): lookup for host: no such host"));
+
     [Fact]
     public void What_is_no_complaint_is_no_news_and_strangers_cannot_fill_the_log()
     {

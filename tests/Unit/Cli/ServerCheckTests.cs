@@ -1,0 +1,69 @@
+using Cheops.Agent.Cli;
+using Cheops.Agent.Hosting;
+using Microsoft.Extensions.Time.Testing;
+
+namespace Cheops.Tests.Unit.Cli;
+
+/// <summary>What <c>cheops check</c> makes of the answers of a nats-server, and where that is looked for.</summary>
+public sealed class ServerCheckTests : IDisposable
+{
+    private readonly string _directory = Directory.CreateTempSubdirectory("cheops-test-").FullName;
+
+    public void Dispose() => Directory.Delete(_directory, recursive: true);
+
+    private async Task<(int Code, string Error)> CheckAsync(string server, params (string Name, string Value)[] more)
+    {
+        var environment = new Dictionary<string, string>
+        {
+            ["CHEOPS_SITE"] = "Site1",
+            ["CHEOPS_SERVICES"] = "shop@127.0.0.1:8080=http://127.0.0.1:8081",
+            ["CHEOPS_NATS_SERVER"] = server,
+            ["CHEOPS_DATA"] = _directory,
+        };
+        foreach (var (name, value) in more) environment[name] = value;
+        await using var error = new StringWriter();
+        var context = new CliContext { Out = TextWriter.Null, Error = error, Environment = environment, Time = new FakeTimeProvider() };
+        return (await CommandLine.RunAsync(["check"], context), error.ToString());
+    }
+
+    [Fact]
+    public async Task A_server_that_refuses_the_peers_is_a_mistake_and_nothing_is_written_to_the_data()
+    {
+        var peers = ("CHEOPS_PEERS", "Site2@127.0.2.1:7422");
+        Assert.Equal((0, ""), await CheckAsync("/bin/true", peers));
+        var (code, error) = await CheckAsync("/bin/false", peers);
+        Assert.Equal(2, code);
+        Assert.Matches("^CHEOPS_NATS_SERVER: /bin/false refuses .* CHEOPS_PEERS .it ended with code 1.*install nats-server", error);
+        Assert.Empty(Directory.GetFileSystemEntries(_directory));
+    }
+
+    [Fact]
+    public async Task A_site_that_is_alone_needs_no_server_and_is_warned_of_one_that_would_refuse_an_invitation()
+    {
+        Assert.Equal((0, ""), await CheckAsync("no-such-nats-server"));
+        var (code, error) = await CheckAsync("/bin/false");
+        Assert.Equal(0, code);
+        Assert.Matches("^warning: CHEOPS_NATS_SERVER: .*'cheops invite' and 'cheops join' would fail", error);
+    }
+
+    [Fact]
+    public async Task A_membership_with_which_the_agent_would_not_start_is_a_mistake()
+    {
+        await File.WriteAllTextAsync(Path.Combine(_directory, "members"), "damaged");
+        var (code, error) = await CheckAsync("/bin/true");
+        Assert.Equal(2, code);
+        Assert.Contains("members is damaged", error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Programs_of_root_are_found_without_their_folder_in_the_path_which_goes_first()
+    {
+        Assert.EndsWith("/sbin/ldconfig", Programs.Find("ldconfig", _directory), StringComparison.Ordinal);
+        var own = Path.Combine(_directory, "ldconfig");
+        File.WriteAllText(own, "");
+        Assert.NotEqual(own, Programs.Find("ldconfig", _directory));
+        File.SetUnixFileMode(own, UnixFileMode.UserRead | UnixFileMode.UserExecute);
+        Assert.Equal(own, Programs.Find("ldconfig", _directory));
+        Assert.Null(Programs.Find("./ldconfig", _directory));
+    }
+}
