@@ -1,18 +1,28 @@
 # A fresh Debian in a folder, for the checks of what is installed; sourced after common.sh. Needs root.
 # shellcheck shell=bash
 
-# debian_root ROOT LOG: this machine's suite, with apt, devices and processes. What begins with it ends with leave_root.
+. scripts/lib/apt-mirror.sh
+
+# debian_root ROOT LOG [SUITE]: a suite of Debian, else this machine's own, with apt, devices and processes. What begins with it ends
+# with leave_root.
 debian_root() {
-  local root=$1 log=$2 suite
+  local root=$1 log=$2 own suite mirror="" file
   need_packages mmdebstrap
-  # shellcheck source=/dev/null
-  suite=$(. /etc/os-release && echo "$VERSION_CODENAME")
+  own=$(os_release VERSION_CODENAME)
+  suite=${3:-$own}
+  if [ "$suite" != "$own" ]; then
+    need_packages debian-archive-keyring
+    # Other systems know no mirror of Debian: there mmdebstrap takes its own.
+    [ "$(os_release ID)" != debian ] || mirror=$(apt_mirror)
+  fi
   say "a root file system of $suite"
-  mmdebstrap --quiet --variant=apt "$suite" "$root" >"$log" 2>&1 || { tail -20 "$log" >&2; die "mmdebstrap failed"; }
-  # It comes without the archive's settings of this machine; they stand for the network.
-  cp -a /etc/apt/. "$root/etc/apt/"
+  mmdebstrap --quiet --variant=apt "$suite" "$root" ${mirror:+"$mirror"} >"$log" 2>&1 || { tail -20 "$log" >&2; die "mmdebstrap failed"; }
+  # It comes without the archive's settings of this machine; they stand for the network. Another suite keeps its own sources.
+  for file in /etc/apt/*; do
+    [[ $suite != "$own" && $file == /etc/apt/@(sources.list|preferences)* ]] || cp -a "$file" "$root/etc/apt/"
+  done
   mkdir -p "$root/usr/share/keyrings" "$root/etc/ssl/certs" "$root/proc"
-  cp -a /usr/share/keyrings/. "$root/usr/share/keyrings/"
+  if [ "$suite" = "$own" ]; then cp -a /usr/share/keyrings/. "$root/usr/share/keyrings/"; fi
   cp -L /etc/resolv.conf /etc/hosts "$root/etc/" 2>/dev/null || true
   touch "$root/dev/null" "$root/dev/urandom"
   mount --bind /dev/null "$root/dev/null"
