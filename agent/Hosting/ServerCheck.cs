@@ -34,8 +34,9 @@ internal static class ServerCheck
         try
         {
             folder = Directory.CreateTempSubdirectory("cheops-check-");
+            var named = NatsMesh.WithBulk(SiteMesh.OptionsOf(settings, folder.FullName, ""));
             if (settings.Mesh is { Peers.IsEmpty: false, NatsUrl: null, NeedsProof: false }
-                && await ConfigurationCheck.RefusalOfAsync(program, NatsMesh.WithBulk(SiteMesh.OptionsOf(settings, folder.FullName, ""))) is { } ofPeers)
+                && await ConfigurationCheck.RefusalOfAsync(program, named) is { } ofPeers)
             {
                 mistakes.Add(Refused(program, "the sites of CHEOPS_PEERS", ofPeers));
             }
@@ -77,7 +78,7 @@ internal static class ServerCheck
         }
         catch (UnauthorizedAccessException)
         {
-            var message = $"this user may not read {path}: links with sites that were invited are checked only for root or the agent's user";
+            var message = $"this user may not read {path}: links with invited sites are checked only for root or the agent's user";
             mistakes.Add(new SettingMistake(Variables.Data, message) { IsWarning = true });
         }
         catch (IOException e)

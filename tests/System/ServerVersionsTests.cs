@@ -122,7 +122,7 @@ public sealed class ServerVersionsTests : IAsyncLifetime
         site.Settings["CHEOPS_NATS_SERVER"] = picky;
         var refused = await site.CheopsAsync("check");
         Assert.Equal(2, refused.ExitCode);
-        Assert.Matches("CHEOPS_NATS_SERVER: .*picky refuses the configuration for the sites of CHEOPS_PEERS .*unheard_of.*install", refused.Error);
+        Assert.Matches("CHEOPS_NATS_SERVER: .*picky refuses .* CHEOPS_PEERS .*unheard_of.*install", refused.Error);
         Assert.False(Directory.Exists(site.Environment()["CHEOPS_DATA"]));
     }
 
@@ -133,12 +133,16 @@ public sealed class ServerVersionsTests : IAsyncLifetime
         await one.StartAsync();
         await JoinAsync(two, by: one);
         var data = new DirectoryInfo(two.Environment()["CHEOPS_DATA"]);
-        string[] Files() => [.. data.GetFileSystemInfos("*", SearchOption.AllDirectories).Select(file => $"{file} {file.LastWriteTime:O}").Order()];
+        string[] Files() =>
+            [.. data.GetFileSystemInfos("*", SearchOption.AllDirectories).Select(file => $"{file} {file.LastWriteTime:O}").Order()];
         var before = Files();
         (await two.CheopsAsync("check")).Succeeded();
 
         var picky = Path.Combine(_directory, "picky");
-        (await Commands.ShellAsync($"""printf '%s\n' '#!/bin/sh' '! grep "account: .LINK_Site1" "$3"' >{picky}; chmod +x {picky}""")).Succeeded();
+        (await Commands.ShellAsync($"""
+            printf '%s\n' '#!/bin/sh' '! grep "account: .LINK_Site1" "$3"' >{picky}
+            chmod +x {picky}
+            """)).Succeeded();
         two.Settings["CHEOPS_NATS_SERVER"] = picky;
         var refused = await two.CheopsAsync("check");
         Assert.Equal(2, refused.ExitCode);

@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
+using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Cheops.Proto;
 
@@ -70,7 +71,8 @@ internal sealed class ForgottenNames(Func<IPEndPoint, string, Task<bool>> shows)
             };
             await tls.AuthenticateAsClientAsync(options, end.Token);
         }
-        catch (Exception e) when (e is AuthenticationException or IOException or SocketException or OperationCanceledException)
+        catch (Exception e) when (e is AuthenticationException or IOException or SocketException or OperationCanceledException
+            or CryptographicException or ArgumentException)
         {
             // The handshake is broken off in any case: the certificate is all that is wanted.
         }

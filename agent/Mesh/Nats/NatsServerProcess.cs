@@ -147,7 +147,8 @@ internal sealed partial class NatsServerProcess : IDisposable
     private void Check(string file)
     {
         var program = Programs.ToStart(_options.NatsServer);
-        if (ConfigurationCheck.RefusalOf(program, file) is { } why) throw new IOException($"{program} refuses its configuration {file}: {why}");
+        if (ConfigurationCheck.RefusalOf(program, file) is { } why)
+            throw new IOException($"{program} refuses its configuration {file}: {why}");
     }
 
     private void Run(string file)

@@ -27,7 +27,8 @@ public sealed class DialedSiteTests : IDisposable
     [Fact]
     public async Task It_offers_no_compression_and_shows_its_name()
     {
-        await using var one = Make("Site1", new MeshPeer("Site2", null, 0), _address, new TestAuthority(_folder, "ca").Issue("Site1", true));
+        var tls = new TestAuthority(_folder, "ca").Issue("Site1", true);
+        await using var one = Make("Site1", new MeshPeer("Site2", null, 0), _address, tls);
         await one.StartAsync();
         await ToldAsync("Site1", "Listening for leafnode connections");
         using var client = new TcpClient();

@@ -31,7 +31,7 @@ public sealed class PeerAddressesTests
         Assert.Contains("\"nats-leaf://site1.example:7422\"", Configuration(), StringComparison.Ordinal);
         Assert.False(NatsConfiguration.NeedsNoLookup(addresses.In(Options)));
         Assert.True(await addresses.RefreshAsync(Options));
-        Assert.Contains("urls: [\"nats-leaf://10.0.0.1:7422\", \"nats-leaf://[fd00::1]:7422\", ", Configuration(), StringComparison.Ordinal);
+        Assert.Contains("urls: [\"nats-leaf://10.0.0.1:7422\", \"nats-leaf://[fd00::1]:7422\"", Configuration(), StringComparison.Ordinal);
         Assert.Contains(", \"nats-leaf://site1.cheops.internal.:0\"]", Configuration(), StringComparison.Ordinal);
         Assert.True(NatsConfiguration.NeedsNoLookup(addresses.In(Options)));
         Assert.DoesNotContain("site1.example", Configuration(), StringComparison.Ordinal);

@@ -137,7 +137,7 @@ public sealed class ServerLinesTests
 
     [Fact]
     public void The_url_that_is_only_a_name_is_no_news() => Assert.Null(NewsOf(
-        "[ERR] Error trying to connect as leafnode to remote server \"site1.cheops.internal.:0\" (attempt 8): lookup for host: no such host"));
+        "[ERR] Error trying to connect as leafnode to remote server \"site1.cheops.internal.:0\" (attempt 8): no such host"));
 
     [Fact]
     public void What_is_no_complaint_is_no_news_and_strangers_cannot_fill_the_log()
