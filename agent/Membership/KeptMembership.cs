@@ -179,7 +179,14 @@ internal sealed class KeptMembership(MembersParts parts) : IDisposable
     }
 
     /// <summary>Waits until the links are to be looked at.</summary>
-    public Task WokenAsync(TimeSpan atMost, CancellationToken cancellation) => _wake.WaitAsync(atMost, cancellation);
+    public async Task WokenAsync(TimeSpan atMost, CancellationToken cancellation)
+    {
+        // The semaphore's own time-out knows no clock but the system's.
+        await using var timer = parts.Time.CreateTimer(_ => Wake(), null, atMost, Timeout.InfiniteTimeSpan);
+        await using var closing = cancellation.Register(Wake);
+        await _wake.WaitAsync(CancellationToken.None);
+        cancellation.ThrowIfCancellationRequested();
+    }
 
     /// <inheritdoc/>
     public void Dispose()

@@ -21,7 +21,7 @@ internal sealed class MemberAnswers(MembersParts parts, KeptMembership kept, Mem
     /// <summary>Answers another member.</summary>
     public async ValueTask ServeAsync(Exchange exchange)
     {
-        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding | ConfigureAwaitOptions.ContinueOnCapturedContext);
         var question = await QuestionAsync(exchange);
         var from = exchange.Origin.Link!.FromSite;
         var isLinked = kept.State is { } state && state.Others.Any(other => other.Site == from && kept.MayLink(state, other));

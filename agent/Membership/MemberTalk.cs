@@ -83,7 +83,7 @@ internal sealed class MemberTalk(MembersParts parts, KeptMembership kept, Cancel
             using var certificate = SiteAuthority.Pair(given.Control, state.LinkKey);
             await using var call = await LeafCall.ConnectAsync(at.Host, at.Port, certificate, authority => SiteEntry.KeyOf(authority) == other.Key, both.Token);
             var answer = await call.AskAsync(JoinTalk.Sites, default, both.Token);
-            await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+            await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding | ConfigureAwaitOptions.ContinueOnCapturedContext);
             if (JoinTalk.ReadWelcome(answer, out _) is { } told) News.Learn(told.Catalog);
         }
         catch (LeafException e) when (e.Failure == LeafFailure.NoAgent && kept.IsShutOut(state, other))
@@ -199,7 +199,7 @@ internal sealed class MemberTalk(MembersParts parts, KeptMembership kept, Cancel
         {
             var answer = await parts.CallAsync(asked.Site, path, question);
             if (answer.Status != 200) return null;
-            await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+            await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding | ConfigureAwaitOptions.ContinueOnCapturedContext);
             var reader = new EntryReader(answer.Body);
             var given = GivenCertificates.Read(ref reader);
             return !reader.Failed && given.By == by && IsCertificate(given.Control) && IsCertificate(given.Bulk) ? given : null;

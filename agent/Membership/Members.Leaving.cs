@@ -67,7 +67,7 @@ internal sealed partial class Members
         if (!isTold && !evenIfAlone)
             throw new JoinException($"no other site can be told ({why}): say it again later; or say --force here, and cheops sites remove {_parts.Site} at one of them", isFinal: false);
         var away = _parts.Mesh.Sites.Where(site => !site.IsSelf && site.State is not (SiteState.Up or SiteState.Draining)).Select(site => site.Name).Intersect(state.Others.Select(other => other.Site)).ToArray();
-        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding | ConfigureAwaitOptions.ContinueOnCapturedContext);
         await _links.Turn.WaitAsync();
         try
         {
@@ -84,7 +84,10 @@ internal sealed partial class Members
     /// <summary>Lets another site leave. It is answered before the link ends.</summary>
     public ReadOnlyMemory<byte>? AnswerLeave(string from)
     {
-        _ = Task.Run(async () =>
+        _ = RemoveSoonAsync();
+        return ReadOnlyMemory<byte>.Empty;
+
+        async Task RemoveSoonAsync()
         {
             await Task.Delay(TimeSpan.FromMilliseconds(Bounds.MemberTickMs), _parts.Time);
             try
@@ -95,7 +98,6 @@ internal sealed partial class Members
             {
                 _parts.Warn($"{from} has left, and is still known here ({e.Message}): cheops sites remove {from}");
             }
-        });
-        return ReadOnlyMemory<byte>.Empty;
+        }
     }
 }

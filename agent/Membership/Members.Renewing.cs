@@ -92,7 +92,10 @@ internal sealed partial class Members
     public ReadOnlyMemory<byte>? AnswerSucceeded(string from, ReadOnlyMemory<byte> question)
     {
         if (SuccessorOf(from, question) is not { } entry) return null;
-        _ = Task.Run(async () =>
+        _ = LearnSoonAsync();
+        return ReadOnlyMemory<byte>.Empty;
+
+        async Task LearnSoonAsync()
         {
             // It is answered before the link ends.
             await Task.Delay(TimeSpan.FromMilliseconds(Bounds.MemberTickMs), _parts.Time);
@@ -104,7 +107,6 @@ internal sealed partial class Members
             {
                 _parts.Warn($"the new keys of {from} could not be kept: {e.Message}");
             }
-        });
-        return ReadOnlyMemory<byte>.Empty;
+        }
     }
 }

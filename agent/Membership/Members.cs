@@ -77,10 +77,11 @@ internal sealed partial class Members : IAsyncDisposable
         Run();
     }
 
-    private void Run() => _running ??= Task.Run(RunAsync);
+    private void Run() => _running ??= RunAsync();
 
     private async Task RunAsync()
     {
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding | ConfigureAwaitOptions.ContinueOnCapturedContext);
         var hasFailed = false;
         while (!_closing.IsCancellationRequested)
         {
@@ -111,7 +112,7 @@ internal sealed partial class Members : IAsyncDisposable
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
-        await _closing.CancelAsync();
+        _closing.Cancel();
         if (_running is not null) await _running;
         await _talk.Asking;
         _closing.Dispose();

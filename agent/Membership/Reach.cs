@@ -55,7 +55,7 @@ internal sealed class Reach(MembersParts parts, KeptMembership kept, Cancellatio
         {
             var question = kept.Authority.IssueFor(other, parts.Time.GetUtcNow()).Write(new EntryWriter()).Texts(addresses).Written;
             var answer = await parts.CallAsync(other.Site, MemberCalls.ReachPath, question, ReachLimits);
-            await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+            await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding | ConfigureAwaitOptions.ContinueOnCapturedContext);
             if (answer.Status != 200) return null;
             var reader = new EntryReader(answer.Body);
             var reached = reader.Texts(Bounds.SiteAddressesMax, SiteEntry.AddressLengthMax);

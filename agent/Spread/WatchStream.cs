@@ -118,7 +118,7 @@ internal sealed class WatchStream(WatchMerger merger, SeeNewsAsync see, Deadline
         var passed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         using var time = deadlines.Register(() => passed.TrySetResult());
         time.Arm(ms);
-        await passed.Task.WaitAsync(_ending.Token);
+        await passed.Task.OrCancelled(_ending.Token);
     }
 
     /// <summary>Ends the stream in an orderly way, after what was told already. From any thread.</summary>

@@ -69,7 +69,7 @@ internal sealed class WholeEvents(
         {
             while (true)
             {
-                await Begun().WaitAsync(stream.Ending);
+                await Begun().OrCancelled(stream.Ending);
                 await stream.PauseAsync(Bounds.WatchPauseMinMs);
                 foreach (var path in Unfinished())
                 {

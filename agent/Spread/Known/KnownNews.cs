@@ -101,7 +101,7 @@ internal sealed class KnownNews : IAgentService, IDisposable
 
     private async Task<bool> TellNextAsync(string to, Listener listener, Task<bool> before)
     {
-        await before.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        await before.ConfigureAwait(ConfigureAwaitOptions.ForceYielding | ConfigureAwaitOptions.ContinueOnCapturedContext);
         var version = _things.Version;
         if (listener.Told == version) return true;
         var isTold = await TryTellAsync(to, listener);
