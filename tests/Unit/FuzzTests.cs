@@ -20,10 +20,15 @@ public sealed class FuzzTests(ITestOutputHelper output)
     }
 
     [Theory, MemberData(nameof(Targets))]
-    public void Holds_for_a_while(string name)
+    public void Holds_for_a_moment(string name) => Fuzz(name, executions: 2_000);
+
+    [Theory, MemberData(nameof(Targets))]
+    [Trait("Tier", "full")]
+    public void Holds_for_a_while(string name) => Fuzz(name, executions: 15_000);
+
+    private void Fuzz(string name, long executions)
     {
         const int seed = 1;
-        const long executions = 15_000;
         var report = new Fuzzer(FuzzTargets.All.Single(target => target.Name == name), seed).Run(executions);
         output.WriteLine($"{name}: seed {seed}, {report.Executions} executions, {report.Outcomes} different outcomes");
         Assert.True(report.Crash is null, $"seed {seed}, execution {report.Executions}: {report.Crash?.Message}\ninput (base64): {Convert.ToBase64String(report.CrashInput)}");

@@ -9,13 +9,17 @@ namespace Cheops.Tests.Unit.Groups;
 /// </summary>
 public sealed class FoundingSimulationTests
 {
-    private const int Seeds = 20_000;
+    [Fact]
+    public void One_group_comes_of_all_foundings_and_what_it_has_committed_stays_its() => Found(seeds: 2_000);
 
     [Fact]
-    public void One_group_comes_of_all_foundings_and_what_it_has_committed_stays_its()
+    [Trait("Tier", "full")]
+    public void One_group_comes_of_the_foundings_of_many_more_seeds() => Found(seeds: 20_000);
+
+    private static void Found(int seeds)
     {
         var (lost, committed, renewed) = (0, 0, 0);
-        for (var seed = 0; seed < Seeds; seed++)
+        for (var seed = 0; seed < seeds; seed++)
         {
             var world = new World(new Random(seed));
             for (var step = 0; step < 80; step++)
@@ -33,7 +37,7 @@ public sealed class FoundingSimulationTests
         }
 
         // It happened at all.
-        Assert.True(lost > Seeds && committed > Seeds / 2 && renewed > Seeds / 20, $"{lost} lost their data, {committed} committed, {renewed} begun again");
+        Assert.True(lost > seeds && committed > seeds / 2 && renewed > seeds / 20, $"{lost} lost their data, {committed} committed, {renewed} begun again");
     }
 
     private sealed class World(Random chance)

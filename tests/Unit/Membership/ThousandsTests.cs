@@ -4,18 +4,18 @@ using Cheops.Tests.Unit.Mesh;
 
 namespace Cheops.Tests.Unit.Membership;
 
-[CollectionDefinition(nameof(Alone), DisableParallelization = true)]
-public sealed class Alone;
-
-[Collection(nameof(Alone))]
 public sealed class ThousandsTests(Xunit.Abstractions.ITestOutputHelper output)
 {
     private const int Count = 2_000;
 
-    [Theory]
-    [InlineData(1, 1, 200)]
-    [InlineData(2, Count - 100, Count)]
-    public void Sites_that_join_move_leave_and_are_cut_off_know_and_reach_each_other(int seed, int first, int count)
+    [Fact]
+    public void Sites_that_join_move_leave_and_are_cut_off_know_and_reach_each_other() => Live(seed: 1, first: 1, count: 200);
+
+    [Fact]
+    [Trait("Tier", "long")]
+    public void Thousands_of_sites_know_and_reach_each_other() => Live(seed: 2, first: Count - 100, Count);
+
+    private void Live(int seed, int first, int count)
     {
         var world = new MemberWorld(seed, first);
         while (world.Sites.Count < count)
