@@ -5,7 +5,8 @@ namespace Cheops.Tests.Simulation.Worlds;
 /// it does. Time is that of the queue; nothing waits.
 /// </summary>
 /// <param name="chance">Decides how long what is ready still waits.</param>
-internal sealed class Scheduler(Random chance)
+/// <param name="isInstant">Whether what is ready takes no time; then chance decides only its order. For unit tests.</param>
+internal sealed class Scheduler(Random chance, bool isInstant = false)
 {
     private readonly PriorityQueue<Happening, (long Due, long Number)> _queue = new();
     private readonly int _thread = Environment.CurrentManagedThreadId;
@@ -41,6 +42,13 @@ internal sealed class Scheduler(Random chance)
         if (Environment.CurrentManagedThreadId != _thread)
         {
             Escape ??= $"a continuation of {life.Name} came from another thread\n{Environment.StackTrace}";
+            return;
+        }
+
+        if (isInstant)
+        {
+            // It may be overtaken by the next few, as in a pool of threads.
+            _queue.Enqueue(new Happening(life, callback, state), (Now, ++_number + chance.Next(8)));
             return;
         }
 

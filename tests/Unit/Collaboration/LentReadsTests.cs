@@ -7,6 +7,7 @@ using static Cheops.Tests.Unit.Collaboration.SimulatedSites;
 namespace Cheops.Tests.Unit.Collaboration;
 
 /// <summary>What was made with something of another site, and is changed later by people who know nothing of that.</summary>
+[InSimulatedTime]
 public sealed class LentReadsTests : IAsyncLifetime
 {
     private const string Shops = """

@@ -8,6 +8,7 @@ using static Cheops.Tests.Unit.Collaboration.SimulatedSites;
 namespace Cheops.Tests.Unit.Collaboration;
 
 /// <summary>What stands around the agent: gateways between services, paths and links of applications, libraries that trace.</summary>
+[InSimulatedTime]
 public sealed class NeighbourTests : IAsyncLifetime
 {
     private readonly SimulatedSites _sites = new("Site1", "Site2");
@@ -82,7 +83,7 @@ public sealed class NeighbourTests : IAsyncLifetime
         await client.GetAsync(path);
         var head = await client.ReadHeadAsync();
         Assert.StartsWith("HTTP/1.1 4", head, StringComparison.Ordinal);
-        await Rig.UntilAsync(() => !strict.Lines.IsEmpty, "the request is over");
+        await SimulatedTime.SettleAsync(() => !strict.Lines.IsEmpty, "the request is over");
         Assert.Contains("CHEOPS_PATH_SCOPES_SHOP=off", strict.Lines.First().Detail, StringComparison.Ordinal);
     }
 

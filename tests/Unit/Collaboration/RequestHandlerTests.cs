@@ -5,6 +5,7 @@ using static Cheops.Tests.Unit.Collaboration.SimulatedSites;
 
 namespace Cheops.Tests.Unit.Collaboration;
 
+[InSimulatedTime]
 public sealed class RequestHandlerTests : IAsyncLifetime
 {
     private readonly SimulatedSites _sites = new("Site1", "Site2", "Site3");

@@ -8,6 +8,7 @@ using static Cheops.Tests.Unit.Collaboration.SimulatedSites;
 namespace Cheops.Tests.Unit.Collaboration;
 
 /// <summary>One request of a client, and several calls for it at once.</summary>
+[InSimulatedTime]
 public sealed class SeveralCallsTests : IAsyncLifetime
 {
     private static readonly string[] Names = ["Site1", "Site2", "Site3"];

@@ -53,6 +53,8 @@ internal sealed record Asked(string Head, string Body)
 /// <summary>Whole sites in this process, without sockets or real time: handlers, pools, connections and links over memory.</summary>
 internal sealed class SimulatedSites : IAsyncDisposable
 {
+    private const int StepMs = 5;
+
     private readonly Dictionary<string, Site> _sites = [];
     private int _workflows;
 
@@ -85,23 +87,30 @@ internal sealed class SimulatedSites : IAsyncDisposable
     /// <summary>Lets time pass until something is done.</summary>
     public async Task<T> WithTimeAsync<T>(Task<T> task)
     {
-        await UntilAsync("it completes", () => task.IsCompleted);
+        await UntilAsync("it completes", () => task.IsCompleted, task);
         return await task;
     }
 
-    /// <summary>Lets time pass, no faster than the work that hangs on it, until it is so.</summary>
-    public async Task UntilAsync(string what, Func<bool> holds)
+    /// <summary>Lets time pass until it is so, but only when nothing else can run.</summary>
+    public Task UntilAsync(string what, Func<bool> holds) => UntilAsync(what, holds, null);
+
+    private async Task UntilAsync(string what, Func<bool> holds, Task? sooner)
     {
-        var waited = System.Diagnostics.Stopwatch.StartNew();
+        var begun = Time.GetTimestamp();
+        await SimulatedTime.IdleAsync(sooner);
         while (!holds())
         {
-            Assert.True(waited.Elapsed < TimeSpan.FromSeconds(180), $"not within 180 s: {what}\n{string.Join('\n', _sites.Values.SelectMany(site => site.Warnings))}");
-            await Task.Delay(1);
-            Time.Advance(TimeSpan.FromMilliseconds(5));
+            if (Time.GetElapsedTime(begun) > TimeSpan.FromMinutes(15))
+                Assert.Fail($"not within 15 simulated minutes: {what}\n{string.Join('\n', _sites.Values.SelectMany(site => site.Warnings))}");
+            Time.Advance(TimeSpan.FromMilliseconds(StepMs));
+            await SimulatedTime.IdleAsync(sooner);
         }
     }
 
-    public FakeTimeProvider Time { get; } = new();
+    /// <summary>Lets so much time pass.</summary>
+    public Task PassAsync(int ms) => SimulatedTime.PassAsync(Time, ms, StepMs);
+
+    public FakeTimeProvider Time { get; } = SimulatedTime.NewClock();
 
     public Site this[string name] => _sites[name];
 

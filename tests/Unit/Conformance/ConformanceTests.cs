@@ -6,6 +6,7 @@ namespace Cheops.Tests.Unit.Conformance;
 /// What RFC 9110 and 9112 ask of a proxy, and what proxies got wrong, case by case from the files in <c>Cases</c>: judged by
 /// what the client saw and by what the service received.
 /// </summary>
+[InSimulatedTime]
 public sealed class ConformanceTests
 {
     private static readonly Dictionary<string, Script> Scripts = Load();

@@ -90,7 +90,7 @@ internal sealed class Heard(End end, bool isClient)
     {
         try
         {
-            Take(await end.Channel.Input.ReadAsync().AsTask().WaitAsync(Rig.Patience));
+            Take(await end.Channel.Input.ReadAsync());
         }
         catch (IOException)
         {

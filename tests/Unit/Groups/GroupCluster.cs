@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text;
 using Cheops.Proto.Operations;
 using Cheops.Raft;
@@ -26,6 +25,9 @@ public abstract class GroupCluster : IAsyncDisposable
     /// <summary>Cuts a site off from all others, or mends its links.</summary>
     public abstract void CutOff(string site, bool isCut);
 
+    /// <summary>The clock of its hosts, by which waiting is given up.</summary>
+    protected abstract TimeProvider Time { get; }
+
     /// <summary>Lets simulated time pass, where it is simulated.</summary>
     public abstract Task PassAsync();
 
@@ -34,13 +36,13 @@ public abstract class GroupCluster : IAsyncDisposable
     public async Task<IReplicaGroup> FoundAsync(params string[] sites)
     {
         foreach (var site in sites) await StartAsync(site);
-        for (var waited = Stopwatch.StartNew(); ;)
+        for (var begun = Time.GetTimestamp(); ;)
         {
             try
             {
                 return await FoundAwayAsync(sites);
             }
-            catch (GroupException e) when (e.Error == GroupError.NotFounded && waited.Elapsed < TimeSpan.FromSeconds(60))
+            catch (GroupException e) when (e.Error == GroupError.NotFounded && Time.GetElapsedTime(begun) < TimeSpan.FromSeconds(60))
             {
                 // On a busy machine an answer may come too late: whoever asks again goes on with what was begun.
             }
@@ -64,9 +66,9 @@ public abstract class GroupCluster : IAsyncDisposable
     public async Task GiveWitnessAsync(GroupId group, params string[] candidates)
     {
         var sites = Groups(group).First().Founding.Sites;
-        for (var waited = Stopwatch.StartNew(); !sites.All(site => candidates.Contains(Host(site).Find(group)!.Witness)); await PassAsync())
+        for (var begun = Time.GetTimestamp(); !sites.All(site => candidates.Contains(Host(site).Find(group)!.Witness)); await PassAsync())
         {
-            Assert.True(waited.Elapsed < TimeSpan.FromSeconds(30), $"they have no witness; {Describe()}");
+            Assert.True(Time.GetElapsedTime(begun) < TimeSpan.FromSeconds(30), $"they have no witness; {Describe()}");
             foreach (var site in sites) await LookForWitnessAsync(site, group, candidates);
         }
     }
@@ -100,13 +102,13 @@ public abstract class GroupCluster : IAsyncDisposable
     /// <summary>Proposes until it is told that the entry is committed, as a client does whose entries carry an id.</summary>
     public async Task<long> InsistAsync(Func<IReplicaGroup> group, string entry)
     {
-        for (var waited = Stopwatch.StartNew(); ;)
+        for (var begun = Time.GetTimestamp(); ;)
         {
             try
             {
                 return await ProposeAsync(group(), entry);
             }
-            catch (GroupException) when (waited.Elapsed < TimeSpan.FromSeconds(60))
+            catch (GroupException) when (Time.GetElapsedTime(begun) < TimeSpan.FromSeconds(60))
             {
                 await PassAsync();
             }
@@ -116,14 +118,14 @@ public abstract class GroupCluster : IAsyncDisposable
     /// <summary>Proposes at a site what draws the lead there, until it is told that it is committed.</summary>
     public async Task SendAsync(string site, GroupId group)
     {
-        for (var waited = Stopwatch.StartNew(); ;)
+        for (var begun = Time.GetTimestamp(); ;)
         {
             try
             {
                 await RunAsync(Host(site).Find(group)!.ProposeAsync("operation"u8.ToArray(), drawsLead: true).AsTask());
                 return;
             }
-            catch (GroupException) when (waited.Elapsed < TimeSpan.FromSeconds(60))
+            catch (GroupException) when (Time.GetElapsedTime(begun) < TimeSpan.FromSeconds(60))
             {
                 await PassAsync();
             }
@@ -149,9 +151,9 @@ public abstract class GroupCluster : IAsyncDisposable
     /// <summary>Waits for a condition while time passes.</summary>
     public async Task UntilAsync(Func<bool> condition, string what)
     {
-        for (var waited = Stopwatch.StartNew(); !condition(); await PassAsync())
+        for (var begun = Time.GetTimestamp(); !condition(); await PassAsync())
         {
-            if (waited.Elapsed > TimeSpan.FromSeconds(30)) Assert.Fail($"in vain: {what}; {Describe()}");
+            if (Time.GetElapsedTime(begun) > TimeSpan.FromSeconds(30)) Assert.Fail($"in vain: {what}; {Describe()}");
         }
     }
 }

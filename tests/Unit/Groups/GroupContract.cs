@@ -225,15 +225,6 @@ public abstract partial class GroupContract : IAsyncLifetime
     [Fact]
     public async Task The_lead_goes_to_the_site_that_clearly_sends_most_unless_it_was_asked_to_be_elsewhere()
     {
-        // On a machine that stands still for a while real groups elect other leaders by themselves: whatever moves a lead that is to stay does so each time.
-        string? moved = "";
-        for (var round = 0; round < 3 && moved is not null; round++) moved = await WhichLeadMovedAsync();
-        Assert.Null(moved);
-    }
-
-    // Which lead has moved that was to stay; null for none.
-    private async Task<string?> WhichLeadMovedAsync()
-    {
         await using var cluster = MakePatient();
         foreach (var site in new[] { "A", "B", "C", "D" }) await cluster.StartAsync(site);
         var (left, asked, shared) = (await cluster.FoundAsync("A", "B"), await cluster.FoundAsync("A", "B", "C"), await cluster.FoundAsync("A", "B", "D"));
@@ -262,13 +253,12 @@ public abstract partial class GroupContract : IAsyncLifetime
             }
         }
 
-        if (asked.Status.Leader != leader) return $"asked to be at {leader}, the lead is at {asked.Status.Leader}";
-        if ((shared.Status.Leader, shared.Status.Term) != (leaderOfShared, termOfShared)) return $"both sites send alike, and the lead went from {leaderOfShared} to {shared.Status.Leader}";
+        Assert.Equal(leader, asked.Status.Leader);
+        Assert.Equal((leaderOfShared, termOfShared), (shared.Status.Leader, shared.Status.Term));
         var count = cluster.Machine("A", left.Founding.Id).Entries.Count;
         await cluster.ProposeAsync(left, "last");
         await cluster.UntilAsync(() => cluster.Machine("B", left.Founding.Id).Entries.Count > count, "B has the last one");
         Assert.Equal(cluster.Machine("A", left.Founding.Id).Applied, cluster.Machine("B", left.Founding.Id).Applied);
-        return null;
     }
 
     [Fact]

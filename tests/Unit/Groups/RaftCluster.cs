@@ -38,7 +38,7 @@ public sealed class RaftCluster(int seed) : GroupCluster
         var transport = Network.Join(site, incarnation);
         _hosts[site] = new GroupHost(
             _logs[site], recovery, transport, founding => _machines[(site, founding.Id)] = new ListMachine(),
-            new LogRetention(), TimeProvider.System, new Random(_chance.Next()), Options);
+            new LogRetention(), Time, new Random(_chance.Next()), Options);
         return Task.CompletedTask;
     }
 
@@ -62,6 +62,8 @@ public sealed class RaftCluster(int seed) : GroupCluster
 
     protected override string Describe() =>
         string.Join("; ", _hosts.SelectMany(h => h.Value.Groups.Select(g => $"{h.Key}: {g.Status}")));
+
+    protected override TimeProvider Time => TimeProvider.System;
 
     public override Task PassAsync() => Task.Delay(5);
 

@@ -8,6 +8,7 @@ using DotNext.Net.Cluster.Consensus.Raft;
 namespace Cheops.Tests.Unit.Groups;
 
 /// <summary>When the real host elects a leader, and when it does not.</summary>
+[InRealTime]
 public sealed class RaftElectionTests : IAsyncLifetime
 {
     // A busy machine deposes no leader, and no group falls asleep meanwhile: who wakes one begins a term.

@@ -4,6 +4,7 @@ using Cheops.Raft.Protocol;
 namespace Cheops.Tests.Unit.Groups;
 
 /// <summary>Foundings that were begun and did not come to their end before a member lost its data.</summary>
+[InRealTime]
 public sealed class RaftFoundingTests : IAsyncLifetime
 {
     private readonly RaftCluster _cluster = new(5);

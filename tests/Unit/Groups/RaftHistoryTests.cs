@@ -11,6 +11,7 @@ namespace Cheops.Tests.Unit.Groups;
 /// What callers see of a group of real hosts, while messages are lost, sites crash and are cut off, and leaders change, is
 /// linearizable: many propose and read at once, and the whole history is judged.
 /// </summary>
+[InRealTime]
 public sealed class RaftHistoryTests(ITestOutputHelper output) : IAsyncLifetime
 {
     private const int CallersPerSite = 3;
@@ -38,7 +39,7 @@ public sealed class RaftHistoryTests(ITestOutputHelper output) : IAsyncLifetime
     [InlineData(true)]
     public async Task What_callers_see_under_faults_is_one_log(bool isThirdAddedAsWitness)
     {
-        var seed = Random.Shared.Next();
+        var seed = SimulatedTime.Seed;
         output.WriteLine($"seed {seed}");
         var chance = new Random(seed);
         var first = isThirdAddedAsWitness ? Sites[..2] : Sites;

@@ -7,6 +7,7 @@ using DotNext.Net.Cluster.Consensus.Raft;
 namespace Cheops.Tests.Unit.Groups;
 
 /// <summary>What only the real host does: sleep, members that are away at the founding, snapshots, lost messages, full disks.</summary>
+[InRealTime]
 public sealed class RaftHostTests : IAsyncLifetime
 {
     private readonly RaftCluster _cluster = new(3);
@@ -35,9 +36,9 @@ public sealed class RaftHostTests : IAsyncLifetime
         await cluster.ProposeAsync(group, "one");
         if (isAsleep) await cluster.UntilAsync(() => !group.Status.IsAwake, "the group is asleep");
         cluster.CutOff("A", true);
-        var begun = TimeProvider.System.GetTimestamp();
-        var e = await Assert.ThrowsAsync<GroupException>(() => group.ProposeAsync("two"u8.ToArray(), drawsLead: true).AsTask());
-        Assert.True(TimeProvider.System.GetElapsedTime(begun) < TimeSpan.FromMinutes(1), "it waited for who is away");
+        var proposing = group.ProposeAsync("two"u8.ToArray(), drawsLead: true).AsTask();
+        await cluster.UntilAsync(() => proposing.IsCompleted, "it does not wait for who is away");
+        var e = await Assert.ThrowsAsync<GroupException>(() => proposing);
         Assert.Equal((GroupError.NoMajority, true), (e.Error, e.SurelyNotCommitted));
         Assert.Contains("not reached: B, C", e.Message, StringComparison.Ordinal);
         cluster.CutOff("A", false);

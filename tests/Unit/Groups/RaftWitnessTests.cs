@@ -6,6 +6,7 @@ using Cheops.Raft.Protocol;
 namespace Cheops.Tests.Unit.Groups;
 
 /// <summary>A witness that has what a site lacks, and leads until the site has it too.</summary>
+[InRealTime]
 public sealed class RaftWitnessTests
 {
     [Fact]

@@ -6,6 +6,7 @@ using Cheops.Store.Log.Segments;
 namespace Cheops.Tests.Unit.Groups;
 
 /// <summary>The log is given back as it fills a small disk, and when it has become idle; what is needed stays.</summary>
+[InRealTime]
 public sealed class ReclaimingTests : IAsyncLifetime
 {
     private const int SegmentSizeBits = 16;

@@ -9,8 +9,7 @@ namespace Cheops.Tests.Unit.Groups;
 /// <summary>Simulated hosts in simulated time.</summary>
 public sealed class SimulatedCluster : GroupCluster
 {
-    private readonly FakeTimeProvider _time = new();
-    private int _passed;
+    private readonly FakeTimeProvider _time = SimulatedTime.NewClock();
     private readonly SimulatedGroups _groups;
     private readonly Dictionary<string, SimulatedGroupHost> _hosts = [];
     private readonly ConcurrentDictionary<(string, GroupId), ListMachine> _machines = new();
@@ -40,13 +39,9 @@ public sealed class SimulatedCluster : GroupCluster
 
     public override void CutOff(string site, bool isCut) => _groups.CutOff(site, isCut);
 
-    public override async Task PassAsync()
-    {
-        // What has become due runs on the pool of threads: on a busy machine time must not run away from it.
-        _time.Advance(TimeSpan.FromMilliseconds(1));
-        if (++_passed % 20 == 0) await Task.Delay(1);
-        else await Task.Yield();
-    }
+    protected override TimeProvider Time => _time;
+
+    public override Task PassAsync() => SimulatedTime.PassAsync(_time, 1, 1);
 
     public override async ValueTask DisposeAsync()
     {

@@ -6,6 +6,7 @@ using Cheops.Tests.Unit.Mesh;
 namespace Cheops.Tests.Unit.Groups;
 
 /// <summary>The twin keeps the contract, and fails as it is told to.</summary>
+[InSimulatedTime]
 public sealed class SimulatedGroupTests : GroupContract
 {
     protected override GroupCluster Make() => new SimulatedCluster(1);

@@ -9,9 +9,10 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace Cheops.Tests.Unit.Hosting;
 
+[InSimulatedTime]
 public sealed class ServiceWatchTests : IServiceClient, IAsyncDisposable
 {
-    private readonly FakeTimeProvider _time = new();
+    private readonly FakeTimeProvider _time = SimulatedTime.NewClock();
     private readonly Deadlines _deadlines;
     private readonly LocalService _service;
     private readonly System.Threading.Channels.Channel<ImmutableDictionary<string, string>> _published = System.Threading.Channels.Channel.CreateUnbounded<ImmutableDictionary<string, string>>();
@@ -40,15 +41,15 @@ public sealed class ServiceWatchTests : IServiceClient, IAsyncDisposable
     public Task<ServiceAnswer> CallAsync(ServiceRequest request, CancellationToken cancellation) =>
         _hangs ? new TaskCompletionSource<ServiceAnswer>().Task : Task.FromResult(new ServiceAnswer(404, default));
 
-    // The watch may not have begun to wait yet, so time goes on in small steps until it has told.
+    // Time goes on in small steps until it has told.
     private async Task<string> ToldAsync()
     {
+        await SimulatedTime.IdleAsync();
         var from = _time.GetTimestamp();
         while (!_published.Reader.TryPeek(out _))
         {
             Assert.True(_time.GetElapsedTime(from) < TimeSpan.FromDays(1), "nothing is told");
-            _time.Advance(TimeSpan.FromMilliseconds(100));
-            await Task.Yield();
+            await SimulatedTime.PassAsync(_time, 100, 100);
         }
 
         return (await _published.Reader.ReadAsync()).GetValueOrDefault("shop", "");

@@ -9,9 +9,10 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace Cheops.Tests.Unit.Hosting;
 
+[InSimulatedTime]
 public sealed class VersionWatchTests : IServiceClient, IAsyncDisposable
 {
-    private readonly FakeTimeProvider _time = new();
+    private readonly FakeTimeProvider _time = SimulatedTime.NewClock();
     private readonly Channel<ImmutableDictionary<string, string>> _published = Channel.CreateUnbounded<ImmutableDictionary<string, string>>();
     private readonly Channel<ServiceRequest> _asked = Channel.CreateUnbounded<ServiceRequest>();
     private readonly Dictionary<string, Func<ServiceRequest, ServiceAnswer>> _services = [];
@@ -85,15 +86,15 @@ public sealed class VersionWatchTests : IServiceClient, IAsyncDisposable
         Assert.Equal(services.Order(StringComparer.Ordinal), asked.Order(StringComparer.Ordinal));
     }
 
-    // The watch may not have begun to wait yet, so time goes on in small steps until it has asked, and not before it should.
+    // Time goes on in small steps until it has asked, and not before it should.
     private async Task AdvanceUntilAskedAsync(int afterMs)
     {
+        await SimulatedTime.IdleAsync();
         var from = _time.GetTimestamp();
         while (!_asked.Reader.TryPeek(out _))
         {
             Assert.True(_time.GetElapsedTime(from) < TimeSpan.FromDays(10), "never asked");
-            _time.Advance(TimeSpan.FromMilliseconds(100));
-            await Task.Yield();
+            await SimulatedTime.PassAsync(_time, 100, 100);
         }
 
         Assert.True(_time.GetElapsedTime(from) >= TimeSpan.FromMilliseconds(afterMs), "asked too early");

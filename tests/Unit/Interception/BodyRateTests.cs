@@ -5,6 +5,7 @@ using CsCheck;
 namespace Cheops.Tests.Unit.Interception;
 
 /// <summary>Bodies that come slowly: those that drip end, those that are only slow do not, and nobody pays for another's time.</summary>
+[InSimulatedTime]
 public sealed class BodyRateTests
 {
     // ---- the rule --------------------------------------------------------------------------------------------------
@@ -58,9 +59,9 @@ public sealed class BodyRateTests
         var lost = client.ReadUntilLostAsync();
         var passed = await DripAsync(rig, client, service, lost, piece, every: 10_000, atMost: 4 * Bounds.BodyStallTimeMaxMs);
         Assert.InRange(passed, Bounds.BodyStallTimeMaxMs, 2 * Bounds.BodyStallTimeMaxMs);
-        await lost.WaitAsync(Rig.Patience);
+        await lost;
         Assert.Equal(1, rig.Counters.Stalled);
-        await service.ReadUntilLostAsync().WaitAsync(Rig.Patience);
+        await service.ReadUntilLostAsync();
     }
 
     [Fact]
@@ -89,10 +90,10 @@ public sealed class BodyRateTests
         var sending = client.SendAsync($"PUT / HTTP/1.1\r\nHost: shop\r\nContent-Length: {size + 1}\r\n\r\n{new string('b', size)}");
         var service = await rig.AcceptAsync();
         await service.ReadHeadAsync();
-        await PassAsync(rig, 3 * Bounds.BodyStallTimeMaxMs);
+        await rig.PassAsync(3 * Bounds.BodyStallTimeMaxMs);
         await service.ExpectAsync(new string('b', size));
         await sending;
-        await PassAsync(rig, Bounds.BodyStallTimeMaxMs / 2);
+        await rig.PassAsync(Bounds.BodyStallTimeMaxMs / 2);
         await client.SendAsync("c");
         await service.ExpectAsync("c");
         await service.AnswerAsync("taken");
@@ -107,7 +108,7 @@ public sealed class BodyRateTests
             try
             {
                 await client.SendAsync(piece);
-                await service.ExpectAsync(piece).WaitAsync(Rig.Patience);
+                await service.ExpectAsync(piece);
             }
             catch (IOException)
             {
@@ -116,7 +117,7 @@ public sealed class BodyRateTests
 
             for (var waited = 0; waited < every; waited += Bounds.DeadlineSweepMs, passed += Bounds.DeadlineSweepMs)
             {
-                await PassAsync(rig, Bounds.DeadlineSweepMs);
+                await rig.PassAsync(Bounds.DeadlineSweepMs);
                 if (lost.IsCompleted) return passed;
             }
 
@@ -124,15 +125,5 @@ public sealed class BodyRateTests
         }
 
         return atMost;
-    }
-
-    // In the steps of the sweep, each with some real time, in which the agent takes what has come.
-    private static async Task PassAsync(Rig rig, int ms)
-    {
-        for (var passed = 0; passed < ms; passed += Bounds.DeadlineSweepMs)
-        {
-            await Task.Delay(1);
-            rig.Time.Advance(TimeSpan.FromMilliseconds(Bounds.DeadlineSweepMs));
-        }
     }
 }

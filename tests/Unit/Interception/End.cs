@@ -8,9 +8,9 @@ internal sealed class End(Channel channel)
 {
     public Channel Channel => channel;
 
-    public async Task SendAsync(string text) => await channel.Output.WriteAsync(Encoding.Latin1.GetBytes(text)).AsTask().WaitAsync(Rig.Patience);
+    public async Task SendAsync(string text) => await channel.Output.WriteAsync(Encoding.Latin1.GetBytes(text));
 
-    public Task EndAsync() => channel.CompleteOutputAsync().AsTask().WaitAsync(Rig.Patience);
+    public async Task EndAsync() => await channel.CompleteOutputAsync();
 
     public void Abort() => channel.Abort();
 
@@ -20,7 +20,7 @@ internal sealed class End(Channel channel)
         var text = new StringBuilder();
         while (text.Length < count)
         {
-            var read = await channel.Input.ReadAsync().AsTask().WaitAsync(Rig.Patience);
+            var read = await channel.Input.ReadAsync();
             if (read.Buffer.IsEmpty) Assert.Fail($"the connection ended after: {text}");
             var taken = read.Buffer.Slice(0, Math.Min(count - text.Length, read.Buffer.Length));
             text.Append(Encoding.Latin1.GetString(taken));
@@ -38,7 +38,7 @@ internal sealed class End(Channel channel)
     {
         while (true)
         {
-            var read = await channel.Input.ReadAsync().AsTask().WaitAsync(Rig.Patience);
+            var read = await channel.Input.ReadAsync();
             var text = Encoding.Latin1.GetString(read.Buffer);
             var end = text.IndexOf("\r\n\r\n", StringComparison.Ordinal);
             if (end >= 0)
@@ -58,7 +58,7 @@ internal sealed class End(Channel channel)
         var text = new StringBuilder();
         while (true)
         {
-            var read = await channel.Input.ReadAsync().AsTask().WaitAsync(Rig.Patience);
+            var read = await channel.Input.ReadAsync();
             text.Append(Encoding.Latin1.GetString(read.Buffer));
             channel.Input.AdvanceTo(read.Buffer.End);
             if (read.IsCompleted) return text.ToString();

@@ -4,6 +4,7 @@ using Cheops.Proto;
 namespace Cheops.Tests.Unit.Interception;
 
 /// <summary>A connection that the agent has ended carries nothing out any more; what it takes it answers.</summary>
+[InSimulatedTime]
 public sealed class EndingTests
 {
     private const string Post = "POST /orders HTTP/1.1\r\nHost: shop\r\nContent-Length: 2\r\n\r\nab";
@@ -15,13 +16,13 @@ public sealed class EndingTests
         await service.ReadHeadAsync();
         await service.AnswerAsync("warm");
         await client.ReadAnswerAsync();
-        await Rig.UntilAsync(() => rig.Pool.Idle == 1, "the connection waits in the pool");
+        await SimulatedTime.SettleAsync(() => rig.Pool.Idle == 1, "the connection waits in the pool");
     }
 
     private static async Task NothingIsCarriedOutAsync(Rig rig, End client, long answered)
     {
         await client.EndAsync();
-        await Rig.UntilAsync(() => rig.Counters.Connections == 0, "the connection is over");
+        await SimulatedTime.SettleAsync(() => rig.Counters.Connections == 0, "the connection is over");
         Assert.False(rig.HasDialed);
         Assert.Equal(0, rig.Pool.Reused);
         Assert.Equal(answered, rig.Counters.Durations.All.Sum(series => series.Count));
@@ -81,7 +82,7 @@ public sealed class EndingTests
         await service.ReadHeadAsync();
         await service.SendAsync("HTTP/1.1 204 Fine\r\n\r\n");
         await client.ReadHeadAsync();
-        await Rig.UntilAsync(() => rig.Pool.Idle == 1, "the connection waits in the pool");
+        await SimulatedTime.SettleAsync(() => rig.Pool.Idle == 1, "the connection waits in the pool");
         await client.SendAsync("GET /next HTTP/1.1\r\n");
         await rig.UntilHeadBegunAsync();
         await rig.PassTimeUntilEndedAsync(2 * Bounds.HeadTimeMaxMs);
@@ -91,14 +92,20 @@ public sealed class EndingTests
         Assert.Contains("\r\nConnection: close\r\n", head, StringComparison.Ordinal);
         Assert.Contains("\"site\":\"Here\",\"service\":\"shop\"", await client.ReadToEndAsync(), StringComparison.Ordinal);
     }
+}
 
+/// <summary>A drain and a request that race on real threads. No time passes, and either may win.</summary>
+public sealed class EndingRaceTests
+{
     [Fact]
-    public async Task Whatever_is_carried_out_while_connections_are_ended_is_answered()
+    public Task Whatever_is_carried_out_while_connections_are_ended_is_answered() => RaceAsync().WaitAsync(TimeSpan.FromMinutes(2));
+
+    private static async Task RaceAsync()
     {
         for (var round = 0; round < 200; round++)
         {
             var handler = new CountingHandler();
-            await using var rig = new Rig(handler);
+            await using var rig = new Rig(handler, onThreads: true);
             var client = rig.Connect();
             await client.GetAsync("/warm");
             Assert.Equal("done", await client.ReadAnswerAsync());
@@ -113,7 +120,7 @@ public sealed class EndingTests
                 together.SignalAndWait();
                 await client.GetAsync("/again");
             });
-            await Task.WhenAll(draining, asking).WaitAsync(Rig.Patience);
+            await Task.WhenAll(draining, asking);
             var answer = await client.ReadToEndAsync();
             Assert.Equal(handler.Count == 2, answer.Contains("\r\n\r\ndone", StringComparison.Ordinal));
             Assert.Equal(handler.Count == 2, answer.Length > 0);

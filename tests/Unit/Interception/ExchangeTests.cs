@@ -3,6 +3,7 @@ using Cheops.Proto.Http;
 namespace Cheops.Tests.Unit.Interception;
 
 /// <summary>Requests and answers as they pass: heads, bodies, interim answers, keep-alive, pipelining, upgrades.</summary>
+[InSimulatedTime]
 public sealed class ExchangeTests
 {
     [Fact]
@@ -128,7 +129,7 @@ public sealed class ExchangeTests
         var answering = service.AnswerAsync(body);
         Assert.Equal(body, await client.ReadAnswerAsync());
         await answering;
-        await Rig.UntilAsync(() => rig.Counters.BytesIn == size, "the body was counted");
+        await SimulatedTime.SettleAsync(() => rig.Counters.BytesIn == size, "the body was counted");
     }
 
     [Fact]
@@ -398,7 +399,7 @@ public sealed class ExchangeTests
             await service.SendAsync("HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: spdy/3.1\r\n\r\n");
             await client.ReadHeadAsync();
             (byClient ? client : service).Abort();
-            await (byClient ? service : client).ReadUntilLostAsync().WaitAsync(Rig.Patience);
+            await (byClient ? service : client).ReadUntilLostAsync();
         }
     }
 
@@ -441,7 +442,7 @@ public sealed class ExchangeTests
         await service.ReadHeadAsync();
         await service.ExpectAsync("3\r\nabc\r\n");
         await client.SendAsync("zz\r\n");
-        Assert.Equal("", await service.ReadUntilLostAsync().WaitAsync(Rig.Patience));
+        Assert.Equal("", await service.ReadUntilLostAsync());
         var answer = await client.ReadToEndAsync();
         Assert.StartsWith("HTTP/1.1 400 ", answer, StringComparison.Ordinal);
         Assert.Contains("Connection: close", answer, StringComparison.Ordinal);
@@ -461,7 +462,7 @@ public sealed class ExchangeTests
         await service.ReadHeadAsync();
         await service.SendAsync(answer);
         Assert.Contains("\"retrySafe\":false", await client.ReadAnswerAsync(502), StringComparison.Ordinal);
-        await service.ReadUntilLostAsync().WaitAsync(Rig.Patience);
+        await service.ReadUntilLostAsync();
         await client.GetAsync();
         await rig.AcceptAsync();
     }

@@ -7,6 +7,7 @@ using Cheops.Store.Table;
 namespace Cheops.Tests.Unit.Interception;
 
 /// <summary>The log's one line for each request that was refused or failed, and how it is counted. The rig demands site and service of all of them.</summary>
+[InSimulatedTime]
 public sealed class FailureLineTests
 {
     private const string Chunked = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n";
@@ -67,7 +68,7 @@ public sealed class FailureLineTests
         await client.ReadHeadAsync();
         if (byReset) service.Abort();
         else await service.EndAsync();
-        await client.ReadUntilLostAsync().WaitAsync(Rig.Patience);
+        await client.ReadUntilLostAsync();
         IsLine(await rig.LineAsync(), "answer-cut", 502, Stage.Respond);
         Assert.Equal((0, 1), (rig.Counters.Answered(2), rig.Counters.Cut));
     }
@@ -81,7 +82,7 @@ public sealed class FailureLineTests
         await client.ReadAnswerAsync(500);
         await client.EndAsync();
         await client.ReadToEndAsync();
-        await Rig.UntilAsync(() => rig.Counters.Connections == 0, "the connection is over");
+        await SimulatedTime.SettleAsync(() => rig.Counters.Connections == 0, "the connection is over");
         Assert.Empty(rig.Lines);
         Assert.Equal((1, 0), (rig.Counters.Answered(5), rig.Counters.Cut));
     }
@@ -164,8 +165,8 @@ public sealed class FailureLineTests
         await service.SendAsync(Chunked);
         await client.ReadHeadAsync();
         client.Abort();
-        await service.ReadUntilLostAsync().WaitAsync(Rig.Patience);
-        await Rig.UntilAsync(() => rig.Counters.Connections == 0, "the connection is over");
+        await service.ReadUntilLostAsync();
+        await SimulatedTime.SettleAsync(() => rig.Counters.Connections == 0, "the connection is over");
         Assert.Empty(rig.Lines);
         Assert.Equal(0, rig.Counters.Cut);
     }
@@ -180,9 +181,9 @@ public sealed class FailureLineTests
         await service.SendAsync("HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: spdy/3.1\r\n\r\n");
         await client.ReadHeadAsync();
         (byService ? service : client).Abort();
-        await (byService ? client : service).ReadUntilLostAsync().WaitAsync(Rig.Patience);
+        await (byService ? client : service).ReadUntilLostAsync();
         if (byService) IsLine(await rig.LineAsync(), "answer-cut", 502, Stage.Respond);
-        await Rig.UntilAsync(() => rig.Counters.Connections == 0, "the connection is over");
+        await SimulatedTime.SettleAsync(() => rig.Counters.Connections == 0, "the connection is over");
         Assert.Equal(byService ? 1 : 0, rig.Lines.Count);
     }
 
@@ -194,7 +195,7 @@ public sealed class FailureLineTests
         await service.SendAsync(Chunked);
         await client.ReadHeadAsync();
         rig.Abort();
-        await client.ReadUntilLostAsync().WaitAsync(Rig.Patience);
+        await client.ReadUntilLostAsync();
         IsLine(await rig.LineAsync(), "agent-ends", 503, Stage.Respond);
     }
 

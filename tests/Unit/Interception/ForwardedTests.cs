@@ -3,6 +3,7 @@ using Cheops.Agent.Settings;
 namespace Cheops.Tests.Unit.Interception;
 
 /// <summary>What a service is told of the address that its client uses.</summary>
+[InSimulatedTime]
 public sealed class ForwardedTests
 {
     private static async Task<string[]> ToldAsync(string fields, string? proxies, string target = "/")

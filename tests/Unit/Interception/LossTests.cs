@@ -3,6 +3,7 @@ using Cheops.Proto;
 namespace Cheops.Tests.Unit.Interception;
 
 /// <summary>Clients and services that go away, stall or cannot be reached, at every stage.</summary>
+[InSimulatedTime]
 public sealed class LossTests
 {
     // ---- the service ------------------------------------------------------------------------------------------
@@ -56,7 +57,7 @@ public sealed class LossTests
         await service.ReadHeadAsync();
         await service.AnswerAsync("warm");
         await client.ReadAnswerAsync();
-        await Rig.UntilAsync(() => rig.Pool.Idle == 1, "the connection waits in the pool");
+        await SimulatedTime.SettleAsync(() => rig.Pool.Idle == 1, "the connection waits in the pool");
         return (client, service);
     }
 
@@ -116,7 +117,7 @@ public sealed class LossTests
         await client.GetAsync("/again");
         await service.ReadHeadAsync();
         await service.SendAsync("HTTP/1.1 200");
-        await Task.Yield();
+        await SimulatedTime.IdleAsync();
         await service.EndAsync();
         Assert.Contains("\"retrySafe\":false", await client.ReadAnswerAsync(502), StringComparison.Ordinal);
         Assert.False(rig.HasDialed);
@@ -133,7 +134,7 @@ public sealed class LossTests
         if (how == "end") await service.EndAsync();
         else if (how == "reset") service.Abort();
         else await service.SendAsync("HTTP/1.1 408 Request Timeout\r\nContent-Length: 0\r\n\r\n");
-        await Rig.UntilAsync(() => rig.Pool.Idle == 0, "the connection left the pool");
+        await SimulatedTime.SettleAsync(() => rig.Pool.Idle == 0, "the connection left the pool");
         await client.SendAsync("POST / HTTP/1.1\r\nHost: shop\r\n\r\n");
         var second = await rig.AcceptAsync();
         await second.ReadHeadAsync();
@@ -170,7 +171,7 @@ public sealed class LossTests
         await client.ReadAsync(3);
         if (byReset) service.Abort();
         else await service.EndAsync();
-        var rest = await client.ReadUntilLostAsync().WaitAsync(Rig.Patience);
+        var rest = await client.ReadUntilLostAsync();
         Assert.DoesNotContain("0\r\n\r\n", rest, StringComparison.Ordinal);
     }
 
@@ -186,8 +187,8 @@ public sealed class LossTests
         await client.ReadHeadAsync();
         await client.ExpectAsync("3\r\nabc\r\n");
         await service.SendAsync("xyz\r\n");
-        Assert.Equal("", await client.ReadUntilLostAsync().WaitAsync(Rig.Patience));
-        await service.ReadUntilLostAsync().WaitAsync(Rig.Patience);
+        Assert.Equal("", await client.ReadUntilLostAsync());
+        await service.ReadUntilLostAsync();
     }
 
     [Fact]
@@ -213,12 +214,7 @@ public sealed class LossTests
         var sending = client.SendAsync($"PUT / HTTP/1.1\r\nHost: shop\r\nContent-Length: {body.Length}\r\n\r\n{body}");
         var service = await rig.AcceptAsync();
         await service.ReadHeadAsync();
-        for (var ms = 0; ms < 3 * Bounds.BodyStallTimeMaxMs; ms += 1_000)
-        {
-            await Task.Delay(1);
-            rig.Time.Advance(TimeSpan.FromSeconds(1));
-        }
-
+        await rig.PassAsync(3 * Bounds.BodyStallTimeMaxMs);
         await service.ExpectAsync(body);
         await sending;
         await service.AnswerAsync("taken");
@@ -236,12 +232,7 @@ public sealed class LossTests
         await service.SendAsync("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n");
         await client.ReadHeadAsync();
         await client.ExpectAsync("1\r\na\r\n");
-        for (var ms = 0; ms < 2 * Bounds.AnswerTimeMaxMs; ms += 10_000)
-        {
-            await Task.Delay(1);
-            rig.Time.Advance(TimeSpan.FromSeconds(10));
-        }
-
+        await rig.PassAsync(2 * Bounds.AnswerTimeMaxMs);
         await service.SendAsync("1\r\nb\r\n");
         await client.ExpectAsync("1\r\nb\r\n");
     }
@@ -260,8 +251,8 @@ public sealed class LossTests
         await service.ReadHeadAsync();
         if (inOrder) await client.EndAsync();
         else client.Abort();
-        await service.ReadUntilLostAsync().WaitAsync(Rig.Patience);
-        await Rig.UntilAsync(() => rig.Counters.Answered(0) == 1, "it is counted as never answered");
+        await service.ReadUntilLostAsync();
+        await SimulatedTime.SettleAsync(() => rig.Counters.Answered(0) == 1, "it is counted as never answered");
     }
 
     [Fact]
@@ -274,7 +265,7 @@ public sealed class LossTests
         await service.ReadHeadAsync();
         await service.ExpectAsync("abc");
         await client.EndAsync();
-        Assert.Equal("", await service.ReadUntilLostAsync().WaitAsync(Rig.Patience));
+        Assert.Equal("", await service.ReadUntilLostAsync());
     }
 
     [Fact]
@@ -289,7 +280,7 @@ public sealed class LossTests
         await client.ReadHeadAsync();
         await client.ExpectAsync("1\r\na\r\n");
         client.Abort();
-        await service.ReadUntilLostAsync().WaitAsync(Rig.Patience);
+        await service.ReadUntilLostAsync();
     }
 
     [Fact]
@@ -328,11 +319,8 @@ public sealed class LossTests
             // Not up to the very end: who writes where nobody reads any more may lose the answer.
             if (passed > Bounds.HeadTimeMaxMs - 3_000) break;
             await client.SendAsync(c.ToString());
-
-            // The head's time begins when the agent has read of it: on a busy machine the clock must not be ahead of that.
             if (passed == 0) await rig.UntilHeadBegunAsync();
-            await Task.Delay(1);
-            for (var i = 0; i < 4; i++) rig.Time.Advance(TimeSpan.FromMilliseconds(250));
+            await rig.PassAsync(1_000);
             passed += 1_000;
         }
 
@@ -354,7 +342,7 @@ public sealed class LossTests
         await service.ExpectAsync("abc");
         var passed = await rig.PassTimeAsync(client.ReadUntilLostAsync(), 4 * Bounds.BodyStallTimeMaxMs);
         Assert.InRange(passed, Bounds.BodyStallTimeMaxMs, 4 * Bounds.BodyStallTimeMaxMs);
-        Assert.Equal("", await service.ReadUntilLostAsync().WaitAsync(Rig.Patience));
+        Assert.Equal("", await service.ReadUntilLostAsync());
     }
 
     [Fact]
@@ -364,13 +352,13 @@ public sealed class LossTests
         await using var rig = new Rig(handler);
         var client = rig.Connect();
         await client.SendAsync("GET / HTTP/1.1\r\n");
-        await Rig.UntilAsync(() => rig.Counters.Connections == 1, "the connection is served");
-        await Task.Delay(20);
+        await SimulatedTime.SettleAsync(() => rig.Counters.Connections == 1, "the connection is served");
+        await SimulatedTime.IdleAsync();
         await client.SendAsync("Host: shop\r\n\r\n");
-        await handler.Begun.Task.WaitAsync(Rig.Patience);
+        await handler.Begun.Task;
         rig.Time.Advance(TimeSpan.FromMilliseconds(4 * (Bounds.HeadTimeMaxMs + Bounds.IdleTimeMaxMs)));
         rig.Drain();
-        await Task.Delay(20);
+        await SimulatedTime.IdleAsync();
         handler.Go.SetResult();
         Assert.Equal("slow", await client.ReadAnswerAsync());
         Assert.Equal("", await client.ReadToEndAsync());

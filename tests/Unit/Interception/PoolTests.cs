@@ -4,6 +4,7 @@ using Cheops.Proto;
 namespace Cheops.Tests.Unit.Interception;
 
 /// <summary>Which requests share a connection to a service, and for how long.</summary>
+[InSimulatedTime]
 public sealed class PoolTests
 {
     private const string SignIn = "Authorization: NTLM TlRMTVNTUAAB\r\n";
@@ -18,7 +19,7 @@ public sealed class PoolTests
         Assert.Equal("ok", await client.ReadAnswerAsync());
 
         // Only then is the connection free for others.
-        await Rig.UntilAsync(() => rig.Counters.Active == 0, "the request is over");
+        await SimulatedTime.SettleAsync(() => rig.Counters.Active == 0, "the request is over");
         return service;
     }
 
@@ -78,7 +79,7 @@ public sealed class PoolTests
             await service.SendAsync("HTTP/1.1 200 OK\r\n" + answer);
             for (var text = ""; !text.EndsWith(end, StringComparison.Ordinal);) text += await client.ReadAsync(1);
             client.Abort();
-            await Rig.UntilAsync(() => rig.Counters.Active == 0, "the request is over");
+            await SimulatedTime.SettleAsync(() => rig.Counters.Active == 0, "the request is over");
         }
 
         Assert.Equal(1, rig.Pool.Opened);
@@ -97,11 +98,11 @@ public sealed class PoolTests
             Pass(rig, 500);
             await client.GetAsync();
             var asked = service.ReadHeadAsync();
-            await Rig.UntilAsync(() => asked.IsCompleted || rig.HasDialed, "the request is somewhere");
+            await SimulatedTime.SettleAsync(() => asked.IsCompleted || rig.HasDialed, "the request is somewhere");
             if (rig.HasDialed) break;
             await service.AnswerAsync("ok");
             await client.ReadAnswerAsync();
-            await Rig.UntilAsync(() => rig.Counters.Active == 0, "the request is over");
+            await SimulatedTime.SettleAsync(() => rig.Counters.Active == 0, "the request is over");
         }
 
         Assert.InRange(used, Bounds.PoolLifeTimeMaxMs - 1_000, Bounds.PoolLifeTimeMaxMs);
@@ -132,7 +133,7 @@ public sealed class PoolTests
 
         // And when she is gone nobody gets it.
         await alice.EndAsync();
-        await own.ReadUntilLostAsync().WaitAsync(Rig.Patience);
+        await own.ReadUntilLostAsync();
         Assert.False(rig.HasDialed);
     }
 
@@ -152,7 +153,7 @@ public sealed class PoolTests
         var alice = rig.Connect();
         var own = await AskAsync(rig, alice, null, SignIn);
         await own.EndAsync();
-        await own.ReadUntilLostAsync().WaitAsync(Rig.Patience);
+        await own.ReadUntilLostAsync();
         var second = await AskAsync(rig, alice, null);
         await alice.GetAsync();
         await second.ReadHeadAsync();
@@ -177,7 +178,7 @@ public sealed class PoolTests
         await AskAsync(rig, From("Site2", "a"), own);
         Assert.Null(clients.Find("Site2", ""));
         Pass(rig, 2 * Bounds.IdleTimeMaxMs);
-        await own.ReadUntilLostAsync().WaitAsync(Rig.Patience);
+        await own.ReadUntilLostAsync();
 
         End From(string site, string id) => rig.Connect(origin => origin with { SignedIn = clients.Find(site, id) });
     }

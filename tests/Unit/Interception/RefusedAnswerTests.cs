@@ -3,6 +3,7 @@ using Cheops.Proto.Http;
 namespace Cheops.Tests.Unit.Interception;
 
 /// <summary>Answers that are refused: as long as nothing of one is on its way, the client is told so.</summary>
+[InSimulatedTime]
 public sealed class RefusedAnswerTests
 {
     [Theory]
@@ -24,8 +25,8 @@ public sealed class RefusedAnswerTests
             Assert.StartsWith("HTTP/1.1 502 ", head, StringComparison.Ordinal);
             Assert.DoesNotContain("Of-The-Service", head, StringComparison.Ordinal);
             Assert.Equal(2, head.Split("Cheops-Site:").Length);
-            await service.ReadUntilLostAsync().WaitAsync(Rig.Patience);
-            await Rig.UntilAsync(() => rig.Counters.Active == 0, "the request is over");
+            await service.ReadUntilLostAsync();
+            await SimulatedTime.SettleAsync(() => rig.Counters.Active == 0, "the request is over");
             Assert.Contains("answer-invalid", rig.Lines.Last().Kind, StringComparison.Ordinal);
             Assert.Contains(Enum.Parse<HttpRefusal>(refusal).Describe(), rig.Lines.Last().Detail, StringComparison.Ordinal);
         }
@@ -44,6 +45,6 @@ public sealed class RefusedAnswerTests
         await service.SendAsync($"HTTP/1.1 200 OK\r\n{coding}\r\n2  \r\nok\r\n0\r\n\r\n");
         Assert.Equal(2, (await client.ReadHeadAsync()).Split("chunked").Length);
         await client.ExpectAsync("2\r\nok\r\n0\r\n\r\n");
-        await service.ReadUntilLostAsync().WaitAsync(Rig.Patience);
+        await service.ReadUntilLostAsync();
     }
 }

@@ -24,8 +24,6 @@ internal sealed class Rig : IRequestLog, IMesh, IServiceClient, IAsyncDisposable
 {
     public const string Service = "shop";
 
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(120);
-
     private readonly System.Threading.Channels.Channel<End> _dialed = System.Threading.Channels.Channel.CreateUnbounded<End>();
     private readonly List<ServerConnection> _connections = [];
     private readonly List<Task> _running = [];
@@ -33,8 +31,10 @@ internal sealed class Rig : IRequestLog, IMesh, IServiceClient, IAsyncDisposable
     private readonly ServerContext _context;
     private readonly int _capacity;
 
-    public Rig(IExchangeHandler? handler = null, int capacity = 64 * 1024, bool takesPathScopes = true)
+    public Rig(IExchangeHandler? handler = null, int capacity = 64 * 1024, bool takesPathScopes = true, bool onThreads = false)
     {
+        // On threads its time stands still for good: all that lets time pass needs the scheduler.
+        Time = onThreads ? new FakeTimeProvider() : SimulatedTime.NewClock();
         _capacity = capacity;
         _deadlines = new Deadlines(Time);
         Pool = new UpstreamPool(Dial, _deadlines, Time);
@@ -54,7 +54,7 @@ internal sealed class Rig : IRequestLog, IMesh, IServiceClient, IAsyncDisposable
         _context = new ServerContext(handler, _deadlines, Counters, Time, "Here", "Cheops-Site: Here\r\n"u8.ToArray(), this) { IsDraining = () => Draining };
     }
 
-    public FakeTimeProvider Time { get; } = new();
+    public FakeTimeProvider Time { get; }
 
     public Deadlines Deadlines => _deadlines;
 
@@ -100,11 +100,7 @@ internal sealed class Rig : IRequestLog, IMesh, IServiceClient, IAsyncDisposable
     }
 
     /// <summary>The service's end of the next connection that the agent makes to it.</summary>
-    public async Task<End> AcceptAsync()
-    {
-        using var limit = new CancellationTokenSource(Patience);
-        return await _dialed.Reader.ReadAsync(limit.Token);
-    }
+    public async Task<End> AcceptAsync() => await _dialed.Reader.ReadAsync();
 
     /// <summary>Whether the agent made another connection to the service.</summary>
     public bool HasDialed => _dialed.Reader.TryPeek(out _);
@@ -115,35 +111,26 @@ internal sealed class Rig : IRequestLog, IMesh, IServiceClient, IAsyncDisposable
         foreach (var connection in _connections) connection.Drain();
     }
 
-    /// <summary>Waits until <paramref name="condition"/> holds.</summary>
-    public static async Task UntilAsync(Func<bool> condition, string what)
-    {
-        var end = DateTime.UtcNow + Patience;
-        while (!condition())
-        {
-            Assert.True(DateTime.UtcNow < end, $"awaited in vain: {what}");
-            await Task.Delay(1);
-        }
-    }
+    /// <summary>Lets time pass in the steps of the sweep.</summary>
+    public Task PassAsync(int ms) => SimulatedTime.PassAsync(Time, ms, Bounds.DeadlineSweepMs);
 
     /// <summary>Lets time pass until <paramref name="task"/> ends; returns how much it took, in milliseconds.</summary>
     public async Task<int> PassTimeAsync(Task task, int atMostMs)
     {
-        // The agent's steps take real time, of which the clock knows nothing: give it some at every step, and more when what is
-        // awaited may be due, so that on a busy machine time does not run away from it.
         var passed = 0;
-        for (; !task.IsCompleted && passed <= atMostMs; passed += Bounds.DeadlineSweepMs)
+        await SimulatedTime.IdleAsync();
+        for (; !task.IsCompleted; passed += Bounds.DeadlineSweepMs)
         {
-            await Task.WhenAny(task, Task.Delay(passed > atMostMs / 2 ? 10 : 1));
-            if (!task.IsCompleted) Time.Advance(TimeSpan.FromMilliseconds(Bounds.DeadlineSweepMs));
+            Assert.True(passed <= atMostMs, "it did not end in time");
+            await PassAsync(Bounds.DeadlineSweepMs);
         }
 
-        await task.WaitAsync(Patience);
+        await task;
         return passed;
     }
 
     /// <summary>Waits until the agent has read a part of the head on the last connection that was made.</summary>
-    public Task UntilHeadBegunAsync() => UntilAsync(() => !_connections[^1].IsIdle, "a head has begun");
+    public Task UntilHeadBegunAsync() => SimulatedTime.SettleAsync(() => !_connections[^1].IsIdle, "a head has begun");
 
     /// <summary>
     /// Lets time pass until the agent has ended the last connection that was made, and no longer: what is read of the end is not
@@ -152,11 +139,11 @@ internal sealed class Rig : IRequestLog, IMesh, IServiceClient, IAsyncDisposable
     public async Task<int> PassTimeUntilEndedAsync(int atMostMs)
     {
         var passed = 0;
+        await SimulatedTime.IdleAsync();
         for (; !_connections[^1].IsEnded; passed += Bounds.DeadlineSweepMs)
         {
             Assert.True(passed <= atMostMs, "the connection was not ended in time");
-            await Task.Yield();
-            Time.Advance(TimeSpan.FromMilliseconds(Bounds.DeadlineSweepMs));
+            await PassAsync(Bounds.DeadlineSweepMs);
         }
 
         return passed;
@@ -171,8 +158,8 @@ internal sealed class Rig : IRequestLog, IMesh, IServiceClient, IAsyncDisposable
     /// <summary>The one line that the log has, once everything has ended.</summary>
     public async Task<Problem> LineAsync()
     {
-        await UntilAsync(() => !Lines.IsEmpty, "the log has a line");
-        await UntilAsync(() => Counters.Active == 0, "the request is over");
+        await SimulatedTime.SettleAsync(() => !Lines.IsEmpty, "the log has a line");
+        await SimulatedTime.SettleAsync(() => Counters.Active == 0, "the request is over");
         return Assert.Single(Lines);
     }
 
@@ -199,7 +186,7 @@ internal sealed class Rig : IRequestLog, IMesh, IServiceClient, IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         foreach (var connection in _connections) connection.Abort();
-        await Task.WhenAll(_running).WaitAsync(Patience);
+        foreach (var running in _running) await running;
         await Pool.DisposeAsync();
         _deadlines.Dispose();
         Assert.Empty(Unexpected);

@@ -15,6 +15,8 @@ namespace Cheops.Tests.Unit.Membership;
 /// <summary>A few members of one mesh in this process. What they keep, tell and ask is real; in the place of links there is memory.</summary>
 internal sealed class FewMembers : IAsyncDisposable
 {
+    private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(20);
+
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("cheops-unit-");
     private readonly Dictionary<string, Member> _members = [];
     private readonly int _allLinked;
@@ -50,19 +52,31 @@ internal sealed class FewMembers : IAsyncDisposable
     /// <summary>From now on they tell each other what is new.</summary>
     public Task StartAsync() => Task.WhenAll(_members.Values.Select(one => one.Members.StartAsync()));
 
-    /// <summary>Lets time pass for all.</summary>
-    public void Pass(TimeSpan time)
+    /// <summary>Lets time pass for all, but only when nothing else can run.</summary>
+    public async Task PassAsync(TimeSpan time)
     {
-        foreach (var one in _members.Values) one.Time.Advance(time);
+        await SimulatedTime.IdleAsync();
+        for (var passed = TimeSpan.Zero; passed < time; passed += Step)
+        {
+            foreach (var one in _members.Values) one.Time.Advance(Step);
+            await SimulatedTime.IdleAsync();
+        }
+    }
+
+    /// <summary>Sets all clocks forward, without the millions of ticks that days have.</summary>
+    public void Skip(TimeSpan time)
+    {
+        foreach (var one in _members.Values) one.Time.AdjustTime(one.Time.GetUtcNow() + time);
     }
 
     /// <summary>Lets time pass until something is so.</summary>
     public async Task UntilAsync(string what, Func<bool> holds)
     {
-        for (var waited = System.Diagnostics.Stopwatch.StartNew(); !holds(); await Task.Delay(5))
+        for (var passed = TimeSpan.Zero; !holds(); passed += Step)
         {
-            Assert.True(waited.Elapsed < TimeSpan.FromSeconds(60), $"not within 60 s: {what}\n{string.Join('\n', _members.Values.SelectMany(one => one.Log))}");
-            Pass(TimeSpan.FromMilliseconds(20));
+            if (passed > TimeSpan.FromMinutes(4))
+                Assert.Fail($"not within 4 simulated minutes: {what}\n{string.Join('\n', _members.Values.SelectMany(one => one.Log))}");
+            await PassAsync(Step);
         }
     }
 
@@ -120,7 +134,7 @@ internal sealed class FewMembers : IAsyncDisposable
 
         public Members Members { get; private set; }
 
-        public FakeTimeProvider Time { get; } = new();
+        public FakeTimeProvider Time { get; } = SimulatedTime.NewClock();
 
         /// <summary>What its links were last told to be.</summary>
         public MeshOptions? Applied { get; private set; }

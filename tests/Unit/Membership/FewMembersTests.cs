@@ -4,6 +4,7 @@ using Cheops.Agent.Mesh.Nats;
 
 namespace Cheops.Tests.Unit.Membership;
 
+[InSimulatedTime]
 public sealed class FewMembersTests
 {
     [Fact]
@@ -99,10 +100,10 @@ public sealed class FewMembersTests
         string? Given() => sites["Site2"].State!.Certificates.GetValueOrDefault(dialed) is { } given ? Convert.ToHexString(given.Control.Span) : null;
         await sites.UntilAsync("Site2 has a certificate for Site1", () => Given() is not null);
         var (given, shown) = (Given(), sites.Of("Site1").Shown);
-        sites.Pass(TimeSpan.FromDays(44));
-        await Task.Delay(1500);
+        sites.Skip(TimeSpan.FromDays(44));
+        await sites.PassAsync(TimeSpan.FromSeconds(5));
         Assert.Equal((given, shown), (Given(), sites.Of("Site1").Shown));
-        sites.Pass(TimeSpan.FromDays(2));
+        sites.Skip(TimeSpan.FromDays(2));
         await sites.UntilAsync("both are renewed", () => Given() != given && sites.Of("Site1").Shown != shown);
     }
 

@@ -3,6 +3,7 @@ using Cheops.Proto;
 
 namespace Cheops.Tests.Unit.Membership;
 
+[InSimulatedTime]
 public sealed class NearTests
 {
     private static readonly SiteEntry[] Sites = [.. Enumerable.Range(1, 200).Select(id => Known.Cheap(id, 1, id, $"10.0.0.{id}:7422"))];

@@ -3,6 +3,7 @@ using Cheops.Agent.Membership.State;
 
 namespace Cheops.Tests.Unit.Membership;
 
+[InSimulatedTime]
 public sealed class NewKeyTests
 {
     private static SiteEntry Successor(MemberState signer, string site, int signedAuthority = 0)
@@ -41,7 +42,7 @@ public sealed class NewKeyTests
         sites.Of("Site2").Loses = _ => true;
         await sites.StartAsync();
         Assert.Contains("cheops invite Site2 --again", (await Assert.ThrowsAsync<JoinException>(sites["Site2"].RenewKeyAsync)).Message, StringComparison.Ordinal);
-        sites.Pass(TimeSpan.FromMinutes(1));
+        await sites.PassAsync(TimeSpan.FromMinutes(1));
         Assert.Equal(former, sites["Site1"].State!.Other("Site2")!.Key);
 
         var (line, own) = (await sites["Site1"].InviteAsync("Site2", TimeSpan.FromHours(1), [], again: true), sites["Site2"].State!.Own);

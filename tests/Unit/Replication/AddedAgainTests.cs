@@ -6,6 +6,7 @@ using HttpMethod = Cheops.Proto.Http.HttpMethod;
 namespace Cheops.Tests.Unit.Replication;
 
 /// <summary>A site that is added to a replicant again before it has done what was asked of it when it had it before.</summary>
+[InSimulatedTime]
 public sealed class AddedAgainTests : IAsyncLifetime
 {
     private static readonly string[] Last = ["Site1", "Site2", "Site4"];

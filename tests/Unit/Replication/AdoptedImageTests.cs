@@ -12,6 +12,7 @@ using HttpMethod = Cheops.Proto.Http.HttpMethod;
 namespace Cheops.Tests.Unit.Replication;
 
 /// <summary>Two sites have the same image, each under an id of its own: it is made one, and not copied.</summary>
+[InSimulatedTime]
 public sealed class AdoptedImageTests : IAsyncLifetime
 {
     private const string First = "11111111-1111-4111-8111-111111111111", Second = "22222222-2222-4222-8222-222222222222", Third = "33333333-3333-4333-8333-333333333333";

@@ -6,6 +6,7 @@ using Cheops.Proto.Operations;
 namespace Cheops.Tests.Unit.Replication;
 
 /// <summary>What a site has carried out is told, whatever the clock does.</summary>
+[InSimulatedTime]
 public sealed class AppliedReportsTests
 {
     [Fact]
@@ -28,9 +29,9 @@ public sealed class AppliedReportsTests
     {
         var proposed = new List<int>();
         var recorded = new TaskCompletionSource();
-        var reports = new AppliedReports("Site1", ProposeAsync, new StillTime());
+        var reports = new AppliedReports("Site1", ProposeAsync, SimulatedTime.NewClock());
         var first = AddAsync(1);
-        await Until(() => proposed.Count == 1);
+        await SimulatedTime.SettleAsync(() => proposed.Count == 1, "the first is proposed");
         var next = AddAsync(Bounds.AppliedAtOnceMax + 1);
         recorded.SetResult();
         await Task.WhenAll(first, next);
@@ -38,7 +39,7 @@ public sealed class AppliedReportsTests
 
         // The clock stands still, so the moment in which more may come is never over.
         _ = AddAsync(1);
-        await Task.Delay(100);
+        await SimulatedTime.IdleAsync();
         Assert.Equal(2, proposed.Count);
 
         Task AddAsync(int count) => Task.WhenAll(Enumerable.Range(1, count).Select(number => reports.AddAsync(new OperationId((UInt128)number), new ServiceResult(200, "", ""))));
@@ -48,18 +49,6 @@ public sealed class AppliedReportsTests
             lock (proposed) proposed.Add(entry.Applied.Length);
             return recorded.Task;
         }
-
-        static async Task Until(Func<bool> condition)
-        {
-            while (!condition()) await Task.Delay(1);
-        }
-    }
-
-    private sealed class StillTime : TimeProvider
-    {
-        public override long GetTimestamp() => 0;
-
-        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) => System.CreateTimer(static _ => { }, null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
     // Its timers are due before whoever sets one goes on, as on a machine that stands still for a while.

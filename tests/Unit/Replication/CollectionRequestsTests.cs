@@ -8,6 +8,7 @@ using Cheops.Tests.Unit.Profiles;
 namespace Cheops.Tests.Unit.Replication;
 
 /// <summary>Requests that are about replicants though their paths name none.</summary>
+[InSimulatedTime]
 public sealed class CollectionRequestsTests : IAsyncLifetime
 {
     private const string Maps = "/api/v1/namespaces/a/configmaps";

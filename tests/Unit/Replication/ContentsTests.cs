@@ -7,6 +7,7 @@ using Microsoft.Extensions.Time.Testing;
 namespace Cheops.Tests.Unit.Replication;
 
 /// <summary>Large bodies are kept once, also when several operations have the same one.</summary>
+[InSimulatedTime]
 public sealed class ContentsTests : IAsyncDisposable
 {
     private static readonly byte[] Body = "a body that several have"u8.ToArray();

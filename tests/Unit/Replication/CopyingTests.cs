@@ -12,6 +12,7 @@ using Microsoft.Extensions.Time.Testing;
 namespace Cheops.Tests.Unit.Replication;
 
 /// <summary>What the service here shows of a replicant becomes what makes it at another site.</summary>
+[InSimulatedTime]
 public sealed class CopyingTests : IAsyncDisposable
 {
     private const string Profile = """

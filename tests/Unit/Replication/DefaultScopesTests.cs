@@ -8,6 +8,7 @@ using Cheops.Tests.Unit.Profiles;
 namespace Cheops.Tests.Unit.Replication;
 
 /// <summary>What is created without a scope is made where an operator says; all else stays as it was.</summary>
+[InSimulatedTime]
 public sealed class DefaultScopesTests : IAsyncLifetime
 {
     private const string Namespaces = "/api/v1/namespaces";

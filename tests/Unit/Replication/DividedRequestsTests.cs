@@ -8,6 +8,7 @@ using Cheops.Tests.Unit.Collaboration;
 namespace Cheops.Tests.Unit.Replication;
 
 /// <summary>One Deployment of which several sites have shares, through whole agents.</summary>
+[InSimulatedTime]
 public sealed partial class DividedRequestsTests : IAsyncLifetime
 {
     private const string Deployments = "/apis/apps/v1/namespaces/a/deployments";

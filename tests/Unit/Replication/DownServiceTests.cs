@@ -7,6 +7,7 @@ using Cheops.Raft;
 namespace Cheops.Tests.Unit.Replication;
 
 /// <summary>Operations that wait for one service of a site: they hold up no other service, and all are done once it is back.</summary>
+[InSimulatedTime]
 public sealed class DownServiceTests
 {
     private const int Many = 300;

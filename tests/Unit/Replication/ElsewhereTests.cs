@@ -9,6 +9,7 @@ using Cheops.Tests.Unit.Collaboration;
 namespace Cheops.Tests.Unit.Replication;
 
 /// <summary>Requests without a scope at a site that is none of the replicant's.</summary>
+[InSimulatedTime]
 public sealed class ElsewhereTests : IAsyncLifetime
 {
     private const string Pods = "/api/v1/namespaces/a/pods";

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
-using System.Diagnostics;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication;
@@ -14,6 +13,7 @@ namespace Cheops.Tests.Unit.Replication;
 /// A large body that comes from another site: what broke off is gone on with from there, and only what has its hash is taken. Both
 /// ends are real; between them is memory.
 /// </summary>
+[InSimulatedTime]
 public sealed class FetchTests : IAsyncLifetime, IDisposable
 {
     private const int BrokenAt = 200_000;
@@ -52,13 +52,7 @@ public sealed class FetchTests : IAsyncLifetime, IDisposable
     private async ValueTask BreakAsync(long offset)
     {
         if (offset < BrokenAt) return;
-        var waited = Stopwatch.StartNew();
-        while (_here.UsedBytes < offset)
-        {
-            Assert.True(waited.Elapsed < TimeSpan.FromSeconds(60), $"{_here.UsedBytes} of {offset} bytes arrive within 60 s");
-            await Task.Delay(1);
-        }
-
+        await SimulatedTime.SettleAsync(() => _here.UsedBytes >= offset, $"{offset} bytes arrive");
         throw new ContentException(ContentError.Failed, "it breaks off");
     }
 
@@ -123,7 +117,7 @@ public sealed class FetchTests : IAsyncLifetime, IDisposable
     {
         private readonly ConcurrentDictionary<string, Source> _sources = new();
 
-        public FakeTimeProvider Time { get; } = new();
+        public FakeTimeProvider Time { get; } = SimulatedTime.NewClock();
 
         public Deadlines Deadlines => field ??= new Deadlines(Time);
 

@@ -3,6 +3,7 @@ using HttpMethod = Cheops.Proto.Http.HttpMethod;
 namespace Cheops.Tests.Unit.Replication;
 
 /// <summary>Requests whose scope names the former sites of a replicant: it is one replicant, wherever it has moved to.</summary>
+[InSimulatedTime]
 public sealed class FormerSitesTests : IAsyncLifetime
 {
     private const string Both = "Site1 & Site2";

@@ -9,6 +9,7 @@ using Xunit.Abstractions;
 namespace Cheops.Tests.Unit.Replication;
 
 /// <summary>Sites that replicate, crash and lose answers: everything once, everywhere, in one order.</summary>
+[InSimulatedTime]
 public sealed class GroupRunnerTests(ITestOutputHelper output)
 {
     [Fact]

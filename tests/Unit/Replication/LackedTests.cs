@@ -125,12 +125,7 @@ public sealed class LackedTests : TwoClusters
     {
         Clusters["Site2"].RefusesNewWith = "object is being deleted: configmaps \"web\" already exists";
         Assert.Equal("201", await StatusAsync("Site1", "POST", Maps, Both + Json + "Authorization: Bearer dev\r\n", MapCluster.Object("web", "both")));
-        for (var i = 0; i < 80; i++)
-        {
-            Sites.Time.Advance(TimeSpan.FromMilliseconds(500));
-            await Task.Delay(5);
-        }
-
+        await Sites.PassAsync(40_000);
         await Sites.UntilAsync("it is refused", () => Sites["Site1"].Replication!.Groups.Any(runner => runner.Look(state => state.Open.Any(one => one.IsDiverged))));
         Clusters["Site2"].RefusesNewWith = null;
         await QuietAsync();

@@ -3,6 +3,7 @@ using HttpMethod = Cheops.Proto.Http.HttpMethod;
 namespace Cheops.Tests.Unit.Replication;
 
 /// <summary>Sites that are lost for good while a replicant moves, or while they alone have what an operation carries.</summary>
+[InSimulatedTime]
 public sealed class LostWhileMovingTests : IAsyncLifetime
 {
     private const string Three = "Site1 & Site2 & Site3";

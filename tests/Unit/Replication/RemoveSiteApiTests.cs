@@ -10,6 +10,7 @@ using HttpMethod = Cheops.Proto.Http.HttpMethod;
 namespace Cheops.Tests.Unit.Replication;
 
 /// <summary>What becomes of <c>cheops sites remove</c>, in groups of the site where it is said and in those of others.</summary>
+[InSimulatedTime]
 public sealed class RemoveSiteApiTests : IAsyncLifetime
 {
     private readonly SimulatedSites _sites = new("Site1", "Site2", "Site3", "Site4");

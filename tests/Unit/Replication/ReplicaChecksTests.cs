@@ -9,6 +9,7 @@ using HttpMethod = Cheops.Proto.Http.HttpMethod;
 namespace Cheops.Tests.Unit.Replication;
 
 /// <summary>Replicas that somebody has changed at one site, past the agents.</summary>
+[InSimulatedTime]
 public sealed class ReplicaChecksTests : IAsyncLifetime
 {
     private const string Maps = "/api/v1/namespaces/a/configmaps";

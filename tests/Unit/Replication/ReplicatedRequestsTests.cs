@@ -13,6 +13,7 @@ using HttpMethod = Cheops.Proto.Http.HttpMethod;
 namespace Cheops.Tests.Unit.Replication;
 
 /// <summary>Requests as they come from clients, at sites that replicate: what each site's service gets of them.</summary>
+[InSimulatedTime]
 public sealed class ReplicatedRequestsTests : IAsyncLifetime
 {
     private const string Pods = "/api/v1/namespaces/a/pods";
@@ -143,13 +144,8 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
         }
     }
 
-    // Hardly any time passes: what is waited for a moment only comes first, however busy the machine is.
-    private async Task<Asked> AskInTimeAsync(string site, string method, string target, string fields, string body)
-    {
-        var asking = _sites[site].AskAsync("kube", method, target, fields, body);
-        while (await Task.WhenAny(asking, Task.Delay(20)) != asking) _sites.Time.Advance(TimeSpan.FromMilliseconds(1));
-        return await asking;
-    }
+    private Task<Asked> AskInTimeAsync(string site, string method, string target, string fields, string body) =>
+        _sites.WithTimeAsync(_sites[site].AskAsync("kube", method, target, fields, body));
 
     [Theory]
     [InlineData(true)]

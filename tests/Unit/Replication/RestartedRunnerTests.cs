@@ -6,6 +6,7 @@ using Cheops.Proto.Operations;
 namespace Cheops.Tests.Unit.Replication;
 
 /// <summary>A site that was started again, whose log may go further than it knows.</summary>
+[InSimulatedTime]
 public sealed class RestartedRunnerTests
 {
     // What it has applied, and recorded as applied, was changed by a later operation since: a look at the service would tell that it

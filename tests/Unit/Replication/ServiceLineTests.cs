@@ -6,12 +6,13 @@ using Microsoft.Extensions.Time.Testing;
 namespace Cheops.Tests.Unit.Replication;
 
 /// <summary>Turns at one service.</summary>
+[InSimulatedTime]
 public sealed class ServiceLineTests
 {
     private static readonly ServiceReply Answered = new(ReplyKind.Answered, new KeptAnswer(200, default, default), "");
     private static readonly ServiceReply NotReached = new(ReplyKind.NotReached, null, "it is down");
 
-    private readonly FakeTimeProvider _time = new();
+    private readonly FakeTimeProvider _time = SimulatedTime.NewClock();
     private readonly ServiceLine _line;
 
     public ServiceLineTests() => _line = new ServiceLine(_time, CancellationToken.None);
@@ -111,16 +112,9 @@ public sealed class ServiceLineTests
         }
     }
 
-    // What becomes due goes on on the pool of threads.
-    private async Task PassAsync(int ms, Func<bool>? until = null)
+    private async Task PassAsync(int ms, Func<bool>? then = null)
     {
-        for (var settled = 0; settled < 20; settled++) await Task.Yield();
-        _time.Advance(TimeSpan.FromMilliseconds(ms));
-        var waited = System.Diagnostics.Stopwatch.StartNew();
-        while (until?.Invoke() == false)
-        {
-            Assert.True(waited.Elapsed < TimeSpan.FromSeconds(60), "not within 60 s");
-            await Task.Delay(1);
-        }
+        await SimulatedTime.PassAsync(_time, ms, ms);
+        Assert.True(then?.Invoke() ?? true, $"not after {ms} ms");
     }
 }

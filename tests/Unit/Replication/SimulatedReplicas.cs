@@ -21,14 +21,15 @@ namespace Cheops.Tests.Unit.Replication;
 /// <summary>Sites that replicate, in memory and simulated time: groups, tables, journals and services; to be crashed and started.</summary>
 internal sealed class SimulatedReplicas : IDisposable
 {
+    private const int StepMs = 5;
+
     private const string Profile = """
         { "profile": "p", "services": {
             "numbers": { "resources": { "things": { "collection": "/v1/things", "naturalKey": ["key"] } } },
             "letters": { "resources": { "things": { "collection": "/v1/things", "naturalKey": ["key"] } } } } }
         """;
 
-    private int _passed;
-    private readonly FakeTimeProvider _time = new();
+    private readonly FakeTimeProvider _time = SimulatedTime.NewClock();
     private readonly ProfileSet _profiles;
     private readonly SimulatedGroups _groups;
     private readonly Random _chance;
@@ -65,21 +66,17 @@ internal sealed class SimulatedReplicas : IDisposable
     public void CutOff(string site, bool isCut) => _groups.CutOff(site, isCut);
 
     /// <summary>Lets time pass.</summary>
-    public async Task PassAsync()
-    {
-        // What has become due runs on the pool of threads: on a busy machine time must not run away from it.
-        _time.Advance(TimeSpan.FromMilliseconds(5));
-        if (++_passed % 50 == 0) await Task.Delay(1);
-        else await Task.Yield();
-    }
+    public Task PassAsync() => SimulatedTime.PassAsync(_time, StepMs, StepMs);
 
-    /// <summary>Lets time pass until it is so.</summary>
+    /// <summary>Lets time pass until it is so, but only when nothing else can run.</summary>
     public async Task UntilAsync(string what, Func<bool> holds)
     {
-        var waited = System.Diagnostics.Stopwatch.StartNew();
+        var begun = _time.GetTimestamp();
+        await SimulatedTime.IdleAsync();
         while (!holds())
         {
-            Assert.True(waited.Elapsed < TimeSpan.FromSeconds(180), $"not within 180 s: {what}\n{string.Join('\n', Warnings.TakeLast(20).Concat(Sites.SelectMany(Standing)))}");
+            if (_time.GetElapsedTime(begun) > TimeSpan.FromHours(1))
+                Assert.Fail($"not within a simulated hour: {what}\n{string.Join('\n', Warnings.TakeLast(20).Concat(Sites.SelectMany(Standing)))}");
             await PassAsync();
         }
     }
@@ -122,12 +119,6 @@ internal sealed class SimulatedReplicas : IDisposable
 
     /// <summary>The same at the other service.</summary>
     public static Operation OfLetters(Operation operation) => operation with { Replicant = operation.Replicant with { Service = "letters" } };
-
-    // Sites draw from threads of their own.
-    private void Draw(Span<byte> bytes)
-    {
-        lock (_chance) _chance.NextBytes(bytes);
-    }
 
     /// <summary>Gives a thing another value.</summary>
     public Operation Put(int number, string origin, string metaId, string key, string value) => Create(number, origin, key) with
@@ -229,7 +220,7 @@ internal sealed class SimulatedReplicas : IDisposable
             _groups = new ReplicaGroups(name, mesh, _table!, all.Warnings.Enqueue);
             var contents = new Contents(name, new MemoryContentStore(all._time), mesh, new Deadlines(all._time), all._time);
             Index = new ResourceIndex(name, all._profiles, _table!, _ => Names);
-            var requests = new ReplicaRequests(name, all._profiles, contents, new IdTranslation(Index.Names), all.Draw);
+            var requests = new ReplicaRequests(name, all._profiles, contents, new IdTranslation(Index.Names), all._chance.NextBytes);
             var lines = new ServiceLines(all._time, closing);
             var services = new SimulatedServices(("numbers", things.For(closing)), ("letters", letters.For(closing)));
             var calls = new UserCalls(name, services, all._seal, NoServiceCredentials.Instance, lines, all._profiles, all._time);

@@ -13,6 +13,7 @@ namespace Cheops.Tests.Unit.Replication;
 /// Clients know replicants by their meta-ids, and each site's services by their own integers: what services get of requests, and
 /// clients of answers, with bodies of any size.
 /// </summary>
+[InSimulatedTime]
 public sealed class TranslatedRequestsTests : IAsyncLifetime
 {
     private const string Both = "Scope: Site1 & Site2\r\n";

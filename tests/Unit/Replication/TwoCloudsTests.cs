@@ -12,6 +12,7 @@ using HttpMethod = Cheops.Proto.Http.HttpMethod;
 namespace Cheops.Tests.Unit.Replication;
 
 /// <summary>Two sites with OpenStack, as its profile describes it.</summary>
+[InSimulatedTime]
 public sealed class TwoCloudsTests : IAsyncLifetime
 {
     private const string Both = "Scope: Site1 & Site2\r\n";

@@ -9,6 +9,7 @@ using HttpMethod = Cheops.Proto.Http.HttpMethod;
 namespace Cheops.Tests.Unit.Replication;
 
 /// <summary>Two sites that replicate what two clusters have.</summary>
+[InSimulatedTime]
 public abstract class TwoClusters : IAsyncLifetime
 {
     protected const string Maps = MapCluster.Maps;

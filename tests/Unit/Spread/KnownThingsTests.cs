@@ -12,6 +12,7 @@ using static Cheops.Tests.Unit.Collaboration.SimulatedSites;
 namespace Cheops.Tests.Unit.Spread;
 
 /// <summary>What was made for several sites, lives at the first of them, and is known at the others: through whole agents, with an API server each.</summary>
+[InSimulatedTime]
 public sealed class KnownThingsTests : IAsyncLifetime
 {
     private const string Maps = "/api/v1/namespaces/n/configmaps";

@@ -6,6 +6,7 @@ using Cheops.Tests.Unit.Collaboration;
 namespace Cheops.Tests.Unit.Spread;
 
 /// <summary>A namespace that Site1 and Site2 were given as one place, through whole agents: what people see in it who say nothing of scopes.</summary>
+[InSimulatedTime]
 public sealed class PlacesShownTests : IAsyncLifetime
 {
     private const string Maps = "/api/v1/namespaces/shop/configmaps";

@@ -6,6 +6,7 @@ using Cheops.Tests.Unit.Collaboration;
 namespace Cheops.Tests.Unit.Spread;
 
 /// <summary>Replicants of Site1 and Site2, seen at them and at Site3, which knows nothing of their group: one resource each.</summary>
+[InSimulatedTime]
 public sealed class SharedElementsTests : IAsyncLifetime
 {
     private const string Pods = "/api/v1/namespaces/a/pods";

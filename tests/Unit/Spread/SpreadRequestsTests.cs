@@ -8,6 +8,7 @@ using static Cheops.Tests.Unit.Collaboration.SimulatedSites;
 namespace Cheops.Tests.Unit.Spread;
 
 /// <summary>Several sites as one place, through whole agents: what a client sees, and what services are asked.</summary>
+[InSimulatedTime]
 public sealed class SpreadRequestsTests : IAsyncLifetime
 {
     private const string Pods = "/api/v1/namespaces/n/pods";

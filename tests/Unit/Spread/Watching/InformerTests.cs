@@ -3,6 +3,7 @@ using Cheops.Tests.Unit.Collaboration;
 namespace Cheops.Tests.Unit.Spread.Watching;
 
 /// <summary>An informer of several sites, while lines are cut, things come and go, and sites forget what has changed.</summary>
+[InSimulatedTime]
 public sealed class InformerTests
 {
     private static readonly string[] Names = ["Site1", "Site2", "Site3"];

@@ -6,6 +6,7 @@ using Cheops.Tests.Unit.Collaboration;
 namespace Cheops.Tests.Unit.Spread.Watching;
 
 /// <summary>Several sites watched as one place, through whole agents: what a client that lists and then watches is told while sites come and go.</summary>
+[InSimulatedTime]
 public sealed class WatchTests : IAsyncLifetime
 {
     private const string Pods = PodCluster.Pods;

@@ -1,0 +1,64 @@
+using System.Reflection;
+using Xunit.Abstractions;
+using Xunit.Sdk;
+
+[assembly: TestFramework("Cheops.Tests.Unit.Running.UnitTestFramework", "Cheops.Tests.Unit")]
+
+namespace Cheops.Tests.Unit.Running;
+
+/// <summary>Each test of the class runs in a <see cref="SimulatedTime"/> of its own, from its constructor to its disposal.</summary>
+[AttributeUsage(AttributeTargets.Class)]
+internal sealed class InSimulatedTimeAttribute : Attribute;
+
+/// <summary>
+/// The tests of the class wait for real timers. They run when all others are over, since a test that computes would make their
+/// timers late, and several at once, since they mostly wait.
+/// </summary>
+[AttributeUsage(AttributeTargets.Class)]
+internal sealed class InRealTimeAttribute : Attribute;
+
+/// <summary>xunit, with <see cref="InSimulatedTimeAttribute"/> and <see cref="InRealTimeAttribute"/>.</summary>
+public sealed class UnitTestFramework(IMessageSink diagnostics) : XunitTestFramework(diagnostics)
+{
+    private const int RealTimeAtOnce = 8;
+
+    protected override ITestFrameworkExecutor CreateExecutor(AssemblyName assemblyName) =>
+        new Executor(assemblyName, SourceInformationProvider, DiagnosticMessageSink);
+
+    private static bool Has<T>(IXunitTestCase test)
+        where T : Attribute => test.TestMethod.TestClass.Class.ToRuntimeType().IsDefined(typeof(T), inherit: true);
+
+    private sealed class Executor(AssemblyName name, ISourceInformationProvider sources, IMessageSink diagnostics)
+        : XunitTestFrameworkExecutor(name, sources, diagnostics)
+    {
+        protected override async void RunTestCases(
+            IEnumerable<IXunitTestCase> testCases, IMessageSink executionMessageSink, ITestFrameworkExecutionOptions executionOptions)
+        {
+            var tests = testCases.Select(test => Has<InSimulatedTimeAttribute>(test) ? new SimulatedTestCase(test) : test).ToArray();
+            using var runner = new Runner(TestAssembly, tests, DiagnosticMessageSink, executionMessageSink, executionOptions);
+            await runner.RunAsync();
+        }
+    }
+
+    private sealed class Runner(
+        ITestAssembly assembly, IXunitTestCase[] tests, IMessageSink diagnostics, IMessageSink sink, ITestFrameworkExecutionOptions options)
+        : XunitTestAssemblyRunner(assembly, tests, diagnostics, sink, options)
+    {
+        protected override async Task<RunSummary> RunTestCollectionsAsync(
+            IMessageBus messageBus, CancellationTokenSource cancellationTokenSource)
+        {
+            var inRealTime = TestCases.ToLookup(Has<InRealTimeAttribute>);
+            TestCases = inRealTime[false];
+            var summary = await base.RunTestCollectionsAsync(messageBus, cancellationTokenSource);
+            await Parallel.ForEachAsync(inRealTime[true], new ParallelOptions { MaxDegreeOfParallelism = RealTimeAtOnce }, async (test, _) =>
+            {
+                if (cancellationTokenSource.IsCancellationRequested) return;
+                var one = await new XunitTestCollectionRunner(
+                    test.TestMethod.TestClass.TestCollection, [test], DiagnosticMessageSink, messageBus, TestCaseOrderer,
+                    new ExceptionAggregator(Aggregator), cancellationTokenSource).RunAsync();
+                lock (summary) summary.Aggregate(one);
+            });
+            return summary;
+        }
+    }
+}
