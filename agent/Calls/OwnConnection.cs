@@ -1,4 +1,5 @@
 using Cheops.Agent.Interception;
+using Cheops.Proto;
 
 namespace Cheops.Agent.Calls;
 
@@ -22,7 +23,7 @@ internal sealed class OwnConnection(UpstreamPool pool, bool asFrontProxy) : IFor
     /// </summary>
     public async Task EnterAsync(CancellationToken cancellation)
     {
-        while (!TryEnter(out var before)) await before.WaitAsync(cancellation);
+        while (!TryEnter(out var before)) await before.OrCancelled(cancellation);
     }
 
     /// <summary>Takes the turn if nobody has it.</summary>

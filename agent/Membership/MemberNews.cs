@@ -57,7 +57,8 @@ internal sealed class MemberNews(MembersParts parts, KeptMembership kept)
                 if (answer.Status == 403) return await ExchangeAsync(other);
                 if (answer.Status != 200) return false;
                 _older.TryRemove(other, out _);
-                await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding | ConfigureAwaitOptions.ContinueOnCapturedContext);
+                await Task.CompletedTask.ConfigureAwait(
+                    ConfigureAwaitOptions.ForceYielding | ConfigureAwaitOptions.ContinueOnCapturedContext);
                 if (kept.State is null || Telling.Read(answer.Body, kept.State.Catalog) is not { } told) return false;
                 kept.Clocks.Note(other, told.Time, kept.NowMs);
                 Learn(told.News);

@@ -39,11 +39,19 @@ internal sealed class ReplicaChecks(string site, SiteReplication replication, Ti
         var isLate = false;
         try
         {
-            await Parallel.ForEachAsync(checks.Take(limit), new ParallelOptions { MaxDegreeOfParallelism = Bounds.ChecksUnderWayMax, CancellationToken = bound.Token }, async (record, cancellation) =>
+            // Not Parallel.ForEachAsync, which leaves the caller's context.
+            var left = new ConcurrentQueue<ReplicantRecord>(checks.Take(limit));
+            await Task.WhenAll(Enumerable.Range(0, Bounds.ChecksUnderWayMax).Select(async _ =>
             {
-                var sites = await CheckAsync(record, cancellation);
-                lock (found) found[$"{record.Key} {record.Group}"] = (record, sites);
-            });
+                await Task.CompletedTask.ConfigureAwait(
+                    ConfigureAwaitOptions.ForceYielding | ConfigureAwaitOptions.ContinueOnCapturedContext);
+                while (left.TryDequeue(out var record))
+                {
+                    bound.Token.ThrowIfCancellationRequested();
+                    var sites = await CheckAsync(record, bound.Token);
+                    lock (found) found[$"{record.Key} {record.Group}"] = (record, sites);
+                }
+            }));
         }
         catch (OperationCanceledException)
         {
