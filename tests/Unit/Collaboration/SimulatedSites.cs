@@ -101,7 +101,7 @@ internal sealed class SimulatedSites : IAsyncDisposable
         while (!holds())
         {
             if (Time.GetElapsedTime(begun) > TimeSpan.FromMinutes(15))
-                Assert.Fail($"not within 15 simulated minutes: {what}\n{string.Join('\n', _sites.Values.SelectMany(site => site.Warnings))}");
+                Assert.Fail($"not in 15 minutes: {what}\n{string.Join('\n', _sites.Values.SelectMany(site => site.Warnings))}");
             Time.Advance(TimeSpan.FromMilliseconds(StepMs));
             await SimulatedTime.IdleAsync(sooner);
         }

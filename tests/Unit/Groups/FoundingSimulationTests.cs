@@ -37,7 +37,9 @@ public sealed class FoundingSimulationTests
         }
 
         // It happened at all.
-        Assert.True(lost > seeds && committed > seeds / 2 && renewed > seeds / 20, $"{lost} lost their data, {committed} committed, {renewed} begun again");
+        Assert.True(
+            lost > seeds && committed > seeds / 2 && renewed > seeds / 20,
+            $"{lost} lost their data, {committed} committed, {renewed} begun again");
     }
 
     private sealed class World(Random chance)

@@ -5,11 +5,8 @@ using CsCheck;
 namespace Cheops.Tests.Unit.Interception;
 
 /// <summary>Bodies that come slowly: those that drip end, those that are only slow do not, and nobody pays for another's time.</summary>
-[InSimulatedTime]
 public sealed class BodyRateTests
 {
-    // ---- the rule --------------------------------------------------------------------------------------------------
-
     [Fact]
     public void What_waiting_spends_bytes_give_back_up_to_the_bound()
     {
@@ -43,9 +40,12 @@ public sealed class BodyRateTests
             if ((long)bytes * 1000 >= (long)Bounds.BodyRateMin * pauseMs) Assert.Equal(100_000, rounds);
             else if ((long)(bytes + 1) * 1000 < (long)Bounds.BodyRateMin * pauseMs) Assert.True(rounds < 100_000);
         });
+}
 
-    // ---- connections -------------------------------------------------------------------------------------------------
-
+/// <summary>The same on connections.</summary>
+[InSimulatedTime]
+public sealed class BodyRateConnectionTests
+{
     [Theory]
     [InlineData("Content-Length: 100000", "x")]
     [InlineData("Transfer-Encoding: chunked", "1\r\nx\r\n")]

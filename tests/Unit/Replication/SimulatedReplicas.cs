@@ -76,7 +76,7 @@ internal sealed class SimulatedReplicas : IDisposable
         while (!holds())
         {
             if (_time.GetElapsedTime(begun) > TimeSpan.FromHours(1))
-                Assert.Fail($"not within a simulated hour: {what}\n{string.Join('\n', Warnings.TakeLast(20).Concat(Sites.SelectMany(Standing)))}");
+                Assert.Fail($"not in an hour: {what}\n{string.Join('\n', Warnings.TakeLast(20).Concat(Sites.SelectMany(Standing)))}");
             await PassAsync();
         }
     }

@@ -38,12 +38,13 @@ internal sealed class SimulatedTestCase(IXunitTestCase found) : Xunit.LongLivedM
         {
             ExecutionErrorTestCase =>
                 found.RunAsync(diagnosticMessageSink, messageBus, constructorArguments, aggregator, cancellationTokenSource),
-            XunitTheoryTestCase =>
-                new TheoryRunner(found, constructorArguments, diagnosticMessageSink, messageBus, aggregator, cancellationTokenSource).RunAsync(),
+            XunitTheoryTestCase => new TheoryRunner(
+                found, constructorArguments, diagnosticMessageSink, messageBus, aggregator, cancellationTokenSource).RunAsync(),
             _ => new FactRunner(found, constructorArguments, messageBus, aggregator, cancellationTokenSource).RunAsync(),
         };
 
-    private sealed class FactRunner(IXunitTestCase found, object[] made, IMessageBus bus, ExceptionAggregator errors, CancellationTokenSource stop)
+    private sealed class FactRunner(
+        IXunitTestCase found, object[] made, IMessageBus bus, ExceptionAggregator errors, CancellationTokenSource stop)
         : XunitTestCaseRunner(found, found.DisplayName, found.SkipReason, made, found.TestMethodArguments, bus, errors, stop)
     {
         protected override XunitTestRunner CreateTestRunner(
@@ -54,7 +55,8 @@ internal sealed class SimulatedTestCase(IXunitTestCase found) : Xunit.LongLivedM
 
     // For a theory whose rows are known only when it runs.
     private sealed class TheoryRunner(
-        IXunitTestCase found, object[] made, IMessageSink diagnostics, IMessageBus bus, ExceptionAggregator errors, CancellationTokenSource stop)
+        IXunitTestCase found, object[] made, IMessageSink diagnostics, IMessageBus bus, ExceptionAggregator errors,
+        CancellationTokenSource stop)
         : XunitTheoryTestCaseRunner(found, found.DisplayName, found.SkipReason, made, diagnostics, bus, errors, stop)
     {
         protected override XunitTestRunner CreateTestRunner(

@@ -75,7 +75,7 @@ internal sealed class SimulatedTime
         Assert.True(holds(), $"nothing can run any more, and it is not so: {what}");
     }
 
-    /// <summary>Runs <paramref name="body"/> to its end, which it must reach within <paramref name="limit"/> of <see cref="Clock"/>.</summary>
+    /// <summary>Runs a test to its end, which it must reach within <paramref name="limit"/> of <see cref="Clock"/>.</summary>
     public void Run(Func<Task> body, TimeSpan limit)
     {
         var before = Ambient.Value;
@@ -87,7 +87,7 @@ internal sealed class SimulatedTime
             if (broken is not null) ExceptionDispatchInfo.Throw(broken);
             if (!task.IsCompleted || _stray is not null) FailIfEscaped(waitMs: 500);
             FailIfEscaped(waitMs: 0);
-            Assert.True(task.IsCompleted, $"the test can never finish: nothing can run, and no time passes that would end it (seed {Seed})");
+            Assert.True(task.IsCompleted, $"the test can never finish: nothing can run, and no time is left to pass (seed {Seed})");
             task.GetAwaiter().GetResult();
         }
         finally
@@ -122,7 +122,7 @@ internal sealed class SimulatedTime
 
     private void OnEntered()
     {
-        if (Environment.CurrentManagedThreadId != _thread) _stray ??= $"something of the test ran on another thread\n{Environment.StackTrace}";
+        if (Environment.CurrentManagedThreadId != _thread) _stray ??= $"something ran on another thread\n{Environment.StackTrace}";
     }
 
     // Only a test that fails anyway waits: what has left tells best where it was when it comes back.

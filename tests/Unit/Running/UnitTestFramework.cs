@@ -50,7 +50,8 @@ public sealed class UnitTestFramework(IMessageSink diagnostics) : XunitTestFrame
             var inRealTime = TestCases.ToLookup(Has<InRealTimeAttribute>);
             TestCases = inRealTime[false];
             var summary = await base.RunTestCollectionsAsync(messageBus, cancellationTokenSource);
-            await Parallel.ForEachAsync(inRealTime[true], new ParallelOptions { MaxDegreeOfParallelism = RealTimeAtOnce }, async (test, _) =>
+            var atOnce = new ParallelOptions { MaxDegreeOfParallelism = RealTimeAtOnce };
+            await Parallel.ForEachAsync(inRealTime[true], atOnce, async (test, _) =>
             {
                 if (cancellationTokenSource.IsCancellationRequested) return;
                 var one = await new XunitTestCollectionRunner(

@@ -189,6 +189,7 @@ public sealed class PlacesShownTests : IAsyncLifetime
         Assert.Equal(1, _clusters["Site3"].CountIn(Maps));
         Assert.Equal(200, await DoAsync("Site2", "DELETE", "/api/v1/namespaces/shop"));
         await _sites.UntilAsync("it is gone", () => !Names.Any(name => _clusters[name].Has("/api/v1/namespaces/shop")));
+        await _sites.UntilAsync("the agents know it", () => Names.All(QuietAt));
 
         // From then on nobody else is asked.
         foreach (var name in Names) _clusters[name].Put($"{Maps}/again");

@@ -49,6 +49,11 @@ public sealed class OperationLogSimulationTests
         (2, Gen.Const(Step.SlotsTell)));
 
     [Fact]
+    public void Nothing_acknowledged_is_lost_in_a_few_lives() => Gen.Select(Gen.Int, Steps.Array[1, 120]).Sample(
+        (seed, steps) => LiveAsync(new Random(seed), steps).GetAwaiter().GetResult(), iter: 25);
+
+    [Trait("Tier", "full")]
+    [Fact]
     public void Nothing_acknowledged_is_ever_lost() => Gen.Select(Gen.Int, Steps.Array[1, 120]).Sample(
         (seed, steps) => LiveAsync(new Random(seed), steps).GetAwaiter().GetResult(), iter: 150, threads: 1);
 
