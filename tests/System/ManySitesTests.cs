@@ -4,6 +4,7 @@ using Cheops.Tests.System.Replication;
 namespace Cheops.Tests.System;
 
 /// <summary>Sites that came by invitations, more than are all linked with each other.</summary>
+[Trait("Covers", "links")]
 public sealed class ManySitesTests : IAsyncLifetime
 {
     private const int Count = 8;

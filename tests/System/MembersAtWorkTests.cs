@@ -6,6 +6,7 @@ namespace Cheops.Tests.System;
 
 /// <summary>What happens to sites on hosts of their own while they work: certificates and keys change, clocks are wrong, versions differ.</summary>
 [Trait("Needs", "root")]
+[Trait("Covers", "links")]
 public sealed class MembersAtWorkTests() : HostsTest(3)
 {
     private const string ClockLibrary = "/usr/lib/x86_64-linux-gnu/faketime/libfaketime.so.1";

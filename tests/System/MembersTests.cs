@@ -5,6 +5,7 @@ using Cheops.Tests.System.Replication;
 namespace Cheops.Tests.System;
 
 /// <summary>Sites on hosts of their own that come to know each other by invitations alone.</summary>
+[Trait("Covers", "links")]
 public sealed class MembersTests() : HostsTest(4)
 {
     [Fact]

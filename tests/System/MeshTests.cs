@@ -10,6 +10,7 @@ namespace Cheops.Tests.System;
 /// is told of, narrow lines, agents that are killed.
 /// </summary>
 [Trait("Needs", "root")]
+[Trait("Covers", "links")]
 public sealed class MeshTests(ITestOutputHelper output) : IAsyncLifetime
 {
     private readonly string _directory = Places.NewDirectory();

@@ -3,6 +3,7 @@ using Cheops.Tests.System.Harness;
 namespace Cheops.Tests.System;
 
 /// <summary>Invited sites get other addresses, and nobody tells anything to any agent.</summary>
+[Trait("Covers", "links")]
 public sealed class MovedSiteTests() : HostsTest(3)
 {
     private async Task MoveAsync(int host, int from, int to)

@@ -4,6 +4,7 @@ using Cheops.Tests.System.Replication;
 namespace Cheops.Tests.System;
 
 /// <summary>Sites of CHEOPS_PEERS that come to prove their names.</summary>
+[Trait("Covers", "links")]
 public sealed class ProofTests() : HostsTest(3)
 {
     private string Logs() => string.Join("\n----\n", _agents.Select(agent => agent?.Log));

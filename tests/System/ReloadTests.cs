@@ -3,6 +3,7 @@ using Cheops.Tests.System.Harness;
 namespace Cheops.Tests.System;
 
 /// <summary>A site that joins two that run: they take it over by SIGHUP, and their own link stays up.</summary>
+[Trait("Covers", "links")]
 public sealed class ReloadTests : IAsyncLifetime
 {
     private readonly string _directory = Places.NewDirectory();

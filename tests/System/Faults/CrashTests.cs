@@ -3,6 +3,7 @@ using Cheops.Tests.System.Harness;
 namespace Cheops.Tests.System.Faults;
 
 /// <summary>Processes that end without a word, and what the others then say and do.</summary>
+[Trait("Covers", "links")]
 public sealed class CrashTests
 {
     [Fact]

@@ -7,6 +7,7 @@ namespace Cheops.Tests.System.Faults;
 /// http.server, since they must run inside the namespaces.
 /// </summary>
 [Trait("Needs", "root")]
+[Trait("Covers", "links")]
 public sealed class CutTests
 {
     [Fact]

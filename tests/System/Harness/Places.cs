@@ -4,7 +4,7 @@ using System.Runtime.InteropServices;
 
 namespace Cheops.Tests.System.Harness;
 
-/// <summary>Where things are: the repository, the executable, what applications the tests use, addresses, directories.</summary>
+/// <summary>Where things are: the repository, the executable, addresses, directories.</summary>
 internal static class Places
 {
     private static readonly Lazy<Socket> Reservation = new(Reserve);
@@ -28,11 +28,6 @@ internal static class Places
                 : ["qemu-aarch64", "-L", Existing(Path.Combine(Repository, "out", "arm64-root"), maker), executable];
         }
     }
-
-    /// <summary>What real applications the tests use: CHEOPS_SHARED, else the directory "shared" beside the repository.</summary>
-    public static string Shared => Existing(
-        Environment.GetEnvironmentVariable("CHEOPS_SHARED") is { Length: > 0 } given ? given : Path.Combine(Path.GetDirectoryName(Repository)!, "shared"),
-        "set CHEOPS_SHARED to the directory with apps/openstack and apps/kubernetes");
 
     /// <summary>A loopback address that no test has used: the next one of this process's network, from 127.100.1.1 on.</summary>
     public static string NewAddress()

@@ -4,6 +4,7 @@ using Cheops.Tests.System.Harness;
 namespace Cheops.Tests.System.Replication;
 
 /// <summary>A site that ran alone gets its first peer by SIGHUP, and replicates with it without a restart.</summary>
+[Trait("Covers", "links")]
 public sealed class FirstPeerTests : IAsyncLifetime
 {
     private readonly List<NumbersService> _services = [];

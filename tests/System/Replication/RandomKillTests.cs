@@ -16,7 +16,6 @@ namespace Cheops.Tests.System.Replication;
 public sealed class RandomKillTests(ITestOutputHelper output)
 {
     private const int WritersPerSite = 2;
-    private const int FixedSeed = 20_261_226;
     private static readonly int Operations = Number("CHEOPS_TEST_OPERATIONS", 1000);
     private static readonly int Kills = Number("CHEOPS_TEST_KILLS", 10);
 
@@ -26,7 +25,7 @@ public sealed class RandomKillTests(ITestOutputHelper output)
     [Fact]
     public async Task NothingAcknowledgedIsLostOrDoubledWhenAgentsAreKilled()
     {
-        var seed = Number("CHEOPS_TEST_SEED", FixedSeed);
+        var seed = TestSeed.Value;
         output.WriteLine($"CHEOPS_TEST_SEED={seed}");
         await using var sites = await NumbersSites.StartAsync(3, 3);
         var written = new Written();

@@ -28,7 +28,7 @@ public sealed class SoakTests(ITestOutputHelper output)
     [Fact]
     public async Task NothingIsLostOrDoubledWhateverIsKilledCutOrFull()
     {
-        var seed = (int)Number("CHEOPS_TEST_SEED", Environment.TickCount & 0xffff);
+        var seed = TestSeed.Value;
         var count = Math.Clamp((int)Number("CHEOPS_TEST_SITES", 3), 3, 5);
         var minutes = Number("CHEOPS_TEST_MINUTES", DefaultMinutes);
         var rests = Math.Max(1, (int)Number("CHEOPS_TEST_RESTS", 1));

@@ -12,10 +12,17 @@ internal sealed class InSimulatedTimeAttribute : Attribute;
 
 /// <summary>
 /// The tests of the class wait for real timers. They run when all others are over, since a test that computes would make their
-/// timers late, and several at once, since they mostly wait.
+/// timers late, and several at once, since they mostly wait. By the trait <c>Timers=real</c>, scripts/test keeps them from its compilers.
 /// </summary>
 [AttributeUsage(AttributeTargets.Class)]
-internal sealed class InRealTimeAttribute : Attribute;
+[TraitDiscoverer("Cheops.Tests.Unit.Running.RealTimeTrait", "Cheops.Tests.Unit")]
+internal sealed class InRealTimeAttribute : Attribute, ITraitAttribute;
+
+/// <summary>The trait of <see cref="InRealTimeAttribute"/>.</summary>
+public sealed class RealTimeTrait : ITraitDiscoverer
+{
+    public IEnumerable<KeyValuePair<string, string>> GetTraits(IAttributeInfo traitAttribute) => [new("Timers", "real")];
+}
 
 /// <summary>xunit, with <see cref="InSimulatedTimeAttribute"/> and <see cref="InRealTimeAttribute"/>.</summary>
 public sealed class UnitTestFramework(IMessageSink diagnostics) : XunitTestFramework(diagnostics)

@@ -1,0 +1,70 @@
+using Cheops.Agent.Identity;
+using Cheops.Proto;
+using Cheops.Tests.Unit.Collaboration;
+
+namespace Cheops.Tests.Unit.Replication;
+
+/// <summary>How long the client of a replicated change waits when a service hangs.</summary>
+[InSimulatedTime]
+public sealed class ClientWaitTests : IAsyncLifetime
+{
+    // The sites agree on a few entries meanwhile.
+    private const int AgreeingMs = 500;
+
+    private readonly SimulatedSites _sites = new("Site1", "Site2", "Site3");
+    private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("cheops-unit-");
+    private readonly TaskCompletionSource _released = new();
+    private CredentialSeal _seal = null!;
+    private string _hangsAt = "";
+
+    public async Task InitializeAsync()
+    {
+        _seal = CredentialSeal.Open(Path.Combine(_directory.FullName, "key"));
+        foreach (var name in (string[])["Site1", "Site2"]) _sites[name].Services["kube"] = asked => AnswerAsync(name, asked);
+        await _sites.ReplicateAsync(1, _seal);
+        Assert.Contains(" 201 ", (await CreateAsync("first")).Answer.FirstLine, StringComparison.Ordinal);
+    }
+
+    public async Task DisposeAsync()
+    {
+        _released.SetResult();
+        await _sites.DisposeAsync();
+        _seal.Dispose();
+        _directory.Delete(recursive: true);
+    }
+
+    [Fact]
+    public async Task At_the_deciding_site_it_learns_its_operation_when_the_bound_is_over()
+    {
+        _hangsAt = "Site1";
+        var (answer, waitedMs) = await CreateAsync("second");
+        Assert.Contains(" 504 ", answer.FirstLine, StringComparison.Ordinal);
+        Assert.Contains("operation-undecided", answer.Body, StringComparison.Ordinal);
+        Assert.InRange(waitedMs, Bounds.OperationWaitMaxMs, Bounds.OperationWaitMaxMs + AgreeingMs);
+    }
+
+    [Fact]
+    public async Task At_another_site_it_is_answered_after_the_short_wait_for_others()
+    {
+        _hangsAt = "Site2";
+        var (answer, waitedMs) = await CreateAsync("second");
+        Assert.Contains(" 201 ", answer.FirstLine, StringComparison.Ordinal);
+        Assert.Equal("Site1=applied; Site2=pending", answer.Field("Cheops-Replicas"));
+        Assert.InRange(waitedMs, Bounds.OthersWaitMaxMs, Bounds.OthersWaitMaxMs + AgreeingMs);
+    }
+
+    private async Task<(Asked Answer, double WaitedMs)> CreateAsync(string name)
+    {
+        const string Headers = "Scope: Site1 & Site2\r\nContent-Type: application/json\r\n";
+        var begun = _sites.Time.GetTimestamp();
+        var asking = _sites["Site1"].AskAsync("kube", "POST", "/api/v1/namespaces/a/pods", Headers, $$$"""{"metadata":{"name":"{{{name}}}"}}""");
+        return (await _sites.WithTimeAsync(asking), _sites.Time.GetElapsedTime(begun).TotalMilliseconds);
+    }
+
+    private async Task<string?> AnswerAsync(string site, Asked asked)
+    {
+        if (asked.FirstLine.StartsWith("GET ", StringComparison.Ordinal)) return SimulatedSites.Answer(404, "{}");
+        if (site == _hangsAt && !asked.FirstLine.Contains("dryRun", StringComparison.Ordinal)) await _released.Task;
+        return SimulatedSites.Answer(201, asked.Body, "Content-Type: application/json\r\n");
+    }
+}
