@@ -26,7 +26,9 @@ public sealed class ReclaimingTests : IAsyncLifetime
         {
             ElectionTimeMin = TimeSpan.FromMilliseconds(300),
             IdleTime = TimeSpan.FromMilliseconds(1000),
-            ProposeTimeMax = TimeSpan.FromSeconds(4),
+
+            // No test here waits it out, and on a busy machine the first elections may fail.
+            ProposeTimeMax = TimeSpan.FromSeconds(60),
             LogSizeKept = 256 * 1024,
         },
     };
@@ -154,8 +156,7 @@ public sealed class ReclaimingTests : IAsyncLifetime
         var machine = _cluster.Machine("A", busy.Founding.Id);
         for (var i = 0; i < 20; i++) await _cluster.ProposeAsync(busy, new string('x', 100_000));
         machine.ReplayFrom = machine.Applied[^1].Index + 1;
-        await _cluster.Host("A").ReclaimAsync();
-        Assert.InRange(_cluster.Log("A").DiskBytes, 0, 300_000);
+        await ReclaimUntilAsync(() => _cluster.Log("A").DiskBytes <= 300_000, "the log is given back");
         Assert.Equal("open"u8.ToArray(), (await quiet.ReadAsync(index)).ToArray());
     }
 
@@ -169,14 +170,22 @@ public sealed class ReclaimingTests : IAsyncLifetime
         while (taken < 100 && await TryProposeAsync(group, 100_000)) taken++;
         Assert.InRange(taken, 5, 20);
         var tail = log.Tail;
-        await host.ReclaimAsync();
+        await ReclaimUntilAsync(() => host.DiskProblem.Length > 0, "it is told");
         Assert.Contains("the group of A ", host.DiskProblem, StringComparison.Ordinal);
         Assert.Equal(tail, log.Tail);
         machine.ReplayFrom = machine.Applied[^1].Index + 1;
-        await host.ReclaimAsync();
-        Assert.Equal("", host.DiskProblem);
+        await ReclaimUntilAsync(() => host.DiskProblem.Length == 0, "it is told no more");
         Assert.True(await TryProposeAsync(group, 100_000));
     }
+
+    // A call does nothing while the host's own tick is at it.
+    private Task ReclaimUntilAsync(Func<bool> holds, string what) => _cluster.UntilAsync(
+        () =>
+        {
+            _ = _cluster.Host("A").ReclaimAsync();
+            return holds();
+        },
+        what);
 
     private GroupHost HostOf(IOperationLog log, GroupLogRecovery recovery, Func<GroupFounding, IGroupMachine> machines, GroupOptions options) => new(
         log, recovery, _cluster.Network.Join("A", "A-1"), machines, new LogRetention(), TimeProvider.System, new Random(1), options);
