@@ -9,6 +9,9 @@ namespace Cheops.Tests.Unit.Membership;
 /// <summary>Sites of the tests, with keys of their own.</summary>
 internal static class Known
 {
+    // A real one has a few bytes more or less each time. Keys are made of these bytes, and who is linked with whom depends on keys.
+    private const int CertificateSize = 359;
+
     public static SiteAuthority[] Authorities { get; } = [.. Enumerable.Range(0, 5).Select(_ => SiteAuthority.Make())];
 
     private static readonly byte[] LinkKey = SiteAuthority.PublicKeyOf(SiteAuthority.NewKey());
@@ -32,7 +35,7 @@ internal static class Known
     /// <summary>One of thousands of sites: as large as others, signed by nobody.</summary>
     public static SiteEntry Cheap(int id, long number = 1, long joined = 0, params ImmutableArray<string> addresses)
     {
-        var authority = new byte[Authorities[0].Certificate.Length];
+        var authority = new byte[CertificateSize];
         BinaryPrimitives.WriteInt32LittleEndian(authority, id);
         return SiteEntry.Make(
             new SiteFacts

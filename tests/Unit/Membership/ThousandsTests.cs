@@ -106,6 +106,16 @@ public sealed class ThousandsTests(Xunit.Abstractions.ITestOutputHelper output)
             }
         }
     }
+}
+
+[CollectionDefinition(nameof(Alone), DisableParallelization = true)]
+public sealed class Alone;
+
+/// <summary>It measures the heap of the whole process, so nothing runs beside it.</summary>
+[Collection(nameof(Alone))]
+public sealed class CatalogSizeTests(Xunit.Abstractions.ITestOutputHelper output)
+{
+    private const int Count = 2_000;
 
     [Fact]
     public void A_known_site_costs_less_than_a_kibibyte()

@@ -7,6 +7,7 @@ using Cheops.Store.Log;
 namespace Cheops.Tests.Unit.Replication;
 
 /// <summary>What a site knows of a replicant just after it was started again.</summary>
+[InSimulatedTime]
 public sealed class TableRecoveryTests : IDisposable
 {
     private readonly SimulatedReplicas _all = new(1, new SimulatedFaults { ForgetsCommit = true });

@@ -56,11 +56,21 @@ public sealed class FasterReplicantTableTests : ReplicantTableContract
     }
 
     [Fact]
+    public Task A_few_flipped_bits_in_the_log_are_found_or_change_nothing() => FlipInLogAsync(rounds: 15);
+
+    [Fact]
+    [Trait("Tier", "full")]
     public async Task A_flipped_bit_in_the_log_is_found_at_the_start_or_changes_nothing()
+    {
+        var found = await FlipInLogAsync(rounds: 120);
+        Assert.InRange(found, 20, 120);
+    }
+
+    private async Task<int> FlipInLogAsync(int rounds)
     {
         var chance = new Random(3);
         var found = 0;
-        for (var round = 0; round < 120; round++)
+        for (var round = 0; round < rounds; round++)
         {
             await RenewAsync();
             var model = await FillAsync(chance, keys: chance.Next(1, 400), writes: chance.Next(1, 1500));
@@ -84,7 +94,7 @@ public sealed class FasterReplicantTableTests : ReplicantTableContract
             AssertIs(model, Table);
         }
 
-        Assert.InRange(found, 20, 120);
+        return found;
     }
 
     [Fact]
@@ -138,11 +148,21 @@ public sealed class FasterReplicantTableTests : ReplicantTableContract
     }
 
     [Fact]
+    public Task A_few_flipped_bits_in_checkpoints_are_found_or_change_nothing() => FlipInCheckpointAsync(rounds: 10);
+
+    [Fact]
+    [Trait("Tier", "full")]
     public async Task A_flipped_bit_in_a_checkpoint_is_found_or_changes_nothing()
+    {
+        var found = await FlipInCheckpointAsync(rounds: 60);
+        Assert.InRange(found, 5, 50);
+    }
+
+    private async Task<int> FlipInCheckpointAsync(int rounds)
     {
         var chance = new Random(6);
         var found = 0;
-        for (var round = 0; round < 60; round++)
+        for (var round = 0; round < rounds; round++)
         {
             await RenewAsync();
             var model = await FillAsync(chance, keys: 50, writes: 600);
@@ -157,7 +177,7 @@ public sealed class FasterReplicantTableTests : ReplicantTableContract
             AssertIs(model, Table);
         }
 
-        Assert.InRange(found, 5, 50);
+        return found;
     }
 
     [Fact]

@@ -42,6 +42,11 @@ public sealed class ReplicantTableSimulationTests
         (1, Gen.Const(Step.BrokenDisk)));
 
     [Fact]
+    public void The_table_is_what_a_checkpoint_was_in_a_few_lives() => Gen.Select(Gen.Int, Steps.Array[1, 120]).Sample(
+        (seed, steps) => LiveAsync(new Random(seed), steps).GetAwaiter().GetResult(), iter: 12);
+
+    [Trait("Tier", "full")]
+    [Fact]
     public void The_table_is_always_what_a_checkpoint_was() => Gen.Select(Gen.Int, Steps.Array[1, 120]).Sample(
         (seed, steps) => LiveAsync(new Random(seed), steps).GetAwaiter().GetResult(), iter: 150, threads: 1);
 
