@@ -3,6 +3,9 @@ using System.Reflection;
 using Xunit.Abstractions;
 using Xunit.Sdk;
 
+// It is made when the tests run, and never serialized.
+#pragma warning disable xUnit3001
+
 namespace Cheops.Tests.Unit.Running;
 
 /// <summary>A fact or a theory whose tests run in <see cref="SimulatedTime"/>. All else is left to the case that xunit has found.</summary>
