@@ -110,7 +110,7 @@ public sealed class TableRecoveryTests : IDisposable
         using var closing = new CancellationTokenSource();
         var (runner, _) = First.ByHand(group, closing.Token);
         await SeeCreateAsync(runner);
-        await closing.CancelAsync();
+        closing.Cancel();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => runner.WhyNotRecoveredAsync(TimeSpan.FromDays(1)));
     }
 

@@ -105,10 +105,16 @@ public sealed class FasterOperationLogTests : OperationLogContract, IDisposable
     }
 
     [Fact]
-    public async Task What_was_acknowledged_is_there_although_no_slot_tells_of_it()
+    public Task What_was_acknowledged_is_there_although_no_slot_tells_of_it() => CrashWithoutSlotsAsync(seeds: 30);
+
+    [Fact]
+    [Trait("Tier", "full")]
+    public Task What_no_slot_tells_of_is_there_for_many_more_seeds() => CrashWithoutSlotsAsync(seeds: 200);
+
+    private async Task CrashWithoutSlotsAsync(int seeds)
     {
         // Records of many sizes: ends of pages and of segments, and what was on its way at the end.
-        for (var seed = 0; seed < 200; seed++)
+        for (var seed = 0; seed < seeds; seed++)
         {
             var chance = new Random(seed);
             _disk = new MemorySegmentFiles(1 << 16);

@@ -51,14 +51,20 @@ public sealed class ReplicantTableSimulationTests
         (seed, steps) => LiveAsync(new Random(seed), steps).GetAwaiter().GetResult(), iter: 150, threads: 1);
 
     [Fact]
-    public async Task A_cut_at_every_step_of_a_life_leaves_a_checkpoint()
+    public Task A_cut_at_some_steps_of_a_life_leaves_a_checkpoint() => CutAsync(cuts: 30);
+
+    [Fact]
+    [Trait("Tier", "full")]
+    public Task A_cut_at_every_step_of_a_life_leaves_a_checkpoint() => CutAsync(cuts: 400);
+
+    private static async Task CutAsync(int cuts)
     {
         var whole = new Life(new Random(1));
         await whole.GrowAsync();
         var steps = whole.Disk.Steps;
         await whole.DisposeAsync();
         Assert.InRange(steps, 50, 5000);
-        for (var cut = 0; cut < steps; cut += 1 + (steps / 400))
+        for (var cut = 0; cut < steps; cut += 1 + (steps / cuts))
         {
             await using var life = new Life(new Random(1));
             life.Disk.CutAfter(cut, new Random(cut));
