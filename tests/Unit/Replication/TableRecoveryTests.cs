@@ -7,6 +7,7 @@ using Cheops.Store.Log;
 namespace Cheops.Tests.Unit.Replication;
 
 /// <summary>What a site knows of a replicant just after it was started again.</summary>
+[InSimulatedTime]
 public sealed class TableRecoveryTests : IDisposable
 {
     private readonly SimulatedReplicas _all = new(1, new SimulatedFaults { ForgetsCommit = true });
@@ -109,7 +110,7 @@ public sealed class TableRecoveryTests : IDisposable
         using var closing = new CancellationTokenSource();
         var (runner, _) = First.ByHand(group, closing.Token);
         await SeeCreateAsync(runner);
-        await closing.CancelAsync();
+        closing.Cancel();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => runner.WhyNotRecoveredAsync(TimeSpan.FromDays(1)));
     }
 

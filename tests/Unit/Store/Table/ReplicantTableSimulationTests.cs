@@ -42,18 +42,29 @@ public sealed class ReplicantTableSimulationTests
         (1, Gen.Const(Step.BrokenDisk)));
 
     [Fact]
+    public void The_table_is_what_a_checkpoint_was_in_a_few_lives() => Gen.Select(Gen.Int, Steps.Array[1, 120]).Sample(
+        (seed, steps) => LiveAsync(new Random(seed), steps).GetAwaiter().GetResult(), iter: 12);
+
+    [Trait("Tier", "full")]
+    [Fact]
     public void The_table_is_always_what_a_checkpoint_was() => Gen.Select(Gen.Int, Steps.Array[1, 120]).Sample(
         (seed, steps) => LiveAsync(new Random(seed), steps).GetAwaiter().GetResult(), iter: 150);
 
     [Fact]
-    public async Task A_cut_at_every_step_of_a_life_leaves_a_checkpoint()
+    public Task A_cut_at_some_steps_of_a_life_leaves_a_checkpoint() => CutAsync(cuts: 30);
+
+    [Fact]
+    [Trait("Tier", "full")]
+    public Task A_cut_at_every_step_of_a_life_leaves_a_checkpoint() => CutAsync(cuts: 400);
+
+    private static async Task CutAsync(int cuts)
     {
         var whole = new Life(new Random(1));
         await whole.GrowAsync();
         var steps = whole.Disk.Steps;
         await whole.DisposeAsync();
         Assert.InRange(steps, 50, 5000);
-        for (var cut = 0; cut < steps; cut += 1 + (steps / 400))
+        for (var cut = 0; cut < steps; cut += 1 + (steps / cuts))
         {
             await using var life = new Life(new Random(1));
             life.Disk.CutAfter(cut, new Random(cut));
