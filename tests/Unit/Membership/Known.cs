@@ -46,7 +46,9 @@ internal static class Known
                 AdmittedBy = "Site1",
                 Addresses = addresses,
                 Authority = authority,
-                LinkKey = LinkKey,
+
+                // A real one is new in each run. It would change the digests, and with them the order in which news spread.
+                LinkKey = new byte[LinkKey.Length],
                 Start = "0123456789abcdef",
                 Services = ImmutableDictionary<string, string>.Empty.Add("glance", "2.17").Add("nova", "2.96"),
             },
