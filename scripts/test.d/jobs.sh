@@ -5,6 +5,8 @@ logs=$PWD/.work/test
 phases=() jobs_begun=0 phase_name='' phase_began=0
 # The jobs that run, by process id.
 declare -A job_name=() job_log=() job_began=() job_is_suite=()
+# Exit codes of those that have ended, by name.
+declare -A job_status=()
 
 begin_run() {
   rm -rf "$logs"
@@ -38,7 +40,8 @@ phase() {
 # job NAME COMMAND…
 job() {
   local log
-  log=$logs/$(printf %02d $((++jobs_begun)))-$(printf %s "${1,,}" | tr -cs '[:alnum:].' -).log
+  jobs_begun=$((jobs_begun + 1))
+  log=$logs/$(printf %02d $jobs_begun)-$(printf %s "${1,,}" | tr -cs '[:alnum:].' -).log
   TEST_RUN=$logs:$$ "${@:2}" >"$log" 2>&1 </dev/null &
   job_name[$!]=$1 job_log[$!]=$log job_began[$!]=$SECONDS
 }
@@ -76,6 +79,7 @@ await_jobs() {
       status=0
       wait "$pid" || status=$?
       "judge_${job_is_suite[$pid]:+suite_}job" "${job_name[$pid]}" "${job_log[$pid]}" $status $((SECONDS - job_began[$pid]))
+      job_status[${job_name[$pid]}]=$status
       unset "job_name[$pid]" "job_is_suite[$pid]"
     done
     [ $((SECONDS - told)) -ge 60 ] || continue
@@ -86,6 +90,8 @@ await_jobs() {
   done
 }
 
+succeeded() { [ "${job_status[$1]:-}" = 0 ]; }
+
 # built PROJECT: where the build has left the agent, or a project of tests/.
 built() {
   local folder=tests/$1 name=Cheops.Tests.$1 file=Cheops.Tests.$1.dll
@@ -95,7 +101,4 @@ built() {
 
 # publish [RID]: in folders of its own, so that it neither disturbs what runs beside it nor outdates the build. The build has
 # analyzed the source already; the AOT compiler warns by itself.
-publish() {
-  if [ $# = 0 ]; then rm -f out/cheops; fi
-  RunAnalyzers=false CHEOPS_ARTIFACTS=$PWD/.work/publish scripts/publish "$@"
-}
+publish() { RunAnalyzers=false CHEOPS_ARTIFACTS=$PWD/.work/publish scripts/publish "$@"; }

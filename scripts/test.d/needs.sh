@@ -59,7 +59,7 @@ want() {
   esac
 }
 
-has() { [[ " ${wanted_needs[*]} " == *" $1 "* ]]; }
+has() { [[ " ${wanted_needs[*]} " == *" $1 "* && -z ${lacks[$1]:-} ]]; }
 
 tell_plan() {
   local missing line
@@ -92,6 +92,14 @@ install_others() {
   local need
   for need in "${wanted_needs[@]}"; do
     [[ $need =~ ^(root|arm64)$ ]] || job "$need: set up" provide "$need"
+  done
+}
+
+# That has counted as a failure. The other tests run all the same.
+drop_what_was_not_set_up() {
+  local need
+  for need in "${wanted_needs[@]}"; do
+    [[ $need =~ ^(root|arm64)$ ]] || succeeded "$need: set up" || lacks[$need]="it could not be set up"
   done
 }
 

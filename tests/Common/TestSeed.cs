@@ -23,7 +23,7 @@ internal static class TestSeed
     /// <summary>What a test that failed says about its seed.</summary>
     public static string Advice(int seed, [CallerFilePath] string file = "", [CallerMemberName] string member = "") => $"""
         Failed with seed {seed}.
-        To repeat it: {Variable}={seed} dotnet test tests/{ProjectName} -c Release --filter {member}
+        To repeat it: {Variable}={seed} dotnet test tests/{ProjectOf(file)} -c Release --filter {member}
         To keep it, add to tests/Common/seeds.txt: {seed} {NameOf(file, member)} WHY IT FAILED
         """;
 
@@ -44,7 +44,7 @@ internal static class TestSeed
                 : throw new FormatException($"tests/Common/seeds.txt: '{line}' is not SEED FILE.METHOD WHY")),
     ];
 
-    private static string ProjectName => typeof(TestSeed).Assembly.GetName().Name!.Split('.')[^1];
+    private static string ProjectOf(string file) => file.Split("/tests/")[^1].Split('/')[0];
 
     private static string NameOf(string file, string member) => $"{Path.GetFileNameWithoutExtension(file)}.{member}";
 

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Runtime.ExceptionServices;
 using Cheops.Tests.Simulation;
 using Cheops.Tests.Simulation.Worlds;
@@ -12,9 +11,6 @@ namespace Cheops.Tests.Unit.Running;
 /// </summary>
 internal sealed class SimulatedTime
 {
-    /// <summary>The seed, unless <c>CHEOPS_TEST_SEED</c> names another.</summary>
-    public const int FixedSeed = 20261226;
-
     private const long StepsMax = 20_000_000;
 
     // It flows with every await and every work item, so it also sees what leaves the scheduler and never comes back.
@@ -32,9 +28,7 @@ internal sealed class SimulatedTime
         Clock = new LifeClock(_scheduler, _life);
     }
 
-    public static int Seed { get; } = Environment.GetEnvironmentVariable("CHEOPS_TEST_SEED") is { Length: > 0 } seed
-        ? int.Parse(seed, CultureInfo.InvariantCulture)
-        : FixedSeed;
+    public static int Seed { get; } = TestSeed.Value;
 
     /// <summary>The scheduler's own clock: it goes to its next timer whenever nothing else can run.</summary>
     public TimeProvider Clock { get; }
