@@ -19,8 +19,8 @@ public sealed class DemoTests : IAsyncLifetime
         var shown = await ShowAsync("scripts/demo --keep");
         Assert.Matches(@"(?m)^Site3 +up ", await TypeAsync(shown.First(line => line.Contains(" sites ", StringComparison.Ordinal))));
 
-        Assert.Contains("\"price\": 4", await TypeAsync(shown[^3]), StringComparison.Ordinal);
-        Assert.Equal(["chai", "cocoa", "coffee", "mate", "tea", "tea", "tea"], NamesIn(await TypeAsync(shown[^2])));
+        Assert.Equal(["cocoa", "coffee", "mate", "tea", "tea", "tea"], NamesIn(await TypeAsync(shown[^3])));
+        Assert.Contains("\"price\": 4", await TypeAsync(shown[^2]), StringComparison.Ordinal);
         Assert.Contains("/v1/items/chai", await TypeAsync(shown[^1]), StringComparison.Ordinal);
 
         await TypeAsync("scripts/demo --stop");
@@ -35,8 +35,8 @@ public sealed class DemoTests : IAsyncLifetime
         await NothingRunsAsync();
 
         await TypeAsync(shown[^3]);
-        Assert.Contains("\"price\": 4", await TypeAsync(shown[^2]), StringComparison.Ordinal);
-        Assert.Equal(["chai", "cocoa", "coffee", "tea", "tea", "tea"], NamesIn(await TypeAsync(shown[^1])));
+        Assert.Equal(["cocoa", "coffee", "tea", "tea", "tea"], NamesIn(await TypeAsync(shown[^2])));
+        Assert.Contains("\"price\": 4", await TypeAsync(shown[^1]), StringComparison.Ordinal);
     }
 
     // The commands that the demo printed, of which the last three are to be tried.

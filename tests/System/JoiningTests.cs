@@ -4,11 +4,11 @@ using Cheops.Tests.System.Harness;
 namespace Cheops.Tests.System;
 
 /// <summary>The two commands of the README, between two sites on loopback addresses.</summary>
-[Trait("Tier", "first")]
 [Trait("Covers", "links")]
 public sealed class JoiningTests
 {
     [Fact]
+    [Trait("Tier", "first")]
     public async Task An_invitation_links_two_running_sites_and_the_link_comes_back_after_a_crash()
     {
         await using var first = new Site("Site1", Places.NewAddress());

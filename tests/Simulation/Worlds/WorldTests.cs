@@ -10,23 +10,24 @@ public sealed partial class WorldTests(ITestOutputHelper output)
 {
     private const int First = 20_261_223;
     private const int Seeds = 300;
+    private const int SeedsOfFirstTier = 40;
+
+    private static readonly ParallelOptions OnAllCores = new() { MaxDegreeOfParallelism = Environment.ProcessorCount };
 
     [Fact]
-    public void Many_seeds_break_no_promise()
-    {
-        var (watch, simulated) = (Stopwatch.StartNew(), 0L);
-        Parallel.For(0, Seeds, new ParallelOptions { MaxDegreeOfParallelism = Environment.ProcessorCount }, i =>
-            Interlocked.Add(ref simulated, Passes(First + i, new Wishes()).Simulated.Ticks));
-        output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{Seeds} seeds, {TimeSpan.FromTicks(simulated).TotalMinutes:0} min simulated in {watch.Elapsed.TotalSeconds:0} s, {(double)simulated / watch.Elapsed.Ticks:0} times as fast as real time"));
-    }
+    public void Some_seeds_break_no_promise() => AllPass(First, SeedsOfFirstTier);
+
+    [Fact]
+    [Trait("Tier", "full")]
+    public void Many_seeds_break_no_promise() => AllPass(First + SeedsOfFirstTier, Seeds - SeedsOfFirstTier);
 
     [Fact]
     public void Seeds_that_failed_once_do_not_fail_again()
     {
         using var file = new StreamReader(typeof(WorldTests).Assembly.GetManifestResourceStream("seeds.txt")!);
         var known = file.ReadToEnd().Split('\n').Where(line => line.Length > 0 && line[0] != '#').Select(line => line.Split(' ', 4)).ToArray();
-        foreach (var parts in known)
-            Passes(Number(parts[0]), new Wishes { Sites = Number(parts[1]), Asks = Number(parts[2].TrimEnd('+', '*', '~', '%')), HasExtras = parts[2].Contains('+'), Changes = parts[2].Contains('*'), Neighbours = parts[2].Contains('~'), Herds = parts[2].Contains('%') });
+        Parallel.ForEach(known, OnAllCores, parts =>
+            Passes(Number(parts[0]), new Wishes { Sites = Number(parts[1]), Asks = Number(parts[2].TrimEnd('+', '*', '~', '%')), HasExtras = parts[2].Contains('+'), Changes = parts[2].Contains('*'), Neighbours = parts[2].Contains('~'), Herds = parts[2].Contains('%') }));
         Assert.NotEmpty(known);
     }
 
@@ -39,7 +40,7 @@ public sealed partial class WorldTests(ITestOutputHelper output)
     [Fact]
     public void Two_sites_that_begin_alone_get_a_witness_and_then_either_may_go()
     {
-        Parallel.For(0, 60, new ParallelOptions { MaxDegreeOfParallelism = Environment.ProcessorCount }, i =>
+        Parallel.For(0, 60, OnAllCores, i =>
         {
             var scenario = LateWitness.Add(Scenario.Of(First + i, new Wishes { Sites = 3 + (i % 2), Changes = false, Neighbours = false, Herds = false }));
             var outcome = World.Run(scenario);
@@ -63,6 +64,14 @@ public sealed partial class WorldTests(ITestOutputHelper output)
         var there = Trace().Match(process.StandardOutput.ReadToEnd()).Groups[1].Value;
         process.WaitForExit();
         Assert.Equal($"{World.Run(Scenario.Of(First, new Wishes())).Trace:x16}", there);
+    }
+
+    private void AllPass(int first, int count)
+    {
+        var (watch, simulated) = (Stopwatch.StartNew(), 0L);
+        Parallel.For(first, first + count, OnAllCores, seed => Interlocked.Add(ref simulated, Passes(seed, new Wishes()).Simulated.Ticks));
+        var (minutes, factor) = (TimeSpan.FromTicks(simulated).TotalMinutes, (double)simulated / watch.Elapsed.Ticks);
+        output.WriteLine($"{count} seeds, {minutes:0} min simulated, {factor:0} times as fast as real time");
     }
 
     private static Outcome Passes(int seed, Wishes wishes)

@@ -7,7 +7,6 @@ namespace Cheops.Tests.System.Replication;
 public sealed class ElsewhereTests
 {
     [Fact]
-    [Trait("Tier", "first")]
     public async Task ASiteWithoutAReplicaReadsChangesAndDeletesAReplicantByItsMetaId()
     {
         await using var sites = await NumbersSites.StartAsync(3, 2);

@@ -47,6 +47,7 @@ public sealed class MessagesAtRestTests(Xunit.Abstractions.ITestOutputHelper out
     [Theory]
     [InlineData(135, 13)]
     [InlineData(LinksMax, 0)]
+    [Trait("Tier", "full")]
     public void A_site_sends_less_than_ten_messages_a_second(int count, int away)
     {
         const int seconds = 100;

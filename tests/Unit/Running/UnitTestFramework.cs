@@ -57,16 +57,55 @@ public sealed class UnitTestFramework(IMessageSink diagnostics) : XunitTestFrame
             var inRealTime = TestCases.ToLookup(Has<InRealTimeAttribute>);
             TestCases = inRealTime[false];
             var summary = await base.RunTestCollectionsAsync(messageBus, cancellationTokenSource);
-            var atOnce = new ParallelOptions { MaxDegreeOfParallelism = RealTimeAtOnce };
-            await Parallel.ForEachAsync(inRealTime[true], atOnce, async (test, _) =>
-            {
-                if (cancellationTokenSource.IsCancellationRequested) return;
-                var one = await new XunitTestCollectionRunner(
-                    test.TestMethod.TestClass.TestCollection, [test], DiagnosticMessageSink, messageBus, TestCaseOrderer,
-                    new ExceptionAggregator(Aggregator), cancellationTokenSource).RunAsync();
-                lock (summary) summary.Aggregate(one);
-            });
+            TestCases = inRealTime[true];
+            using var turns = new SemaphoreSlim(RealTimeAtOnce);
+            var collections = OrderTestCollections().Select(one => new CollectionRunner(
+                one.Item1, one.Item2, DiagnosticMessageSink, messageBus, TestCaseOrderer, new ExceptionAggregator(Aggregator),
+                cancellationTokenSource, turns));
+            summary.Aggregate(await SumAsync(collections.Select(runner => runner.RunAsync())));
             return summary;
         }
+    }
+
+    private static async Task<RunSummary> SumAsync(IEnumerable<Task<RunSummary>> runs)
+    {
+        var sum = new RunSummary();
+        foreach (var one in await Task.WhenAll(runs)) sum.Aggregate(one);
+        return sum;
+    }
+
+    private sealed class CollectionRunner(
+        ITestCollection collection, IEnumerable<IXunitTestCase> tests, IMessageSink diagnostics, IMessageBus bus, ITestCaseOrderer order,
+        ExceptionAggregator errors, CancellationTokenSource stop, SemaphoreSlim turns)
+        : XunitTestCollectionRunner(collection, tests, diagnostics, bus, order, errors, stop)
+    {
+        protected override Task<RunSummary> RunTestClassAsync(
+            ITestClass testClass, IReflectionTypeInfo @class, IEnumerable<IXunitTestCase> testCases) => new ClassRunner(
+                testClass, @class, testCases, DiagnosticMessageSink, MessageBus, TestCaseOrderer, new ExceptionAggregator(Aggregator),
+                CancellationTokenSource, CollectionFixtureMappings, turns).RunAsync();
+    }
+
+    // Runs the methods of a class beside each other, as far as there are turns.
+    private sealed class ClassRunner(
+        ITestClass testClass, IReflectionTypeInfo type, IEnumerable<IXunitTestCase> tests, IMessageSink diagnostics, IMessageBus bus,
+        ITestCaseOrderer order, ExceptionAggregator errors, CancellationTokenSource stop, IDictionary<Type, object> fixtures,
+        SemaphoreSlim turns)
+        : XunitTestClassRunner(testClass, type, tests, diagnostics, bus, order, errors, stop, fixtures)
+    {
+        protected override Task<RunSummary> RunTestMethodsAsync() =>
+            SumAsync(TestCases.GroupBy(test => test.TestMethod, TestMethodComparer.Instance).Select(method => Task.Run(async () =>
+            {
+                await turns.WaitAsync();
+                try
+                {
+                    if (CancellationTokenSource.IsCancellationRequested) return new RunSummary();
+                    var arguments = CreateTestClassConstructorArguments();
+                    return await RunTestMethodAsync(method.Key, (IReflectionMethodInfo)method.Key.Method, method, arguments);
+                }
+                finally
+                {
+                    turns.Release();
+                }
+            })));
     }
 }
