@@ -22,17 +22,17 @@ settings.configure(
         "DEFAULT_RENDERER_CLASSES": ["rest_framework.renderers.JSONRenderer"],
         "DEFAULT_PAGINATION_CLASS": "rest_framework.pagination.PageNumberPagination", "PAGE_SIZE": 3,
         "DEFAULT_SCHEMA_CLASS": "drf_spectacular.openapi.AutoSchema"})
-django.setup()
+django.setup()  # The imports below need it.
 
-from django.contrib.auth.models import User
-from django.core.management import call_command
-from django.core.wsgi import get_wsgi_application
-from django.db import connection, models
-from django.urls import include, path
-from drf_spectacular.views import SpectacularAPIView
-from gunicorn.app.base import BaseApplication
-from rest_framework import routers, serializers, viewsets
-from rest_framework.authtoken.views import obtain_auth_token
+from django.contrib.auth.models import User  # noqa: E402
+from django.core.management import call_command  # noqa: E402
+from django.core.wsgi import get_wsgi_application  # noqa: E402
+from django.db import connection, models  # noqa: E402
+from django.urls import include, path  # noqa: E402
+from drf_spectacular.views import SpectacularAPIView  # noqa: E402
+from gunicorn.app.base import BaseApplication  # noqa: E402
+from rest_framework import routers, serializers, viewsets  # noqa: E402
+from rest_framework.authtoken.views import obtain_auth_token  # noqa: E402
 
 
 class Supplier(models.Model):

@@ -14,8 +14,8 @@ public sealed class RaftGroupTests : GroupContract
         {
             ElectionTimeMin = TimeSpan.FromSeconds(3),
 
-            // A group that falls asleep between two operations is led in another term when it wakes.
-            IdleTime = TimeSpan.FromSeconds(4),
+            // A group that fell asleep while the lead of another one moves would be led in another term when it wakes.
+            IdleTime = TimeSpan.FromMinutes(10),
             LeadTimeMin = TimeSpan.FromMilliseconds(300),
 
             // On a busy machine the first election may fail, and the next comes only after such a time.
