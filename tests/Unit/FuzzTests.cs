@@ -23,7 +23,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
     public void Holds_for_a_moment(string name) => Fuzz(name, executions: 2_000);
 
     [Theory, MemberData(nameof(Targets))]
-    [Trait("Tier", "full")]
+    [Trait("Tier", "long")]
     public void Holds_for_a_while(string name) => Fuzz(name, executions: 15_000);
 
     private void Fuzz(string name, long executions)

@@ -106,26 +106,15 @@ public sealed class ThousandsTests(Xunit.Abstractions.ITestOutputHelper output)
             }
         }
     }
-}
-
-[CollectionDefinition(nameof(Alone), DisableParallelization = true)]
-public sealed class Alone;
-
-/// <summary>It measures the heap of the whole process, so nothing runs beside it.</summary>
-[Collection(nameof(Alone))]
-public sealed class CatalogSizeTests(Xunit.Abstractions.ITestOutputHelper output)
-{
-    private const int Count = 2_000;
 
     [Fact]
     public void A_known_site_costs_less_than_a_kibibyte()
     {
         var all = Enumerable.Range(1, Count).Aggregate(Catalog.Empty, static (all, id) => all.With(Known.Changed(Known.Cheap(id, 1, id, $"10.0.{id / 250}.{id % 250}:7422").Facts with { Near = new byte[12] })));
         var written = all.Write(new EntryWriter()).Written.ToArray();
-        var before = GC.GetTotalMemory(forceFullCollection: true);
         var reader = new EntryReader(written);
         var read = Catalog.Read(ref reader, null, Known.Proof);
-        var each = (GC.GetTotalMemory(forceFullCollection: true) - before) / Count;
+        var each = (RetainedSize.Of(read) - RetainedSize.Of(Catalog.Empty)) / Count;
         output.WriteLine($"{each} bytes for each, {written.Length / Count} of them as written");
         Assert.Equal(Count, read.Members.Count);
         Assert.InRange(each, 500, 1023);
