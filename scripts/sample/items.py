@@ -22,7 +22,7 @@ ITEMS, LOCK = {}, threading.Lock()
 for argument in sys.argv[3:]:
     name, figures = argument.split('=')
     price, stock = figures.split('*')
-    ITEMS[name] = {'name': name, 'price': int(price), 'stock': int(stock)}
+    ITEMS[name] = {'id': name, 'name': name, 'price': int(price), 'stock': int(stock)}
 
 
 def find(name):
@@ -47,7 +47,7 @@ def routes(method, path, body, headers):
             case 'GET', ['v1', 'items', name]:
                 return 200, find(name)
             case 'PUT', ['v1', 'items', name]:
-                ITEMS[name] = {'name': name, 'price': int(body['price']), 'stock': int(body['stock'])}
+                ITEMS[name] = {'id': name, 'name': name, 'price': int(body['price']), 'stock': int(body['stock'])}
                 return 200, ITEMS[name]
             case 'POST', ['v1', 'items', name, 'take']:
                 return take(name, int(body['quantity']))
