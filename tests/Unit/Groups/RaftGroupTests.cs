@@ -15,7 +15,8 @@ public sealed class RaftGroupTests : GroupContract
             ElectionTimeMin = TimeSpan.FromSeconds(3),
 
             // A group that fell asleep while the lead of another one moves would be led in another term when it wakes.
-            IdleTime = TimeSpan.FromMinutes(10),
+            // No longer, since a host looks for a better leader once in a quarter of this time.
+            IdleTime = TimeSpan.FromSeconds(16),
             LeadTimeMin = TimeSpan.FromMilliseconds(300),
 
             // On a busy machine the first election may fail, and the next comes only after such a time.
