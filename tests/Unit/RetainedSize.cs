@@ -1,4 +1,5 @@
 using System.Reflection;
+using System.Runtime.CompilerServices;
 
 namespace Cheops.Tests.Unit;
 
@@ -7,10 +8,7 @@ internal static class RetainedSize
 {
     private const BindingFlags Own = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
 
-    private static readonly Func<object, object> Clone =
-        typeof(object).GetMethod(nameof(MemberwiseClone), Own)!.CreateDelegate<Func<object, object>>();
-
-    /// <summary>The bytes of all objects that are reached from <paramref name="root"/>.</summary>
+    /// <summary>The bytes of all objects, which must be plain data, that are reached from <paramref name="root"/>.</summary>
     public static long Of(object root)
     {
         var seen = new HashSet<object>(ReferenceEqualityComparer.Instance);
@@ -29,13 +27,21 @@ internal static class RetainedSize
         return sum;
     }
 
-    // What a copy of it takes.
+    // What a blank one of its kind takes. The first one also fills the caches of reflection.
     private static long SizeOf(object value)
     {
+        GC.KeepAlive(BlankLike(value));
         var before = GC.GetAllocatedBytesForCurrentThread();
-        GC.KeepAlive(Clone(value));
+        GC.KeepAlive(BlankLike(value));
         return GC.GetAllocatedBytesForCurrentThread() - before;
     }
+
+    private static object BlankLike(object value) => value switch
+    {
+        string text => new string(' ', text.Length),
+        Array array => Array.CreateInstanceFromArrayType(array.GetType(), array.Length),
+        _ => RuntimeHelpers.GetUninitializedObject(value.GetType()),
+    };
 
     private static IEnumerable<(object? Value, Type Type)> PartsOf(object value)
     {
