@@ -939,6 +939,9 @@ public static class Bounds
     /// <summary>How often a site looks whether certificates are to be renewed.</summary>
     public const int CertificateLookMs = 3_600_000;
 
+    /// <summary>Longest time after which a site asks others again at which addresses they reach it.</summary>
+    public const int ReachLookMs = 3_600_000;
+
     /// <summary>How wrong the clock of a site that joins may be, in milliseconds: by more, certificates would not hold.</summary>
     public const int ClockWrongMaxMs = 6 * 3_600_000;
 

@@ -82,11 +82,12 @@ internal static partial class AgentCommands
     private static async Task<int> RunCheckAsync(Invocation invocation)
     {
         var settings = SettingsLoader.Load(invocation, out var mistakes);
+        ServerCheck.Findings? found = null;
         if (settings is not null)
         {
-            var found = await ServerCheck.MistakesOfAsync(settings, invocation.Context.SearchPath, invocation.Context.Time);
-            mistakes = [.. found.Where(one => !one.IsWarning).Select(one => one.ToString())];
-            settings = mistakes.IsEmpty ? settings with { Warnings = [.. settings.Warnings, .. found] } : null;
+            found = await ServerCheck.RunAsync(settings, invocation.Context.SearchPath, invocation.Context.Time);
+            mistakes = [.. found.Mistakes.Where(one => !one.IsWarning).Select(one => one.ToString())];
+            settings = mistakes.IsEmpty ? settings with { Warnings = [.. settings.Warnings, .. found.Mistakes] } : null;
         }
 
         if (settings?.Mesh.Tls is { } mesh && Native.EffectiveUser() == 0 && UnitUser.Installed() is { } user)
@@ -109,25 +110,33 @@ internal static partial class AgentCommands
 
         if (settings is null) return FailAll(invocation, mistakes);
         foreach (var warning in settings.Warnings) invocation.Error.WriteLine($"warning: {warning}");
-        invocation.Out.Write(Summary(settings));
+        invocation.Out.Write(Summary(settings, found!));
         return ExitCode.Ok;
     }
 
-    private static string Summary(AgentSettings settings)
+    private static string Summary(AgentSettings settings, ServerCheck.Findings found)
     {
         var rows = settings.Services.Select(service => new[]
         {
             service.Name, string.Join(", ", service.Listen) + (service.Tls is null ? "" : " (TLS)"), service.Upstream.ToString(),
         }).ToArray();
-        var mesh = settings.Mesh;
-        var links = mesh.Peers.IsEmpty ? "no other sites: no NATS server is needed"
-            : mesh.NeedsProof ? "only invited sites are linked"
-            : $"{mesh.Peers.Length} other site{(mesh.Peers.Length == 1 ? "" : "s")}, {(mesh.NatsUrl is { } url ? $"over {url}" : mesh.Tls is null ? "in the clear, on loopback only" : "with mutual TLS")}";
+        var links = $"{LinksOf(settings.Mesh, found.Invited)}\n{found.Server}";
         var own = string.Join(", ", settings.Services.Where(service => !service.TakesPathScopes).Select(service => service.Name));
         var paths = own.Length == 0 ? "" : $"paths that begin with /@ are the service's own, and give no scope: {own}\n";
         var defaults = string.Concat(settings.Services.Where(service => !service.DefaultScopes.IsEmpty).Select(service => $"{service.Name}: what is created without a scope has {string.Join(", ", service.DefaultScopes)}\n"));
         var proxies = settings.TrustedProxies.Equals(TrustedProxies.Loopback) ? "" : $"proxies that are believed what they say of clients: {(settings.TrustedProxies.ToString() is { Length: > 0 } some ? some : "none")}\n";
         return $"site {settings.Site}: the settings are right\n{TextTable.Format(["SERVICE", "LISTEN", "INSTANCE"], rows)}{links}\n{paths}{defaults}{proxies}";
+    }
+
+    private static string LinksOf(MeshSettings mesh, int invited)
+    {
+        var named = mesh.Peers.IsEmpty ? null
+            : mesh.NeedsProof ? "only invited sites are linked"
+            : $"{Sites(mesh.Peers.Length, "other")}, {(mesh.NatsUrl is { } url ? $"over {url}" : mesh.Tls is null ? "in the clear, on loopback only" : "with mutual TLS")}";
+        var members = invited == 0 ? null : $"{Sites(invited, "invited")}, with mutual TLS";
+        return named is not null && members is not null ? $"{named}; {members}" : named ?? members ?? "no other sites";
+
+        static string Sites(int count, string kind) => $"{count} {kind} site{(count == 1 ? "" : "s")}";
     }
 
     private static async Task<int> RunHealthAsync(Invocation invocation)

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Security.Cryptography;
 using Cheops.Agent.Membership;
 using Cheops.Agent.Membership.State;
@@ -13,24 +14,31 @@ namespace Cheops.Agent.Hosting;
 /// </summary>
 internal static class ServerCheck
 {
-    private const string Remedy = "unless that names a file to mend, install nats-server 2.9 or newer (apt-get install nats-server), "
-        + "or name one here; 'nats-server --version' tells which this is";
+    private const string Remedy = "install nats-server 2.9 or newer (apt-get install nats-server), or set this variable to one";
 
-    /// <summary>What would keep this site from being linked. What only a first invitation would meet is a warning.</summary>
+    /// <summary>What the check has found.</summary>
+    /// <param name="Mistakes">What would keep this site from being linked. What only a first invitation would meet is a warning.</param>
+    /// <param name="Invited">How many other sites are known by invitation.</param>
+    /// <param name="Server">Which server was asked, or that there is none, for a person.</param>
+    internal sealed record Findings(List<SettingMistake> Mistakes, int Invited, string Server);
+
+    /// <summary>Checks.</summary>
     /// <param name="settings">The settings, without a mistake so far.</param>
     /// <param name="searchPath">The directories in which programs are looked for first, as in <c>PATH</c>.</param>
     /// <param name="time">The clock.</param>
-    public static async Task<List<SettingMistake>> MistakesOfAsync(AgentSettings settings, string searchPath, TimeProvider time)
+    public static async Task<Findings> RunAsync(AgentSettings settings, string searchPath, TimeProvider time)
     {
         var mistakes = new List<SettingMistake>();
         var membership = MembershipOf(settings, mistakes);
+        var invited = membership?.Others.Count() ?? 0;
         if (Programs.Find(settings.Mesh.NatsServer, searchPath) is not { } program)
         {
             if (membership is not null) mistakes.Add(new SettingMistake(Variables.NatsServer, SiteMesh.Missing(settings, searchPath)!));
-            return mistakes;
+            return new Findings(mistakes, invited, $"{settings.Mesh.NatsServer} is not found: 'cheops invite' and 'cheops join' need it (apt-get install nats-server)");
         }
 
         DirectoryInfo? folder = null;
+        Version? version = null;
         try
         {
             folder = Directory.CreateTempSubdirectory("cheops-check-");
@@ -47,8 +55,16 @@ internal static class ServerCheck
                 var whom = membership is null ? "invited sites, so 'cheops invite' and 'cheops join' would fail" : "invited sites";
                 mistakes.Add(Refused(program, whom, ofMembers) with { IsWarning = membership is null });
             }
+
+            if (mistakes.TrueForAll(one => one.Variable != Variables.NatsServer))
+            {
+                // A warning, since a script that starts the server need not pass --version on.
+                version = ConfigurationCheck.VersionOf(program);
+                var what = version is null ? "does not say that it is nats-server (--version)" : $"is nats-server {version}, which is too old";
+                if (version is null || version < ConfigurationCheck.Oldest) mistakes.Add(new SettingMistake(Variables.NatsServer, $"{program} {what}; {Remedy}") { IsWarning = true });
+            }
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException or Win32Exception)
         {
             var message = $"{program} was not asked whether it takes its configuration: {e.Message}; TMPDIR names where that is written";
             mistakes.Add(new SettingMistake(Variables.NatsServer, message) { IsWarning = true });
@@ -58,11 +74,11 @@ internal static class ServerCheck
             folder?.Delete(recursive: true);
         }
 
-        return mistakes;
+        return new Findings(mistakes, invited, version is null ? $"nats-server: {program}" : $"nats-server {version}: {program}");
     }
 
     private static SettingMistake Refused(string program, string whom, string why) =>
-        new(Variables.NatsServer, $"{program} refuses the configuration for {whom} ({why}); {Remedy}");
+        new(Variables.NatsServer, $"{program} refuses the configuration for {whom} ({why}). Correct the file that it names, if any; else {Remedy}");
 
     // Null where the agent starts no server for invited sites. The file is replaced whole, so it is read without the agent's lock.
     private static MemberState? MembershipOf(AgentSettings settings, List<SettingMistake> mistakes)

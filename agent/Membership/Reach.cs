@@ -19,6 +19,8 @@ namespace Cheops.Agent.Membership;
 internal sealed class Reach(MembersParts parts, KeptMembership kept, CancellationToken closing)
 {
     private string _answered = "";
+    private long _answeredAt;
+    private int _answerLifeMs;
     private long _unansweredAt;
 
     /// <summary>Finds out at which of its addresses this machine is reached.</summary>
@@ -29,8 +31,9 @@ internal sealed class Reach(MembersParts parts, KeptMembership kept, Cancellatio
         up = [.. up.Where(other => direct.Contains(other.Site))];
         if (up.Length == 0 || up.Any(other => other.Dials(state.Own))) return;
         var all = kept.AddressesOf(state).RemoveRange(state.GivenAddresses);
-        var asked = $"{string.Join(',', all)} {string.Join(',', up.Select(other => other.Key))} {kept.NowMs / Bounds.CertificateLookMs}";
-        if (asked == _answered || all.IsEmpty || kept.NowMs - _unansweredAt is >= 0 and < Bounds.MemberTickMs) return;
+        var asked = $"{string.Join(',', all)} {string.Join(',', up.Select(other => other.Key))}";
+        var isKnown = asked == _answered && kept.NowMs >= _answeredAt && kept.NowMs - _answeredAt < _answerLifeMs;
+        if (isKnown || all.IsEmpty || kept.NowMs - _unansweredAt is >= 0 and < Bounds.MemberTickMs) return;
         var told = (await Task.WhenAll(up.Take(Bounds.ReachAskedMax).Select(other => ReachedAsync(other, all)))).OfType<string[]>().ToArray();
         if (told.Length == 0)
         {
@@ -44,9 +47,15 @@ internal sealed class Reach(MembersParts parts, KeptMembership kept, Cancellatio
         {
             kept.Change(now => now with { Unreached = unreached });
             kept.Wake();
+            _answerLifeMs = 0;
+            parts.Tell(unreached.IsEmpty
+                ? $"other sites reach this machine at {string.Join(", ", all)}"
+                : $"other sites do not reach this machine at {string.Join(", ", unreached)} (NAT, a firewall): it dials them");
         }
 
-        _answered = asked;
+        // A probe also fails when packets are lost or this site's server restarts, so a failure counts longer only as it is confirmed.
+        _answerLifeMs = unreached.IsEmpty ? Bounds.ReachLookMs : Math.Clamp(4 * _answerLifeMs, Bounds.MemberTickMs, Bounds.ReachLookMs);
+        (_answered, _answeredAt) = (asked, kept.NowMs);
     }
 
     private async Task<string[]?> ReachedAsync(SiteEntry other, ImmutableArray<string> addresses)

@@ -28,7 +28,7 @@ public sealed class MembersAtWorkTests() : HostsTest(3)
         await StartAsync(3, ahead("3"));
         (await CheopsAsync(3, "join", line)).Succeeded();
         Assert.Contains("the clock here is 180 minutes ahead of that of Site2", _agents[3]!.Log, StringComparison.Ordinal);
-        for (var host = 1; host <= 3; host++) await SeesAsync(host, string.Join(' ', new[] { 1, 2, 3 }.Where(other => other != host).Select(other => $"Site{other} up")));
+        await AllLinkedAsync(3);
 
         var isOver = false;
         var wrong = new ConcurrentQueue<string>();

@@ -23,9 +23,7 @@ public sealed class MembersTests() : HostsTest(4)
         await StartAsync(3);
         var image = ("CHEOPS_JOIN", await InviteAsync(1, "Site4"));
         await StartAsync(4, image);
-        await SeesAsync(1, "Site2 up Site3 up Site4 up");
-        await SeesAsync(3, "Site1 up Site2 up Site4 up");
-        await SeesAsync(4, "Site1 up Site2 up Site3 up");
+        await AllLinkedAsync(4);
         Assert.Equal("Site3", await WhoAsync(4, "Site3"));
 
         // All that lasts has been kept; the used line does no harm.

@@ -16,8 +16,7 @@ public sealed class TenSitesTests() : HostsTest(10)
             await StartAsync(host);
         }
 
-        string[] names = ["Site1", "Site10", .. Enumerable.Range(2, 8).Select(number => $"Site{number}")];
-        for (var host = 1; host <= 10; host++) await SeesAsync(host, string.Join(' ', names.Where(name => name != $"Site{host}").Select(name => $"{name} up")));
+        await AllLinkedAsync(10);
         Assert.Equal("Site2", await WhoAsync(10, "Site2"));
         Assert.Equal("Site10", await WhoAsync(5, "Site10"));
     }

@@ -10,13 +10,39 @@ internal static class ConfigurationCheck
     private const int TimeMaxMs = 30_000;
     private const int AnyPort = 4222;
 
+    /// <summary>The oldest version that works.</summary>
+    public static Version Oldest { get; } = new(2, 9);
+
     /// <summary>Why a server refuses a file, in one line; null when it takes it.</summary>
     /// <param name="program">The server's path.</param>
     /// <param name="file">The configuration.</param>
     /// <exception cref="Win32Exception">It cannot be started.</exception>
     public static string? RefusalOf(string program, string file)
     {
-        var start = new ProcessStartInfo(program, ["-t", "-c", file])
+        var (code, output) = Run(program, "-t", "-c", file);
+        if (code == 0) return null;
+        if (code is null) return $"it has not answered within {TimeMaxMs / 1000} s";
+        var lines = output.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+        return lines.Length == 0 ? $"it ended with code {code}" : string.Join("; ", lines);
+    }
+
+    /// <summary>The version that a server reports; null when it reports none.</summary>
+    /// <exception cref="Win32Exception">It cannot be started.</exception>
+    public static Version? VersionOf(string program) => VersionIn(Run(program, "--version").Output);
+
+    /// <summary>The version in a line such as <c>nats-server: v2.11.0-RC.1</c>; null for none.</summary>
+    internal static Version? VersionIn(string output)
+    {
+        const string Before = "nats-server: v";
+        var at = output.IndexOf(Before, StringComparison.Ordinal);
+        if (at < 0) return null;
+        return Version.TryParse(string.Concat(output[(at + Before.Length)..].TakeWhile(one => one == '.' || char.IsAsciiDigit(one))), out var version) ? version : null;
+    }
+
+    // The code is null for a program that had to be ended.
+    private static (int? Code, string Output) Run(string program, params string[] arguments)
+    {
+        var start = new ProcessStartInfo(program, arguments)
         {
             RedirectStandardError = true,
             RedirectStandardOutput = true,
@@ -30,10 +56,7 @@ internal static class ConfigurationCheck
         using var ending = end.Token.Register(() => check.Kill(entireProcessTree: true));
         var output = check.StandardError.ReadToEnd() + check.StandardOutput.ReadToEnd();
         check.WaitForExit();
-        if (check.ExitCode == 0) return null;
-        if (end.IsCancellationRequested) return $"it has not answered within {TimeMaxMs / 1000} s";
-        var lines = output.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
-        return lines.Length == 0 ? $"it ended with code {check.ExitCode}" : string.Join("; ", lines);
+        return (check.ExitCode != 0 && end.IsCancellationRequested ? null : check.ExitCode, output);
     }
 
     /// <summary>Why a server would refuse what an agent writes for it; null when it takes it.</summary>

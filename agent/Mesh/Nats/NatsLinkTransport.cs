@@ -62,6 +62,9 @@ internal sealed class NatsLinkTransport : ILinkTransport, IAsyncDisposable
         SharesBulk = sharesBulk;
     }
 
+    /// <summary>Told why a connection to the local server failed, or null when one was made. Set before the start.</summary>
+    public Action<string?>? Connecting { get; init; }
+
     /// <inheritdoc/>
     public bool SharesBulk { get; }
 
@@ -105,6 +108,12 @@ internal sealed class NatsLinkTransport : ILinkTransport, IAsyncDisposable
     {
         var connection = new NatsConnection(Options(lane));
         connection.OnConnectingAsync = _ => ValueTask.FromResult(CurrentAddress(lane));
+        if (lane == LinkLane.Control && Connecting is not null)
+        {
+            connection.ConnectionOpened += (_, _) => Tell(null);
+            connection.ConnectionDisconnected += (_, _) => Tell("the connection was lost");
+        }
+
         var made = 0;
         while (!_stopping.IsCancellationRequested)
         {
@@ -124,11 +133,18 @@ internal sealed class NatsLinkTransport : ILinkTransport, IAsyncDisposable
             }
             catch (Exception e) when (e is NatsException or OperationCanceledException or ObjectDisposedException or IOException)
             {
+                if (lane == LinkLane.Control) await Tell(e.GetBaseException().Message);
                 await Task.Delay(TimeSpan.FromMilliseconds(Bounds.NatsRestartPauseMinMs), _time);
             }
         }
 
         await connection.DisposeAsync();
+    }
+
+    private ValueTask Tell(string? failure)
+    {
+        if (!_stopping.IsCancellationRequested) Connecting?.Invoke(failure);
+        return ValueTask.CompletedTask;
     }
 
     // The server may come back at another port.

@@ -55,7 +55,10 @@ public sealed class NatsMesh : IAsyncDisposable
         options with { SharesBulk = options.Tls is { } tls && !File.Exists(MeshTls.BulkPath(tls.Certificate)) };
 
     private NatsLinkTransport MakeTransport(string peer) =>
-        _transports[peer] = new NatsLinkTransport(_options.Site, peer, SharesBulk(peer), bulk => SignIn(peer, bulk), _time);
+        _transports[peer] = new NatsLinkTransport(_options.Site, peer, SharesBulk(peer), bulk => SignIn(peer, bulk), _time)
+        {
+            Connecting = _options.NatsUrl is { } url && !IsMember(peer) ? new OperatorsServerNews(url, peer, line => _log(line, true)).Note : null,
+        };
 
     private bool SharesBulk(string peer) =>
         !IsMember(peer) && _options.SharesBulk && NatsConfiguration.Dials(_options, _options.Peers.First(candidate => candidate.Site == peer));

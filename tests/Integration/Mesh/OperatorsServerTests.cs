@@ -1,5 +1,7 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Net;
+using System.Text.RegularExpressions;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Mesh.Nats;
@@ -75,6 +77,27 @@ public sealed class OperatorsServerTests : MeshContract
         }
 
         Directory.Delete(_folder, recursive: true);
+    }
+
+    [Fact]
+    public async Task The_log_says_when_the_server_is_not_reached_or_refuses_the_password_and_when_it_works()
+    {
+        string[] sites = ["Site1", "Site2"];
+        foreach (var site in sites) _ports[site] = (NatsMeshTests.FreePort(), NatsMeshTests.FreePort());
+        var (options, log) = (Options("Site1", sites), new ConcurrentQueue<string>());
+        var wrong = options with { NatsUrl = new Uri($"nats://cheops:wrong@127.0.0.1:{_ports["Site1"].Agent}") };
+        await (_meshes["right"] = new NatsMesh(options, TimeProvider.System, (line, _) => log.Enqueue($"right: {line}"))).StartAsync();
+        await LoggedAsync($"right: no connection to the nats-server of CHEOPS_NATS_URL .127.0.0.1:{_ports["Site1"].Agent}., so Site2 is not linked: Connection refused");
+
+        StartServer(options);
+        await LoggedAsync("right: connected to the nats-server");
+        await (_meshes["wrong"] = new NatsMesh(wrong, TimeProvider.System, (line, _) => log.Enqueue($"wrong: {line}"))).StartAsync();
+        await LoggedAsync("wrong: no connection .*Authorization Violation.*cheops mesh config");
+
+        _servers[0].Kill();
+        await LoggedAsync("right: no connection .*the connection was lost");
+
+        Task LoggedAsync(string pattern) => Until(() => log.Any(line => Regex.IsMatch(line, pattern)), pattern);
     }
 
     [Fact]

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text.Json;
 
 namespace Cheops.Tests.System.Harness;
@@ -90,7 +91,34 @@ public abstract class HostsTest(int hosts) : IAsyncLifetime
                     .Where(site => !site.GetProperty("self").GetBoolean()).Select(site => $"{site.GetProperty("name")} {StateOf(site)}"));
                 return last == others;
             },
-            more: () => $"{last}\n{string.Join('\n', _logs)}\n{string.Join('\n', _agents.Select((agent, number) => $"==== Site{number}\n{agent?.Log}"))}");
+            more: () => $"{last}\n{AllLogs}");
+    }
+
+    private string AllLogs => $"{string.Join('\n', _logs)}\n{string.Join('\n', _agents.Select((agent, number) => $"==== Site{number}\n{agent?.Log}"))}";
+
+    /// <summary>
+    /// Waits until the first hosts all have direct links with each other, and requests go through. A site restarts its server for each
+    /// certificate that comes late, and the others show it as up for a moment longer. So each link has to be heard after the last one came.
+    /// </summary>
+    private protected async Task AllLinkedAsync(int count)
+    {
+        var all = Enumerable.Range(1, count).ToArray();
+        foreach (var host in all)
+            await SeesAsync(host, string.Join(' ', all.Where(other => other != host).Select(other => $"Site{other}").Order(StringComparer.Ordinal).Select(name => $"{name} up")));
+        var linked = Stopwatch.StartNew();
+        foreach (var host in all)
+        {
+            await Wait.UntilAsync(
+                $"Site{host} hears all others again",
+                async () =>
+                {
+                    var since = linked.Elapsed.TotalSeconds;
+                    using var document = JsonDocument.Parse((await CheopsAsync(host, "sites", "-o", "json")).Succeeded().Output);
+                    return document.RootElement.GetProperty("sites").EnumerateArray().Where(site => !site.GetProperty("self").GetBoolean())
+                        .All(site => StateOf(site) == "up" && site.GetProperty("heardSecondsAgo").GetDouble() < since);
+                },
+                more: () => AllLogs);
+        }
     }
 
     // A newcomer may be up through another site first. Its own link is still to come then, and restarts the nats-server that dials it.

@@ -14,7 +14,6 @@ public sealed class CommandLineTests : IDisposable
         ["CHEOPS_SITE"] = "Site1",
         ["CHEOPS_SERVICES"] = "shop@127.0.0.1:8080=http://127.0.0.1:8081,kube@127.0.0.1:6443=https://kube.internal:6443",
         ["CHEOPS_PEERS"] = "Site2@127.0.2.1:7422",
-        ["CHEOPS_NATS_SERVER"] = "/bin/true",
         ["CHEOPS_API_LISTEN"] = "127.0.0.1:1",
         ["CHEOPS_DATA"] = "/tmp/none",
     };

@@ -1,5 +1,6 @@
 using Cheops.Agent.Cli;
 using Cheops.Agent.Hosting;
+using Cheops.Agent.Mesh.Nats;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Cheops.Tests.Unit.Cli;
@@ -8,8 +9,13 @@ namespace Cheops.Tests.Unit.Cli;
 public sealed class ServerCheckTests : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("cheops-test-").FullName;
+    private readonly StringWriter _out = new();
 
-    public void Dispose() => Directory.Delete(_directory, recursive: true);
+    public void Dispose()
+    {
+        _out.Dispose();
+        Directory.Delete(_directory, recursive: true);
+    }
 
     private async Task<(int Code, string Error)> CheckAsync(string server, params (string Name, string Value)[] more)
     {
@@ -22,7 +28,7 @@ public sealed class ServerCheckTests : IDisposable
         };
         foreach (var (name, value) in more) environment[name] = value;
         await using var error = new StringWriter();
-        var context = new CliContext { Out = TextWriter.Null, Error = error, Environment = environment, Time = new FakeTimeProvider() };
+        var context = new CliContext { Out = _out, Error = error, Environment = environment, Time = new FakeTimeProvider() };
         return (await CommandLine.RunAsync(["check"], context), error.ToString());
     }
 
@@ -30,7 +36,7 @@ public sealed class ServerCheckTests : IDisposable
     public async Task A_server_that_refuses_the_peers_is_a_mistake_and_nothing_is_written_to_the_data()
     {
         var peers = ("CHEOPS_PEERS", "Site2@127.0.2.1:7422");
-        Assert.Equal((0, ""), await CheckAsync("/bin/true", peers));
+        Assert.Equal((0, ""), await CheckAsync("nats-server", peers));
         var (code, error) = await CheckAsync("/bin/false", peers);
         Assert.Equal(2, code);
         Assert.Matches("^CHEOPS_NATS_SERVER: /bin/false refuses .* CHEOPS_PEERS .it ended with code 1.*install nats-server", error);
@@ -41,9 +47,33 @@ public sealed class ServerCheckTests : IDisposable
     public async Task A_site_that_is_alone_needs_no_server_and_is_warned_of_one_that_would_refuse_an_invitation()
     {
         Assert.Equal((0, ""), await CheckAsync("no-such-nats-server"));
+        Assert.Contains("no other sites\nno-such-nats-server is not found: 'cheops invite' and 'cheops join' need it", _out.ToString(), StringComparison.Ordinal);
         var (code, error) = await CheckAsync("/bin/false");
         Assert.Equal(0, code);
         Assert.Matches("^warning: CHEOPS_NATS_SERVER: .*'cheops invite' and 'cheops join' would fail", error);
+    }
+
+    [Fact]
+    public async Task A_program_that_takes_any_configuration_is_not_taken_for_a_server()
+    {
+        var (code, error) = await CheckAsync("/bin/true");
+        Assert.Equal(0, code);
+        Assert.StartsWith("warning: CHEOPS_NATS_SERVER: /bin/true does not say that it is nats-server", error, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("nats-server: v2.9.10\n", "2.9.10")]
+    [InlineData("a wrapper's line\nnats-server: v2.11.0-RC.1\n", "2.11.0")]
+    [InlineData("true (GNU coreutils) 9.1\n", null)]
+    [InlineData("nats-server: v", null)]
+    public void The_version_is_read_from_the_line_of_the_server(string output, string? version) =>
+        Assert.Equal(version, ConfigurationCheck.VersionIn(output)?.ToString());
+
+    [Fact]
+    public async Task The_summary_names_the_server_and_leaves_out_the_password_of_an_own_one()
+    {
+        Assert.Equal((0, ""), await CheckAsync("nats-server", ("CHEOPS_PEERS", "Site2@127.0.2.1:7422"), ("CHEOPS_NATS_URL", "nats://cheops:secret@127.0.0.1:4333")));
+        Assert.Matches("\n1 other site, over nats://127.0.0.1:4333\nnats-server 2[.0-9]+: /.*/nats-server\n", _out.ToString());
     }
 
     [Fact]

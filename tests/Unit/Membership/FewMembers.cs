@@ -8,6 +8,7 @@ using Cheops.Agent.Membership;
 using Cheops.Agent.Membership.State;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Transport;
+using Cheops.Proto.Operations;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Cheops.Tests.Unit.Membership;
@@ -146,6 +147,9 @@ internal sealed class FewMembers : IAsyncDisposable
         /// <summary>Which questions of others do not get to it, by their path.</summary>
         public Func<string, bool> Loses { get; set; } = static _ => false;
 
+        /// <summary>The addresses at which it finds a member that asks; null when it gives no answer.</summary>
+        public Func<string[]>? Probes { get; set; }
+
         public HashSet<string> Named { get; } = [];
 
         /// <summary>Sites whose links prove no name.</summary>
@@ -195,10 +199,13 @@ internal sealed class FewMembers : IAsyncDisposable
         }
 
         // Nothing listens at their addresses: whoever tried them would take all for unreached.
-        public ValueTask HandleAsync(Exchange exchange) =>
-            System.Text.Encoding.ASCII.GetString(exchange.Target) is var path && (Loses(path) || path == MemberCalls.ReachPath)
-                ? exchange.RespondAsync(503, "", default)
-                : Members.Answers.ServeAsync(exchange);
+        public ValueTask HandleAsync(Exchange exchange) => System.Text.Encoding.ASCII.GetString(exchange.Target) switch
+        {
+            var path when Loses(path) => exchange.RespondAsync(503, "", default),
+            MemberCalls.ReachPath when Probes is null => exchange.RespondAsync(503, "", default),
+            MemberCalls.ReachPath => exchange.RespondAsync(200, "application/octet-stream", new EntryWriter().Texts(Probes()).Written),
+            _ => Members.Answers.ServeAsync(exchange),
+        };
 
         public void Failed(Exchange exchange)
         {

@@ -160,6 +160,40 @@ public sealed class FewMembersTests
     }
 
     [Fact]
+    public async Task One_failed_probe_hides_a_site_only_for_seconds()
+    {
+        await using var sites = new FewMembers("Site1", "Site2");
+        var probes = 0;
+        sites.Of("Site1").Probes = () => ++probes == 1 ? [] : ["127.0.0.1:7001"];
+        await sites.StartAsync();
+        await sites.UntilAsync("Site1 hears that Site2 is not reached", () => !sites["Site1"].State!.Other("Site2")!.IsReached);
+        await sites.PassAsync(TimeSpan.FromSeconds(5));
+        Assert.Equal<string>(["127.0.0.1:7001"], sites["Site1"].State!.Other("Site2")!.Facts.Addresses);
+        Assert.Contains("other sites reach this machine at 127.0.0.1:7001", sites.Of("Site2").Log);
+        await sites.PassAsync(TimeSpan.FromSeconds(30));
+        Assert.Equal(2, probes);
+    }
+
+    [Fact]
+    public async Task A_site_behind_NAT_asks_ever_more_rarely_whether_it_is_reached()
+    {
+        await using var sites = new FewMembers("Site1", "Site2");
+        var probes = 0;
+        sites.Of("Site1").Probes = () =>
+        {
+            probes++;
+            return [];
+        };
+        await sites.StartAsync();
+
+        // At once, then after 1, 4 and 16 seconds.
+        await sites.PassAsync(TimeSpan.FromSeconds(60));
+        Assert.Equal(4, probes);
+        Assert.False(sites["Site1"].State!.Other("Site2")!.IsReached);
+        Assert.Single(sites.Of("Site2").Log, line => line.StartsWith("other sites do not reach this machine at 127.0.0.1:7001", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public async Task A_clock_that_is_far_off_is_told_at_both_until_it_is_set()
     {
         await using var sites = new FewMembers("Site1", "Site2");
