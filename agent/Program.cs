@@ -12,4 +12,12 @@ var context = new CliContext
     Time = TimeProvider.System,
     Compose = static parts => new Agent(parts),
 };
+
+// .NET looks for a certificate store in the home directory whenever it checks a certificate, and throws for a user who has none.
+if (context.Environment.GetValueOrDefault("HOME", "").Length == 0
+    && Environment.GetFolderPath(Environment.SpecialFolder.UserProfile, Environment.SpecialFolderOption.DoNotVerify) is "" or "/")
+{
+    Environment.SetEnvironmentVariable("HOME", "/");
+}
+
 return await CommandLine.RunAsync(args, context);

@@ -127,6 +127,17 @@ public sealed class ServerVersionsTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Needs", "root")]
+    public async Task Certificates_are_checked_for_a_user_without_a_name_or_a_home()
+    {
+        var site = Add("2.10");
+        site.Settings["CHEOPS_PEERS"] = "Site2";
+        await CertifyAsync();
+        var ran = await Commands.RunAsync(["unshare", "--map-user=54321", "env", "-u", "HOME", Places.Cheops, "check"], site.Environment());
+        Assert.Contains("1 other site, with mutual TLS", ran.Succeeded().Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Check_shows_the_server_the_links_of_an_invited_site_and_leaves_its_data_alone()
     {
         var (one, two) = (Add("2.9"), Add("2.10"));

@@ -16,10 +16,15 @@ namespace Cheops.Agent.Mesh.Nats;
 internal sealed partial class NatsServerProcess : IDisposable
 {
     private const int Hangup = 1;
-    private const int ReloadTimeMaxMs = 1_000;
+    private const int ReloadTimeMaxMs = 5_000;
     private const string ConfigurationFile = "nats-server.conf";
 
+    // Servers before 2.9.17 can lose a subscription that is made during a reload. Connections subscribe after a start and after a change
+    // of peers, so no reload for the log's sake follows these.
+    private static readonly TimeSpan Quiet = TimeSpan.FromSeconds(2);
+
     private readonly Lock _writing = new();
+    private readonly Lock _reloading = new();
     private readonly Action<string, bool> _log;
     private readonly Thread _thread;
     private readonly ManualResetEventSlim _stopping = new();
@@ -37,7 +42,9 @@ internal sealed partial class NatsServerProcess : IDisposable
     private volatile bool _restarting;
     private bool _portTaken;
     private volatile bool _debugs;
+    private bool _wroteDebug;
     private TimeSpan? _debugsSince;
+    private TimeSpan _quietUntil;
     private volatile Process? _process;
     private volatile string? _leafPort;
 
@@ -83,7 +90,7 @@ internal sealed partial class NatsServerProcess : IDisposable
             while (await timer.WaitForNextTickAsync(_ending.Token))
             {
                 var hasMoved = await _addresses.RefreshAsync(_options);
-                if (hasMoved || await _forgotten.NeedRestartAsync(TimeProvider.System.GetElapsedTime(_madeAt))) Restart();
+                if (hasMoved || await _forgotten.NeedRestartAsync(Now)) Restart();
             }
         }
         catch (OperationCanceledException)
@@ -104,8 +111,9 @@ internal sealed partial class NatsServerProcess : IDisposable
                 if (_access is null || _portTaken) _access = new NatsAccess(FreePort(), _password) { NameEnd = _nameEnd };
                 _portTaken = false;
                 _restarting = false;
-                var file = WriteConfiguration(_options, _access, ConfigurationFile);
+                var file = WriteConfiguration(_access);
                 Check(file);
+                KeepQuiet(Quiet);
                 Run(file);
                 if (_restarting) continue;
             }
@@ -122,6 +130,23 @@ internal sealed partial class NatsServerProcess : IDisposable
             }
 
             _stopping.Wait(pause.AfterMs(TimeProvider.System.GetElapsedTime(started)));
+        }
+    }
+
+    private TimeSpan Now => TimeProvider.System.GetElapsedTime(_madeAt);
+
+    private void KeepQuiet(TimeSpan time)
+    {
+        lock (_writing) _quietUntil = Now + time;
+    }
+
+    // The options are read under the lock, so that no thread puts older ones in the place of newer ones.
+    private string WriteConfiguration(NatsAccess access)
+    {
+        lock (_writing)
+        {
+            _wroteDebug = _debugs;
+            return WriteConfiguration(_options, access, ConfigurationFile);
         }
     }
 
@@ -177,6 +202,7 @@ internal sealed partial class NatsServerProcess : IDisposable
         process.WaitForExit();
         _process = null;
         ProcessId = null;
+        _reloaded.Set();
         if (_restarting) _log("nats-server is started again with its new configuration", false);
         else if (!_stopping.IsSet) _log($"nats-server ended with code {process.ExitCode}, and is started again", true);
     }
@@ -188,7 +214,7 @@ internal sealed partial class NatsServerProcess : IDisposable
         if (line.Contains("Listening for leafnode connections", StringComparison.Ordinal)) _leafPort = "";
         if (line.Contains("Error listening on leafnode port", StringComparison.Ordinal)) _leafPort = line[line.IndexOf("Error", StringComparison.Ordinal)..];
         if (line.Contains("Reloaded server configuration", StringComparison.Ordinal)) _reloaded.Set();
-        var now = TimeProvider.System.GetElapsedTime(_madeAt);
+        var now = Now;
         _log(line, false);
         var options = _addresses.In(_options);
         if (_lines.NewsOf(line, options, now) is { } news) _log(news, true);
@@ -206,10 +232,33 @@ internal sealed partial class NatsServerProcess : IDisposable
             ? !ServerLines.TellsName(line) && now - _debugsSince < TimeSpan.FromMilliseconds(Bounds.NatsDebugMaxMs)
             : ServerLines.HidesName(line) && !(now - _debugsSince < ServerLines.Silence);
         if (asks == _debugs || _access is not { } access) return;
-        _debugs = asks;
+        lock (_writing)
+        {
+            if (now < _quietUntil) return;
+            _debugs = asks;
+        }
+
         if (asks) _debugsSince = now;
-        WriteConfiguration(_options, access, ConfigurationFile);
-        Reload();
+
+        // This thread has to read the line that confirms the reload.
+        _ = Task.Run(() => SwitchDebug(access));
+    }
+
+    private void SwitchDebug(NatsAccess access)
+    {
+        try
+        {
+            lock (_reloading)
+            {
+                if (_wroteDebug == _debugs || _stopping.IsSet) return;
+                WriteConfiguration(access);
+                Reload();
+            }
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            _log($"the configuration of nats-server cannot be written: {e.Message}", true);
+        }
     }
 
     private static int FreePort()
@@ -228,18 +277,15 @@ internal sealed partial class NatsServerProcess : IDisposable
         await _addresses.RefreshAsync(options);
         Check(WriteConfiguration(options, access, ConfigurationFile + ".check"));
         var restarts = NatsConfiguration.NeedsRestart(_options, options);
-        _options = options;
-        WriteConfiguration(options, access, ConfigurationFile);
-        if (restarts)
+        lock (_reloading)
         {
-            Restart();
-            return;
+            KeepQuiet(Quiet + TimeSpan.FromMilliseconds(ReloadTimeMaxMs));
+            _options = options;
+            WriteConfiguration(access);
+            if (restarts) Restart();
+            else Reload();
+            KeepQuiet(Quiet);
         }
-
-        // Who signs in before the server knows its user is refused.
-        _reloaded.Reset();
-        Reload();
-        _reloaded.Wait(ReloadTimeMaxMs);
     }
 
     private void Restart()
@@ -255,17 +301,20 @@ internal sealed partial class NatsServerProcess : IDisposable
         }
     }
 
-    /// <summary>Makes the server read its configuration and certificates again.</summary>
+    /// <summary>
+    /// Makes the server read its configuration and certificates again, and waits until it has: who signs in before that is refused.
+    /// One reload runs at a time, so that each confirmation is that of the last signal.
+    /// </summary>
     public void Reload()
     {
-        if (_process is not { } process) return;
-        try
+        lock (_reloading)
         {
-            if (Kill(process.Id, Hangup) != 0) _log("nats-server could not be told to read its configuration again", true);
-        }
-        catch (InvalidOperationException)
-        {
-            // It has ended, and reads them when it is started again.
+            _reloaded.Reset();
+
+            // One that has ended reads them when it is started again.
+            if (_process is null || ProcessId is not { } process) return;
+            if (Kill(process, Hangup) != 0) _log("nats-server could not be told to read its configuration again", true);
+            else if (!_reloaded.Wait(ReloadTimeMaxMs)) _log($"nats-server has not confirmed its reload within {ReloadTimeMaxMs / 1000} s", true);
         }
     }
 

@@ -20,12 +20,12 @@ public abstract class MeshContract : IAsyncLifetime
 
     protected static SiteStatus StatusOf(MeshNode at, string site) => at.Sites.First(status => status.Name == site);
 
-    protected static async Task Until(Func<bool> condition, string what)
+    protected static async Task Until(Func<bool> condition, string what, Func<string>? more = null)
     {
         var end = DateTime.UtcNow + TimeSpan.FromSeconds(30);
         while (!condition())
         {
-            Assert.True(DateTime.UtcNow < end, $"within 30 s: {what}");
+            if (DateTime.UtcNow >= end) Assert.Fail($"within 30 s: {what}\n{more?.Invoke()}");
             await Task.Delay(20);
         }
     }

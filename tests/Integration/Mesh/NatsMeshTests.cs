@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
@@ -17,6 +19,7 @@ public class NatsMeshTests(ITestOutputHelper output) : MeshContract
 
     private readonly Dictionary<string, NatsMesh> _meshes = [];
     private readonly Dictionary<string, int> _ports = [];
+    private readonly ConcurrentQueue<string> _lines = new();
 
     protected string Folder { get; } = Directory.CreateTempSubdirectory("cheops-mesh-").FullName;
 
@@ -47,10 +50,14 @@ public class NatsMeshTests(ITestOutputHelper output) : MeshContract
 
     protected string Host { get; set; } = "127.0.0.1";
 
+    private ImmutableArray<MeshPeer> PeersOf(string site, string[] sites) =>
+        [.. sites.Where(other => other != site).Select(other => new MeshPeer(other, Host, PortOf(other)))];
+
+    // Issues the site's certificates anew, so not while its server runs.
     private MeshOptions Options(string site, string[] sites) => new()
     {
         Site = site,
-        Peers = [.. sites.Where(other => other != site).Select(other => new MeshPeer(other, Host, PortOf(other)))],
+        Peers = PeersOf(site, sites),
         Listen = new IPEndPoint(IPAddress.Loopback, PortOf(site)),
         Directory = Path.Combine(Folder, site),
         AgentVersion = "test",
@@ -59,6 +66,7 @@ public class NatsMeshTests(ITestOutputHelper output) : MeshContract
 
     private NatsMesh Make(MeshOptions options) => _meshes[options.Site] = new NatsMesh(options, TimeProvider.System, (line, serious) =>
     {
+        _lines.Enqueue($"{DateTime.UtcNow:mm:ss.fff} {options.Site}: {line}");
         if (!serious) return;
         lock (Serious) Serious.Add($"{options.Site}: {line}");
     });
@@ -124,7 +132,10 @@ public class NatsMeshTests(ITestOutputHelper output) : MeshContract
     /// <summary>Whether a site that dials this one can be taken up without interrupting the others.</summary>
     protected virtual bool TakesPeersUpByReload => false;
 
-    private Task ReloadAsync(string site, params string[] sites) => _meshes[site].ReloadAsync(Options(site, sites).Peers);
+    private Task ReloadAsync(string site, params string[] sites) => _meshes[site].ReloadAsync(PeersOf(site, sites));
+
+    private string Told() => string.Join('\n', _meshes
+        .SelectMany(mesh => mesh.Value.Node.Sites.Select(site => $"{mesh.Key} sees {site.Name} {site.State} {site.Reason}")).Concat(_lines.Take(400)));
 
     [Fact]
     public async Task A_site_that_joins_is_taken_up_while_the_others_run()
@@ -140,7 +151,7 @@ public class NatsMeshTests(ITestOutputHelper output) : MeshContract
         await newcomer.StartAsync();
         await ReloadAsync("Site1", all);
         await ReloadAsync("Site2", all);
-        await Until(() => _meshes.Values.All(mesh => mesh.Node.Sites.Length == 3 && mesh.Node.Sites.All(site => site.State == SiteState.Up)), "all three see each other");
+        await Until(() => _meshes.Values.All(mesh => mesh.Node.Sites.Length == 3 && mesh.Node.Sites.All(site => site.State == SiteState.Up)), "all three see each other", Told);
         Assert.True(await RoundTripAsync(newcomer.Node, "Site1", 200_000));
         Assert.True(await RoundTripAsync(nodes["Site2"], "Site3", 200_000));
         Assert.Equal(TakesPeersUpByReload ? 1 : 2, _meshes["Site1"].ServerStarts);
