@@ -22,7 +22,7 @@ internal sealed partial class Workshop : IDisposable
 
     private const string SystemTests = "System";
 
-    private static readonly string[] NotCopied = [".git", "bin", "obj", "out", "TestResults"];
+    private static readonly string[] NotCopied = [".git", ".work", "bin", "obj", "out", "TestResults"];
 
     // What judges the style of the source costs time here and has nothing to say about a mutation.
     private static readonly string[] Unjudged =
