@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Cheops.Agent.Api;
 using Cheops.Agent.Hosting;
+using Cheops.Agent.Mesh.Nats;
 using Cheops.Agent.Settings;
 using Microsoft.Extensions.Logging;
 
@@ -120,7 +121,7 @@ internal static partial class AgentCommands
         {
             service.Name, string.Join(", ", service.Listen) + (service.Tls is null ? "" : " (TLS)"), service.Upstream.ToString(),
         }).ToArray();
-        var links = $"{LinksOf(settings.Mesh, found.Invited)}\n{found.Server}";
+        var links = $"{LinksOf(settings.Mesh, found.Invited)}\n{DialingOf(settings)}{found.Server}";
         var own = string.Join(", ", settings.Services.Where(service => !service.TakesPathScopes).Select(service => service.Name));
         var paths = own.Length == 0 ? "" : $"paths that begin with /@ are the service's own, and give no scope: {own}\n";
         var defaults = string.Concat(settings.Services.Where(service => !service.DefaultScopes.IsEmpty).Select(service => $"{service.Name}: what is created without a scope has {string.Join(", ", service.DefaultScopes)}\n"));
@@ -137,6 +138,20 @@ internal static partial class AgentCommands
         return named is not null && members is not null ? $"{named}; {members}" : named ?? members ?? "no other sites";
 
         static string Sites(int count, string kind) => $"{count} {kind} site{(count == 1 ? "" : "s")}";
+    }
+
+    // No site sees the settings of another, so a pair of which neither dials shows only in the two summaries.
+    private static string DialingOf(AgentSettings settings)
+    {
+        if (settings.Mesh.NeedsProof) return "";
+        var options = SiteMesh.OptionsOf(settings, settings.DataDirectory, "");
+        var dials = options.Peers.ToLookup(peer => NatsConfiguration.Dials(options, peer), peer => peer.Site);
+        var earlier = dials[false].Where(site => string.CompareOrdinal(site, settings.Site) < 0);
+        return Line("this site dials", dials[true])
+            + Line("this site waits to be dialed by", dials[false])
+            + Line("of these, CHEOPS_MESH_LISTEN must be empty at", earlier);
+
+        static string Line(string what, IEnumerable<string> sites) => sites.Any() ? $"{what} {string.Join(", ", sites)}\n" : "";
     }
 
     private static async Task<int> RunHealthAsync(Invocation invocation)

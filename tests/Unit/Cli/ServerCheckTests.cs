@@ -73,7 +73,18 @@ public sealed class ServerCheckTests : IDisposable
     public async Task The_summary_names_the_server_and_leaves_out_the_password_of_an_own_one()
     {
         Assert.Equal((0, ""), await CheckAsync("nats-server", ("CHEOPS_PEERS", "Site2@127.0.2.1:7422"), ("CHEOPS_NATS_URL", "nats://cheops:secret@127.0.0.1:4333")));
-        Assert.Matches("\n1 other site, over nats://127.0.0.1:4333\nnats-server 2[.0-9]+: /.*/nats-server\n", _out.ToString());
+        Assert.Matches("\n1 other site, over nats://127.0.0.1:4333\nthis site dials Site2\nnats-server 2[.0-9]+: /.*/nats-server\n", _out.ToString());
+    }
+
+    [Fact]
+    public async Task The_summary_says_which_site_of_each_pair_dials()
+    {
+        var peers = ("CHEOPS_PEERS", "Site0,Site1@127.0.1.1:7422,Site3@127.0.3.1:7422,Site4");
+        Assert.Equal((0, ""), await CheckAsync("nats-server", ("CHEOPS_SITE", "Site2"), ("CHEOPS_MESH_LISTEN", "127.0.2.1:7422"), peers));
+        Assert.Contains(
+            "this site dials Site1\nthis site waits to be dialed by Site0, Site3, Site4\nof these, CHEOPS_MESH_LISTEN must be empty at Site0\n",
+            _out.ToString(),
+            StringComparison.Ordinal);
     }
 
     [Fact]

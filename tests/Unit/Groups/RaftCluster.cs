@@ -16,7 +16,7 @@ public sealed class RaftCluster(int seed) : GroupCluster
 
     public MemoryNetwork Network { get; } = new(seed);
 
-    public GroupOptions Options { get; init; } = new()
+    public GroupOptions Options { get; set; } = new()
     {
         ElectionTimeMin = TimeSpan.FromMilliseconds(300),
         IdleTime = TimeSpan.FromMilliseconds(1000),

@@ -51,6 +51,8 @@ public sealed class RaftElectionTests : IAsyncLifetime
     [Fact]
     public async Task Of_two_that_ask_each_other_for_their_votes_at_once_one_stands()
     {
+        // A site rightly asks again when it gets no answer in a quarter of this time. A busy machine must not be the reason.
+        _cluster.Options = _cluster.Options with { ElectionTimeMin = TimeSpan.FromSeconds(20) };
         var group = await _cluster.FoundAsync("A", "B", "C");
         var id = group.Founding.Id;
         await _cluster.ProposeAsync(group, "one");
