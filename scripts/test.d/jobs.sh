@@ -4,7 +4,7 @@
 logs=$PWD/.work/test
 phases=() jobs_begun=0 phase_name='' phase_began=0
 # The jobs that run, by process id.
-declare -A job_name=() job_log=() job_began=() job_is_suite=()
+declare -A job_name=() job_log=() job_began=() job_is_suite=() job_is_aside=()
 # Exit codes of those that have ended, by name.
 declare -A job_status=()
 
@@ -59,6 +59,12 @@ suite() {
   job_is_suite[$!]=1
 }
 
+# suite_aside PROJECT: tests that only compute. They take the processor time that later phases leave while they wait.
+suite_aside() {
+  TESTS_NICENESS=19 suite "$1"
+  job_is_aside[$!]=1
+}
+
 run_suite() {
   local status=0
   if [ "$(id -u)" != 0 ] && has root; then
@@ -69,10 +75,10 @@ run_suite() {
   scripts/test.d/run-tests "$@"
 }
 
-# Judges each job as it ends, and says each minute what still runs.
+# Judges each job as it ends, and says each minute what still runs. Jobs that run aside are not waited for.
 await_jobs() {
   local pid status told=$SECONDS
-  while [ ${#job_name[@]} -gt 0 ]; do
+  while [ ${#job_name[@]} -gt ${#job_is_aside[@]} ]; do
     sleep 0.2
     for pid in "${!job_name[@]}"; do
       if kill -0 "$pid" 2>/dev/null; then continue; fi
@@ -80,7 +86,7 @@ await_jobs() {
       wait "$pid" || status=$?
       "judge_${job_is_suite[$pid]:+suite_}job" "${job_name[$pid]}" "${job_log[$pid]}" $status $((SECONDS - job_began[$pid]))
       job_status[${job_name[$pid]}]=$status
-      unset "job_name[$pid]" "job_is_suite[$pid]"
+      unset "job_name[$pid]" "job_is_suite[$pid]" "job_is_aside[$pid]"
     done
     [ $((SECONDS - told)) -ge 60 ] || continue
     told=$SECONDS

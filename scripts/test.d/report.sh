@@ -64,6 +64,9 @@ slowest_tests() {
 
 end_run() {
   local one slowest
+  await_jobs
+  [ ${#job_is_aside[@]} = 0 ] || phase "the rest of what ran aside"
+  job_is_aside=()
   phase
   echo "Phases:"
   for one in "${phases[@]}" "$SECONDS in all"; do printf '%7d s  %s\n' "${one%% *}" "${one#* }"; done

@@ -8,6 +8,10 @@ namespace Cheops.Tests.Unit.Api;
 
 public sealed class ChangeGuardTests
 {
+    // Neither may be the user who runs the tests, who counts as the agent's own.
+    private const int Operator = 2_000_000_001;
+    private const int Stranger = 2_000_000_002;
+
     private static readonly IPEndPoint Here = IPEndPoint.Parse("127.0.1.1:7070");
 
     private static string KindOf(ApiAnswer? answer) => answer is null ? "" : Encoding.UTF8.GetString(answer.Body.Span).Split("problem:")[1].Split('"')[0];
@@ -19,7 +23,7 @@ public sealed class ChangeGuardTests
         var guard = new ChangeGuard("Site1", group)
         {
             UserOf = (end, reached) => end.Port == 4000 && reached.Equals(Here) ? user : throw new InvalidOperationException("another connection"),
-            IsIn = (one, name) => (one, name) == (1001, "operators"),
+            IsIn = (one, name) => (one, name) == (Operator, "operators"),
             OwnNames = () => ["localhost", "site1.example"],
         };
         return KindOf(guard.Refuse(request, new ExchangeOrigin { Service = "api", Scheme = "http", ClientAddress = client, ClientPort = 4000, Reached = Here }));
@@ -42,8 +46,8 @@ public sealed class ChangeGuardTests
 
     [Theory]
     [InlineData(0, "127.0.0.1", "")]
-    [InlineData(1001, "127.0.0.1", "")]
-    [InlineData(1002, "127.0.0.1", "not-permitted")]
+    [InlineData(Operator, "127.0.0.1", "")]
+    [InlineData(Stranger, "127.0.0.1", "not-permitted")]
     [InlineData(null, "127.0.0.1", "user-unknown")] // gone already
     [InlineData(null, "192.0.2.7", "not-from-elsewhere")]
     public void Only_those_on_the_machine_who_may_change_something(int? user, string client, string kind) => Assert.Equal(kind, Ask("Host: 127.0.1.1", user, client));
@@ -51,7 +55,7 @@ public sealed class ChangeGuardTests
     [Fact]
     public void Without_a_group_root_and_the_agents_own_user_are_left()
     {
-        Assert.Equal("not-permitted", Ask("Host: 127.0.1.1", 1001, group: null));
+        Assert.Equal("not-permitted", Ask("Host: 127.0.1.1", Operator, group: null));
         Assert.Equal("", Ask("Host: 127.0.1.1", LocalUsers.Own, group: null));
     }
 
