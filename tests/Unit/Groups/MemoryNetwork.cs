@@ -59,6 +59,15 @@ public sealed class MemoryNetwork
         foreach (var other in _transports.Keys.Where(o => o != site)) Cut(site, other, isCut);
     }
 
+    /// <summary>Each site hears a heartbeat of each link that is up, and compares its groups with the other end.</summary>
+    public void Beat()
+    {
+        foreach (var (site, transport) in _transports)
+        {
+            foreach (var other in _transports.Keys.Where(other => IsUp(site, other))) transport.Tell(other);
+        }
+    }
+
     /// <summary>A site takes a message as if another had sent it.</summary>
     public void Inject(string from, string to, ReadOnlySpan<byte> message) => _transports[to].Handler?.Invoke(from, message);
 

@@ -8,13 +8,20 @@ namespace Cheops.Tests.Unit.Groups;
 /// <summary>Real hosts over in-memory logs and an in-memory network.</summary>
 public sealed class RaftCluster(int seed) : GroupCluster
 {
+    // Rarer than those of a real link, so that most tests show what works without them.
+    private static readonly TimeSpan HeartbeatPause = TimeSpan.FromSeconds(3);
+
     private readonly Random _chance = new(seed);
     private readonly Dictionary<string, MemoryOperationLog> _logs = [];
     private readonly Dictionary<string, GroupHost> _hosts = [];
     private readonly Dictionary<string, string> _incarnations = [];
     private readonly ConcurrentDictionary<(string, GroupId), ListMachine> _machines = new();
+    private long _beatAt = TimeProvider.System.GetTimestamp();
 
     public MemoryNetwork Network { get; } = new(seed);
+
+    /// <summary>Whether links have heartbeats while a test waits.</summary>
+    public bool HasHeartbeats { get; set; } = true;
 
     public GroupOptions Options { get; set; } = new()
     {
@@ -65,7 +72,17 @@ public sealed class RaftCluster(int seed) : GroupCluster
 
     protected override TimeProvider Time => TimeProvider.System;
 
-    public override Task PassAsync() => Task.Delay(5);
+    // Hosts rely on the heartbeats of links: one comparison can fail, and members can fall asleep without a leader.
+    public override Task PassAsync()
+    {
+        if (HasHeartbeats && Time.GetElapsedTime(_beatAt) > HeartbeatPause)
+        {
+            _beatAt = Time.GetTimestamp();
+            Network.Beat();
+        }
+
+        return Task.Delay(5);
+    }
 
     public override async ValueTask DisposeAsync()
     {

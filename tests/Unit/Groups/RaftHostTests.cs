@@ -119,6 +119,9 @@ public sealed class RaftHostTests : IAsyncLifetime
         _cluster.Network.Sent = (_, _, frame) =>
         {
             if (frame.Kind is not (GroupFrameKind.PreVote or GroupFrameKind.Vote)) return;
+
+            // From here on nothing else may wake the group.
+            _cluster.HasHeartbeats = false;
             Interlocked.Increment(ref lost);
             throw new IOException("it is lost");
         };

@@ -49,7 +49,7 @@ public sealed class RaftWitnessTests
     [Fact]
     public async Task A_group_that_is_asleep_gets_a_witness_and_sleeps_again_when_that_has_all()
     {
-        // A busy machine must not depose the leader: members may fall asleep without one, and no heartbeats wake them here.
+        // A busy machine must not depose the leader: members may fall asleep without one, until the next heartbeat.
         await using var cluster = new RaftCluster(7)
         {
             Options = new GroupOptions { ElectionTimeMin = TimeSpan.FromSeconds(5), IdleTime = TimeSpan.FromSeconds(3) },
