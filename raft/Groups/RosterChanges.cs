@@ -219,10 +219,14 @@ internal sealed class RosterChanges(GroupSite site, GroupMembers members, GroupN
     // tells so, and the two of them decide.
     private async ValueTask<bool> IsAllThatIsLeftAsync(CancellationToken cancellation)
     {
-        if (_log.RosterAfter(_applier.Index) is not { } pending || pending.Voters.FirstOrDefault(v => !_members.Record.Voters.Contains(v)) is not { } joining) return true;
+        // The witness may tell of the roster at any moment, also after the caller has counted two. So the record is read once, and last.
+        var pending = _log.RosterAfter(_applier.Index);
+        var record = _members.Record;
+        if (record.Voters.Length > 2) return false;
+        if (pending?.Voters.FirstOrDefault(v => !record.Voters.Contains(v)) is not { } joining) return true;
         try
         {
-            var question = new GroupFrame { Kind = GroupFrameKind.Barrier, Group = _members.Id, Generation = (uint)_members.Record.Generation };
+            var question = new GroupFrame { Kind = GroupFrameKind.Barrier, Group = _members.Id, Generation = (uint)record.Generation };
             var answer = await _site.Post.AskAsync(joining, question, default, _site.Options.ElectionTimeMin, cancellation);
             return answer.Refuses(GroupRefusal.UnknownGroup) && answer.Frame.Incarnation == pending.IncarnationOf(joining);
         }

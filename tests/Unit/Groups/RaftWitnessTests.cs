@@ -49,9 +49,10 @@ public sealed class RaftWitnessTests
     [Fact]
     public async Task A_group_that_is_asleep_gets_a_witness_and_sleeps_again_when_that_has_all()
     {
-        // A busy machine must not depose the leader: members may fall asleep without one, until the next heartbeat.
+        // No heartbeat wakes a group that fell asleep too early, so a busy machine must not depose the leader.
         await using var cluster = new RaftCluster(7)
         {
+            HasHeartbeats = false,
             Options = new GroupOptions { ElectionTimeMin = TimeSpan.FromSeconds(5), IdleTime = TimeSpan.FromSeconds(3) },
         };
         var group = await cluster.FoundAsync("A", "B");
@@ -61,6 +62,9 @@ public sealed class RaftWitnessTests
         await cluster.UntilAsync(() => cluster.Host("A").AwakeCount + cluster.Host("B").AwakeCount == 0, "all are asleep");
         await cluster.StartAsync("W");
         await cluster.GiveWitnessAsync(id, "W");
+
+        // A new roster restarts the nodes, so for a moment nobody is awake.
+        await cluster.UntilAsync(() => cluster.Host("W").Find(id) is not null && cluster.Machine("W", id).Entries.Contains("9"), "W has all");
         await cluster.UntilAsync(() => cluster.Host("A").AwakeCount + cluster.Host("B").AwakeCount == 0 && cluster.Host("W").Find(id) is { Status.IsAwake: false }, "all are asleep again");
         Assert.Equal(cluster.Machine("A", id).Applied, cluster.Machine("W", id).Applied);
     }
