@@ -119,7 +119,7 @@ public sealed class NatsMesh : IAsyncDisposable
         var after = before with { Peers = peers };
         if (peers.ToHashSet().SetEquals(before.Peers))
         {
-            _server?.Reload();
+            if (_server is { } server) await server.ReloadAsync();
             return;
         }
 

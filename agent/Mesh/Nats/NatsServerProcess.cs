@@ -24,11 +24,10 @@ internal sealed partial class NatsServerProcess : IDisposable
     private static readonly TimeSpan Quiet = TimeSpan.FromSeconds(2);
 
     private readonly Lock _writing = new();
-    private readonly Lock _reloading = new();
+    private readonly SemaphoreSlim _reloading = new(1, 1);
     private readonly Action<string, bool> _log;
     private readonly Thread _thread;
     private readonly ManualResetEventSlim _stopping = new();
-    private readonly ManualResetEventSlim _reloaded = new();
     private readonly TaskCompletionSource _firstStart = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly ServerLines _lines = new();
     private readonly PeerAddresses _addresses = new(Dns.GetHostAddressesAsync);
@@ -46,6 +45,7 @@ internal sealed partial class NatsServerProcess : IDisposable
     private TimeSpan? _debugsSince;
     private TimeSpan _quietUntil;
     private volatile Process? _process;
+    private volatile TaskCompletionSource? _reloaded;
     private volatile string? _leafPort;
 
     /// <summary>Prepares to run the server.</summary>
@@ -202,7 +202,7 @@ internal sealed partial class NatsServerProcess : IDisposable
         process.WaitForExit();
         _process = null;
         ProcessId = null;
-        _reloaded.Set();
+        _reloaded?.TrySetResult();
         if (_restarting) _log("nats-server is started again with its new configuration", false);
         else if (!_stopping.IsSet) _log($"nats-server ended with code {process.ExitCode}, and is started again", true);
     }
@@ -213,7 +213,7 @@ internal sealed partial class NatsServerProcess : IDisposable
         if (line.Contains("Error listening on port", StringComparison.Ordinal)) _portTaken = true;
         if (line.Contains("Listening for leafnode connections", StringComparison.Ordinal)) _leafPort = "";
         if (line.Contains("Error listening on leafnode port", StringComparison.Ordinal)) _leafPort = line[line.IndexOf("Error", StringComparison.Ordinal)..];
-        if (line.Contains("Reloaded server configuration", StringComparison.Ordinal)) _reloaded.Set();
+        if (line.Contains("Reloaded server configuration", StringComparison.Ordinal)) _reloaded?.TrySetResult();
         var now = Now;
         _log(line, false);
         var options = _addresses.In(_options);
@@ -239,21 +239,19 @@ internal sealed partial class NatsServerProcess : IDisposable
         }
 
         if (asks) _debugsSince = now;
-
-        // This thread has to read the line that confirms the reload.
-        _ = Task.Run(() => SwitchDebug(access));
+        _ = SwitchDebugAsync(access);
     }
 
-    private void SwitchDebug(NatsAccess access)
+    private async Task SwitchDebugAsync(NatsAccess access)
     {
         try
         {
-            lock (_reloading)
+            await InTurnAsync(async () =>
             {
                 if (_wroteDebug == _debugs || _stopping.IsSet) return;
                 WriteConfiguration(access);
-                Reload();
-            }
+                await SignalReloadAsync();
+            });
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -277,15 +275,15 @@ internal sealed partial class NatsServerProcess : IDisposable
         await _addresses.RefreshAsync(options);
         Check(WriteConfiguration(options, access, ConfigurationFile + ".check"));
         var restarts = NatsConfiguration.NeedsRestart(_options, options);
-        lock (_reloading)
+        await InTurnAsync(async () =>
         {
             KeepQuiet(Quiet + TimeSpan.FromMilliseconds(ReloadTimeMaxMs));
             _options = options;
             WriteConfiguration(access);
             if (restarts) Restart();
-            else Reload();
+            else await SignalReloadAsync();
             KeepQuiet(Quiet);
-        }
+        });
     }
 
     private void Restart()
@@ -301,20 +299,37 @@ internal sealed partial class NatsServerProcess : IDisposable
         }
     }
 
-    /// <summary>
-    /// Makes the server read its configuration and certificates again, and waits until it has: who signs in before that is refused.
-    /// One reload runs at a time, so that each confirmation is that of the last signal.
-    /// </summary>
-    public void Reload()
-    {
-        lock (_reloading)
-        {
-            _reloaded.Reset();
+    /// <summary>Makes the server read its configuration and certificates again, and waits until it has: who signs in before that is refused.</summary>
+    public Task ReloadAsync() => InTurnAsync(SignalReloadAsync);
 
-            // One that has ended reads them when it is started again.
-            if (_process is null || ProcessId is not { } process) return;
+    // One reload runs at a time, so that each confirmation is that of the last signal.
+    private async Task InTurnAsync(Func<Task> reload)
+    {
+        await _reloading.WaitAsync();
+        try
+        {
+            await reload();
+        }
+        finally
+        {
+            _reloading.Release();
+        }
+    }
+
+    private async Task SignalReloadAsync()
+    {
+        var reloaded = _reloaded = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        // One that has ended reads them when it is started again.
+        if (_process is null || ProcessId is not { } process) return;
+        try
+        {
             if (Kill(process, Hangup) != 0) _log("nats-server could not be told to read its configuration again", true);
-            else if (!_reloaded.Wait(ReloadTimeMaxMs)) _log($"nats-server has not confirmed its reload within {ReloadTimeMaxMs / 1000} s", true);
+            else await reloaded.Task.WaitAsync(TimeSpan.FromMilliseconds(ReloadTimeMaxMs));
+        }
+        catch (TimeoutException)
+        {
+            _log($"nats-server has not confirmed its reload within {ReloadTimeMaxMs / 1000} s", true);
         }
     }
 
