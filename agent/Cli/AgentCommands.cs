@@ -121,7 +121,8 @@ internal static partial class AgentCommands
         {
             service.Name, string.Join(", ", service.Listen) + (service.Tls is null ? "" : " (TLS)"), service.Upstream.ToString(),
         }).ToArray();
-        var links = $"{LinksOf(settings.Mesh, found.Invited)}\n{DialingOf(settings)}{found.Server}";
+        var named = settings with { Mesh = settings.Mesh with { Peers = settings.Mesh.Peers.RemoveAll(peer => found.Invited.Contains(peer.Site)) } };
+        var links = $"{LinksOf(named.Mesh, found.Invited.Count)}\n{DialingOf(named)}{found.Server}";
         var own = string.Join(", ", settings.Services.Where(service => !service.TakesPathScopes).Select(service => service.Name));
         var paths = own.Length == 0 ? "" : $"paths that begin with /@ are the service's own, and give no scope: {own}\n";
         var defaults = string.Concat(settings.Services.Where(service => !service.DefaultScopes.IsEmpty).Select(service => $"{service.Name}: what is created without a scope has {string.Join(", ", service.DefaultScopes)}\n"));

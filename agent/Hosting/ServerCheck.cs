@@ -18,9 +18,9 @@ internal static class ServerCheck
 
     /// <summary>What the check has found.</summary>
     /// <param name="Mistakes">What would keep this site from being linked. What only a first invitation would meet is a warning.</param>
-    /// <param name="Invited">How many other sites are known by invitation.</param>
+    /// <param name="Invited">The other sites that are known by invitation.</param>
     /// <param name="Server">Which server was asked, or that there is none, for a person.</param>
-    internal sealed record Findings(List<SettingMistake> Mistakes, int Invited, string Server);
+    internal sealed record Findings(List<SettingMistake> Mistakes, List<string> Invited, string Server);
 
     /// <summary>Checks.</summary>
     /// <param name="settings">The settings, without a mistake so far.</param>
@@ -30,7 +30,9 @@ internal static class ServerCheck
     {
         var mistakes = new List<SettingMistake>();
         var membership = MembershipOf(settings, mistakes);
-        var invited = membership?.Others.Count() ?? 0;
+        List<string> invited = [.. membership?.Others.Select(other => other.Site) ?? []];
+        mistakes.AddRange(settings.Mesh.Peers.Select(peer => peer.Site).Intersect(invited)
+            .Select(site => new SettingMistake(Variables.Peers, NamedPeers.IsInvited(site)) { IsWarning = true }));
         if (Programs.Find(settings.Mesh.NatsServer, searchPath) is not { } program)
         {
             if (membership is not null) mistakes.Add(new SettingMistake(Variables.NatsServer, SiteMesh.Missing(settings, searchPath)!));

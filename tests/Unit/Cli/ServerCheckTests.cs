@@ -1,6 +1,10 @@
+using System.Net;
 using Cheops.Agent.Cli;
 using Cheops.Agent.Hosting;
+using Cheops.Agent.Membership;
+using Cheops.Agent.Membership.State;
 using Cheops.Agent.Mesh.Nats;
+using Cheops.Tests.Unit.Membership;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Cheops.Tests.Unit.Cli;
@@ -85,6 +89,17 @@ public sealed class ServerCheckTests : IDisposable
             "this site dials Site1\nthis site waits to be dialed by Site0, Site3, Site4\nof these, CHEOPS_MESH_LISTEN must be empty at Site0\n",
             _out.ToString(),
             StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_peer_that_has_joined_by_invitation_is_counted_as_invited_only()
+    {
+        var state = Joining.Found("Site1", new IPEndPoint(IPAddress.Loopback, 7423)).Learn(Catalog.Empty.With(Known.Entry(0, "Site2")));
+        await File.WriteAllTextAsync(Path.Combine(_directory, KeptMembership.FileName), state.Write());
+        var (code, error) = await CheckAsync("/bin/true", ("CHEOPS_PEERS", "Site2@127.0.2.1:7422,Site3@127.0.3.1:7422"));
+        Assert.Equal(0, code);
+        Assert.StartsWith("warning: CHEOPS_PEERS: Site2 is an invited site", error, StringComparison.Ordinal);
+        Assert.Contains("\n1 other site, in the clear, on loopback only; 1 invited site, with mutual TLS\nthis site dials Site3\n", _out.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
