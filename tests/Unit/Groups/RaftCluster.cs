@@ -27,7 +27,6 @@ public sealed class RaftCluster(int seed) : GroupCluster
     {
         ElectionTimeMin = TimeSpan.FromMilliseconds(300),
         IdleTime = TimeSpan.FromMilliseconds(1000),
-        ProposeTimeMax = TimeSpan.FromSeconds(4),
     };
 
     public override GroupHost Host(string site) => _hosts[site];

@@ -14,7 +14,7 @@ public sealed class RaftElectionTests : IAsyncLifetime
     // A busy machine deposes no leader, and no group falls asleep meanwhile: who wakes one begins a term.
     private readonly RaftCluster _cluster = new(5)
     {
-        Options = new GroupOptions { ElectionTimeMin = TimeSpan.FromSeconds(3), IdleTime = TimeSpan.FromMinutes(2), ProposeTimeMax = TimeSpan.FromSeconds(8) },
+        Options = new GroupOptions { ElectionTimeMin = TimeSpan.FromSeconds(3), IdleTime = TimeSpan.FromMinutes(2) },
     };
 
     public Task InitializeAsync() => Task.CompletedTask;

@@ -19,7 +19,7 @@ public sealed class RaftHostTests : IAsyncLifetime
     // A busy machine deposes no leader.
     private static RaftCluster Patient(int idleSeconds = 120) => new(7)
     {
-        Options = new GroupOptions { ElectionTimeMin = TimeSpan.FromSeconds(3), IdleTime = TimeSpan.FromSeconds(idleSeconds), ProposeTimeMax = TimeSpan.FromSeconds(8) },
+        Options = new GroupOptions { ElectionTimeMin = TimeSpan.FromSeconds(3), IdleTime = TimeSpan.FromSeconds(idleSeconds) },
     };
 
     [Theory]
@@ -207,7 +207,6 @@ public sealed class RaftHostTests : IAsyncLifetime
             {
                 ElectionTimeMin = TimeSpan.FromMilliseconds(300),
                 IdleTime = TimeSpan.FromSeconds(1),
-                ProposeTimeMax = TimeSpan.FromSeconds(4),
                 LogSizeKept = 8192,
             },
         };

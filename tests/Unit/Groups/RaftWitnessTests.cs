@@ -111,7 +111,6 @@ public sealed class RaftWitnessTests
         {
             ElectionTimeMin = TimeSpan.FromMilliseconds(300),
             IdleTime = TimeSpan.FromSeconds(1),
-            ProposeTimeMax = TimeSpan.FromSeconds(4),
             LogSizeKept = 8192,
         },
     };
