@@ -60,6 +60,39 @@ internal sealed class GroupNotes(IReplicantTable table)
         return null;
     }
 
+    /// <summary>Whether a replica that an entry reports can be newer than the one that the replicant's record names for its site.</summary>
+    /// <param name="group">The entry's group.</param>
+    /// <param name="index">The entry's index.</param>
+    /// <param name="site">The replica's site.</param>
+    /// <param name="record">The replicant, in the group where it is now.</param>
+    public bool CanBeNewer(GroupId group, long index, string site, ReplicantRecord record)
+    {
+        var marks = MovesIn(group, record.Key);
+        if (record.Group == group && !marks.Any(mark => mark.Kind == MoveMarkKind.Opened && mark.Index > index)) return true;
+
+        // An opening carries every replica that was reported before the closing.
+        if (marks.LastOrDefault(mark => mark.Index < index) is not { Kind: MoveMarkKind.Closed } closed) return false;
+
+        // A site that was left out since has got a new copy.
+        for (var hops = 0; hops < Bounds.MoveMarksKept; hops++)
+        {
+            if (!closed.OtherSites.Contains(site)) return false;
+            var next = MovesIn(closed.Other, record.Key).SkipWhile(mark => mark.Move != closed.Move).Skip(1).FirstOrDefault();
+            if (next is not { Kind: MoveMarkKind.Closed }) break;
+            closed = next;
+        }
+
+        return true;
+    }
+
+    // Openings and closings, without those of moves that were called off.
+    private MoveMark[] MovesIn(GroupId group, ReplicantKey key)
+    {
+        var marks = MovesOf(group, key)?.Marks ?? [];
+        var calledOff = marks.Where(mark => mark.Kind == MoveMarkKind.Returned).Select(mark => mark.Move).ToHashSet();
+        return [.. marks.Where(mark => mark.Kind is MoveMarkKind.Opened or MoveMarkKind.Closed && !calledOff.Contains(mark.Move))];
+    }
+
     // ---- removed sites ------------------------------------------------------------------------------------------------
 
     /// <summary>The sites that were removed from a group, each with the index of the entry that did it; null for none.</summary>

@@ -187,7 +187,9 @@ internal sealed partial class GroupRunner : IGroupMachine
                 _parts.Index.Made(Founding.Id, made.Operation, made.Site, made.LocalId, _carrier.SamenessOf(made.Operation.Id, made.Site, made.Sameness));
                 break;
             case ReplicaMade made when IsSite:
-                _parts.Index.ReplicaMade(Founding.Id, made.Operation, made.Site, made.LocalId, _carrier.SamenessOf(made.Operation.Id, made.Site, made.Sameness));
+                _parts.Index.ReplicaMade(
+                    Founding.Id, made.Operation, made.Site, made.LocalId, _carrier.SamenessOf(made.Operation.Id, made.Site, made.Sameness),
+                    made.Site == _parts.Site && _carrier.HasExecuted(made.Operation.Id) ? null : index);
                 break;
             case ReplicaLost lost when IsSite:
                 _parts.Index.Lost(Founding.Id, lost.Operation.Key, lost.Site, one => _state.Now.IsOfEarlier(lost.Operation, one.CreatedBy));

@@ -45,6 +45,9 @@ internal sealed class OperationCarrier(GroupFounding founding, GroupRunnerParts 
     /// <summary>Whether an operation is under way here. Under the group's lock.</summary>
     public bool IsRunning(OperationId id) => _running.Contains(id);
 
+    /// <summary>Whether this site has executed an open operation, and does not only read in the log that it once did.</summary>
+    public bool HasExecuted(OperationId id) => _verdicts.ContainsKey(id) || parts.Journal.Find(id) is not null;
+
     /// <summary>Whether what a delete has deleted here is not gone yet; null when that is not remembered.</summary>
     public bool? IsEnding(OperationId id) => _verdicts.TryGetValue(id, out var verdict) ? verdict.IsEnding : null;
 

@@ -161,12 +161,18 @@ internal sealed partial class ResourceIndex(string site, ProfileSet profiles, IR
     }
 
     /// <summary>Notes the id of a site's replica.</summary>
-    public void ReplicaMade(GroupId group, OperationState create, string atSite, string localId, string sameness = "")
+    /// <remarks>
+    /// A site reads the logs of its groups in any order, so a report can be outdated: <paramref name="reportedAt"/> is the index of its entry.
+    /// It is null for a replica that this site has just made, whose id the site needs for the operations that follow.
+    /// </remarks>
+    public void ReplicaMade(GroupId group, OperationState create, string atSite, string localId, string sameness = "", long? reportedAt = null)
     {
         // What a site made late belongs to the group that the replicant has moved to by now, if the site is of it.
         lock (Names.Gate)
         {
             if (Newest(group, create.Key) is not { } record) return;
+            var replaces = record.LocalIds.TryGetValue(atSite, out var known) && known != localId;
+            if (replaces && reportedAt is { } index && !_notes.CanBeNewer(group, index, atSite, record)) return;
             if ((record.CreatedBy == create.Makes || create.Method != "POST") && (record.Group == group || MayBeOf(record.Group, atSite, group, create.Key)))
                 Names.Write(ReplicantRecord.TableKey(record.Group, record.Key), With(record, atSite, localId, sameness), namesChange: atSite == site);
             else if (record.CreatedBy != create.Makes && atSite == site && !record.LocalIds.ContainsKey(site))

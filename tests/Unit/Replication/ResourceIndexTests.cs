@@ -104,6 +104,35 @@ public sealed class ResourceIndexTests
         Assert.Equal(["Site1=17", "Site2=24"], replicants.Find(made.Key)!.LocalIds.Select(one => $"{one.Key}={one.Value}"));
     }
 
+    // A site that has lost its data reads the logs in any order. The first log closes at entry 9; Site3 was left out and added again.
+    [Theory]
+    [InlineData("Site3", 5L, "new")]
+    [InlineData("Site3", 12L, "new")]
+    [InlineData("Site2", 5L, "new")]
+    [InlineData("Site2", 12L, "reported")]
+    [InlineData("Site3", null, "reported")]
+    public void A_report_from_an_earlier_group_replaces_an_id_only_if_it_can_be_newer(string site, long? reportedAt, string expected)
+    {
+        ImmutableArray<string> all = ["Site1", "Site2", "Site3", "Site4"], three = all[..3], two = all[..2];
+        var (first, second, third) = (GroupId.Of(all.AsSpan()), GroupId.Of(three.AsSpan()), GroupId.Of(two.AsSpan()));
+        var made = StateOf(1, "POST", "/v1/things");
+        var replicants = new ResourceIndex("Site1", ProfileSet.Combine([], out _), new MemoryReplicantTable(), group => group == first ? all : three);
+        replicants.Made(first, made, "Site1", "17");
+        var record = replicants.Find(first, made.Key)!;
+        replicants.Opened(second, record with { Group = second, Moves = 3, LocalIds = record.LocalIds.SetItem(site, "new") }, first);
+        replicants.Marked(second, new ReplicantMoves(made.Key,
+        [
+            new MoveMark(2, MoveMarkKind.Opened, new OperationId(7), first, all, 9),
+            new MoveMark(3, MoveMarkKind.Closed, new OperationId(8), third, two, 0),
+            new MoveMark(5, MoveMarkKind.Opened, new OperationId(9), third, two, 3),
+        ]));
+        if (reportedAt > 9) replicants.Marked(first, new ReplicantMoves(made.Key, [new MoveMark(9, MoveMarkKind.Closed, new OperationId(7), second, three, 0)]));
+
+        replicants.ReplicaMade(first, made, site, "reported", reportedAt: reportedAt);
+
+        Assert.Equal(expected, replicants.Find(made.Key)!.LocalIds[site]);
+    }
+
     // After a start, one group's entries may be applied before older ones of another.
     [Fact]
     public void What_was_made_anew_keeps_its_name_while_it_is_heard_again_that_the_one_before_had_moved()
