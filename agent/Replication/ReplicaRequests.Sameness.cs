@@ -16,7 +16,7 @@ internal sealed partial class ReplicaRequests
 
     /// <summary>Whether the request itself can say of which replica it is, so that the service refuses it for another one.</summary>
     public bool CanGuard(ExecutionTask task, string sameness) =>
-        task.Operation.BodyHash.IsEmpty && (!task.Operation.HasBody || !task.Operation.Body.IsEmpty) && Guarded(task with { Guard = sameness }, task.Operation.Body) is not null;
+        task.Operation.BodyHash.IsEmpty && (task.Operation.BodySize == 0 || !task.Operation.Body.IsEmpty) && Guarded(task with { Guard = sameness }, task.Operation.Body) is not null;
 
     private ReadOnlyMemory<byte>? Guarded(ExecutionTask task, ReadOnlyMemory<byte> body)
     {
@@ -26,9 +26,9 @@ internal sealed partial class ReplicaRequests
             : null;
     }
 
-    // A DELETE that had no body gets one.
-    private static ReadOnlyMemory<byte> WithMediaType(ReadOnlyMemory<byte> fields) =>
-        FieldText.ValueOf(fields.Span, "Content-Type").Length > 0 ? fields : (byte[])[.. fields.Span, .. "Content-Type: application/json\r\n"u8];
+    // A DELETE without content gets JSON, whatever type its client named.
+    private static ReadOnlyMemory<byte> WithMediaType(Operation operation, ReadOnlyMemory<byte> fields) =>
+        !operation.Body.IsEmpty && MediaTypeOf(operation).Length > 0 ? fields : FieldText.With(fields.Span, "Content-Type", "application/json");
 
     /// <summary>
     /// Whether something that is there is what a create has made: it is not older than that, and nowhere says something else. Null when

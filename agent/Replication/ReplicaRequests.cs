@@ -67,7 +67,7 @@ internal sealed partial class ReplicaRequests(string site, ProfileSet profiles, 
             : task.Decides ? ToLocal(operation, operation.Body)
             : Fitted(operation, replica) is { } fitted ? ToLocal(operation, fitted)
             : WithHandedOn(task, WithOwners(operation, ForFollower(operation, withPreferred: !task.IsLeftToSite), replica));
-        if (Guarded(task, body) is { } guarded) (body, send) = (guarded, send with { Fields = WithMediaType(send.Fields) });
+        if (Guarded(task, body) is { } guarded) (body, send) = (guarded, send with { Fields = WithMediaType(operation, send.Fields) });
         else if (!operation.HasBody) return (send, null);
         return (send with { Body = new MemoryBody(body), BodySize = body.Length }, null);
     }

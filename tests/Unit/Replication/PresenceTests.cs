@@ -80,6 +80,19 @@ public sealed class PresenceTests : IDisposable
         Assert.Equal(isSame ? 1 : 2, _thing.Asked.Count);
     }
 
+    // Many clients send a DELETE with Content-Length: 0.
+    [Theory]
+    [InlineData("", true)]
+    [InlineData("Content-Type: application/json\r\n", false)]
+    [InlineData("content-type: application/x-www-form-urlencoded\r\nAccept: */*\r\n", false)]
+    public async Task A_delete_with_an_empty_body_says_of_which_replica_it_is(string headers, bool decides)
+    {
+        var operation = Change("maps", "DELETE", "") with { HasBody = true, Fields = Encoding.ASCII.GetBytes(headers) };
+        Assert.Equal(VerdictKind.Done, (await _bench.CarryOutAsync(TaskOf(operation, decides, "u1"))).Kind);
+        Assert.Equal("u1", JsonNode.Parse(Assert.Single(_thing.Asked).Body)!["preconditions"]!["uid"]!.ToString());
+        Assert.Equal("application/json", _thing.ContentType);
+    }
+
     [Theory]
     [InlineData("f1", true)]
     [InlineData("f2", false)]
@@ -146,10 +159,13 @@ public sealed class PresenceTests : IDisposable
 
         public List<(string Method, string Body)> Asked { get; } = [];
 
+        public string ContentType { get; private set; } = "";
+
         public async Task<ServiceReply> SendAsync(ServiceSend send, CancellationToken cancellation)
         {
             var body = send.Body is null ? "" : Encoding.UTF8.GetString((await send.Body.ReadAsync()).Span);
             Asked.Add((send.Method, body));
+            ContentType = FieldText.ValueOf(send.Fields.Span, "Content-Type");
             var said = body.Length > 0 ? JsonNode.Parse(body)! : null;
             if (send.Method == "POST") return Answered(409, "{}");
             if (!IsThere && send.Method != "PUT") return Answered(404, "{}");
