@@ -28,6 +28,8 @@ internal static class Person
             {
                 foreach (var (runner, state) in OpenAt(site))
                 {
+                    // Resolving one takes time, in which the next can finish and leave the log.
+                    if (!OpenAt(site).Any(open => open.State.Id == state.Id)) continue;
                     if (state.Key.Service == Depots.Service) await ResolveAsync(world, world.Depots!, site, runner, state);
                     else if (state.Key.Service == Farms.Service) await ResolveAsync(world, world.Farms!, site, runner, state);
                     else if (state.StepAt(site.Name) == SiteStep.InDoubt) await ResolveAsync(world, site, runner, state);
