@@ -26,6 +26,7 @@ internal sealed class GroupNode(GroupSite site, GroupMembers members, GroupLog l
     // Held while the node is started or stopped.
     private readonly SemaphoreSlim _lifecycle = new(1, 1);
     private RaftNode? _node;
+    private ImmutableArray<string> _startedWith = [];
     private Channel<byte>? _pumpSignal;
     private string _failure = "";
     private long _lastUse;
@@ -134,8 +135,17 @@ internal sealed class GroupNode(GroupSite site, GroupMembers members, GroupLog l
         }
     }
 
-    /// <summary>The voters are others than the node was started with.</summary>
-    public async Task RestartAsync(RaftNode node)
+    /// <summary>The voters have changed: a node that has others is started anew.</summary>
+    public async Task FollowVotersAsync()
+    {
+        // A node that is starting may have read the voters before the change.
+        await _lifecycle.WaitAsync();
+        var outdated = _startedWith.SequenceEqual(_members.Record.Voters) ? null : _node;
+        _lifecycle.Release();
+        if (outdated is not null) await RestartAsync(outdated);
+    }
+
+    private async Task RestartAsync(RaftNode node)
     {
         var campaigns = node.IsLeader;
         await StopAsync(node);
@@ -211,7 +221,7 @@ internal sealed class GroupNode(GroupSite site, GroupMembers members, GroupLog l
 
     private async ValueTask<RaftNode> StartNodeAsync(bool campaigns, CancellationToken cancellation)
     {
-        ImmutableArray<string> voters = _members.IsAlone ? [_site.Name] : _members.Record.Voters;
+        var voters = _startedWith = _members.IsAlone ? [_site.Name] : _members.Record.Voters;
         if (voters.Length == 1) await CampaignAloneAsync();
         RaftNode? started = null;
         var settings = new RaftSettings { ElectionTimeout = CampaignTime, Standby = !_members.MayCampaign };

@@ -29,7 +29,7 @@ internal sealed class RosterChanges(GroupSite site, GroupMembers members, GroupN
         var before = _members.Record;
         _members.Adopt(record);
         if (record.Since != before.Since) _applier.Forgot(record.Index);
-        if (_node.Current is { } node && !before.Voters.SequenceEqual(record.Voters)) _ = Task.Run(() => _node.RestartAsync(node));
+        if (!before.Voters.SequenceEqual(record.Voters)) _ = Task.Run(_node.FollowVotersAsync);
     }
 
     /// <summary>A change is applied: it is committed, and counts from here on.</summary>

@@ -26,6 +26,9 @@ public sealed class MemoryNetwork
     /// <summary>Told of each message that is sent: from where, to where, and its header.</summary>
     internal Action<string, string, GroupFrame>? Sent { get; set; }
 
+    /// <summary>Told whenever a host looks at a link, on the thread that looks.</summary>
+    internal Action? Looked { get; set; }
+
     /// <summary>Messages delivered.</summary>
     public long Delivered { get; private set; }
 
@@ -101,6 +104,7 @@ public sealed class MemoryNetwork
 
         public GroupPeer? Peer(string peer)
         {
+            network.Looked?.Invoke();
             var isUp = network.IsUp(site, peer);
             return new GroupPeer(isUp, network._transports.TryGetValue(peer, out var there) && isUp ? there.Incarnation : "", network.RoundTrips.TryGetValue(peer, out var roundTrip) ? roundTrip : null)
             {

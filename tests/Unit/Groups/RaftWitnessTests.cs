@@ -70,8 +70,10 @@ public sealed class RaftWitnessTests
     }
 
     // Of two sites the one that is left decides alone. Here it does not know yet that there are three by now.
-    [Fact]
-    public async Task What_one_site_commits_with_a_new_witness_is_not_lost_with_its_disk()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task What_one_site_commits_with_a_new_witness_is_not_lost_with_its_disk(bool hearsWhileWaking)
     {
         await using var cluster = new RaftCluster(8);
         var group = await cluster.FoundAsync("A", "B");
@@ -98,11 +100,28 @@ public sealed class RaftWitnessTests
         cluster.Network.Cut("A", "B", false);
         await Task.Delay(TimeSpan.FromSeconds(1));
         Assert.Equal(["one"], cluster.Machine("B", id).Entries);
+        if (hearsWhileWaking) await HearOfWitnessWhileWakingAsync(cluster, (ReplicaGroup)there);
         cluster.Network.Cut("B", "W", false);
         await cluster.InsistAsync(() => there, "three");
         // On a busy machine leaders are lost, and the group may fall asleep before A has all: whoever uses it wakes it.
         for (var i = 0; i < 1000 && !(cluster.Host("A").Find(id) is not null && cluster.Machine("A", id).Entries.Contains("three")); i++) await cluster.InsistAsync(() => there, "more");
         foreach (var site in new[] { "A", "B" }) Assert.Equal(["one", "two", "three"], cluster.Machine(site, id).Entries.Distinct().Take(3));
+    }
+
+    // A node that starts reads its voters, and then looks at their links for its election time.
+    private static async Task HearOfWitnessWhileWakingAsync(RaftCluster cluster, ReplicaGroup group)
+    {
+        await group.Node.StopAsync();
+        var waking = Environment.CurrentManagedThreadId;
+        cluster.Network.Looked = () =>
+        {
+            if (Environment.CurrentManagedThreadId != waking) return;
+            cluster.Network.Looked = null;
+            cluster.Network.Cut("B", "W", false);
+            Assert.True(SpinWait.SpinUntil(() => group.Record.Voters.Length == 3, TimeSpan.FromSeconds(30)), "B has not heard of the witness");
+        };
+        await group.Node.WakeAsync(campaigns: true, default);
+        cluster.Network.Looked = null;
     }
 
     private static RaftCluster Forgetful() => new(6)
