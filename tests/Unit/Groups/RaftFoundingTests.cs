@@ -42,16 +42,17 @@ public sealed class RaftFoundingTests : IAsyncLifetime
     [Fact]
     public async Task What_a_site_has_committed_with_the_witness_is_not_founded_away_when_it_has_lost_its_data()
     {
-        // A accepts what B has begun, and B is never told.
-        _cluster.Network.Sent = (from, to, frame) => ThrowIf(frame.Kind == GroupFrameKind.Reply && (from, to) == ("A", "B"));
+        // A accepts what B has begun, and B is never told: neither by A's reply, nor when the sites meet after their start.
+        _cluster.Network.Sent = (from, to, frame) => ThrowIf(to == "B" && (frame.Kind, from) is (GroupFrameKind.Reply, "A") or (GroupFrameKind.Found, _));
         var founding = FoundAsync("B", "W");
         await _cluster.UntilAsync(() => _cluster.Host("A").Groups.Any(), "A accepts");
         _cluster.Network.Cut("A", "B", true);
         Assert.Equal(GroupError.NotFounded, (await Assert.ThrowsAsync<GroupException>(() => founding)).Error);
+        _cluster.Network.Cut("B", "W", true);
         _cluster.Network.Sent = null;
         var there = _cluster.Host("A").Groups.Single();
-        _cluster.Network.Cut("B", "W", true);
         await _cluster.InsistAsync(() => there, "one");
+        Assert.Empty(_cluster.Host("B").Groups);
         await _cluster.CrashAsync("A");
         _cluster.Wipe("A");
         _cluster.Network.CutOff("W", true);
