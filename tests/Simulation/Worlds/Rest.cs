@@ -17,7 +17,9 @@ internal static class Rest
     private static GroupProgress ProgressOf(GroupRunner runner)
     {
         var status = runner.Group!.Status;
-        return runner.Look(state => new GroupProgress(status.LastIndex, status.AppliedIndex, state.OpenCount, state.Moving.Count()));
+
+        // A replicant that waits for an earlier group is released with the next tick.
+        return runner.Look(state => new GroupProgress(status.LastIndex, status.AppliedIndex, state.OpenCount, state.Moving.Count() + state.Held.Length));
     }
 
     /// <summary>Writes into the history what the sites hold, and tells what is wrong beyond what a history shows.</summary>
