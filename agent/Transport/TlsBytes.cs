@@ -11,15 +11,36 @@ internal sealed class TlsBytes(ByteTransport transport) : Stream
 {
     private volatile bool _shaken;
 
+    /// <summary>
+    /// Held by a read except while it waits for bytes, and while close_notify is made: <c>SslStream.ShutdownAsync</c> takes no lock, and
+    /// breaks the session when a record is being decrypted.
+    /// </summary>
+    public SemaphoreSlim Session { get; } = new(1, 1);
+
     /// <summary>Hands are shaken: from now on what comes is only decrypted.</summary>
     public void EndHandshake() => _shaken = true;
 
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
-        var received = await transport.ReceiveAsync(buffer);
-        if (!_shaken) await Task.Yield();
-        else if (received == 0 && buffer.Length > 0) throw new IOException("the connection ended within its TLS session");
-        return received;
+        int received;
+        if (!_shaken)
+        {
+            received = await transport.ReceiveAsync(buffer);
+            await Task.Yield();
+            return received;
+        }
+
+        Session.Release();
+        try
+        {
+            received = await transport.ReceiveAsync(buffer);
+        }
+        finally
+        {
+            await Session.WaitAsync(CancellationToken.None);
+        }
+
+        return received > 0 || buffer.Length == 0 ? received : throw new IOException("the connection ended within its TLS session");
     }
 
     public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>

@@ -12,9 +12,11 @@ internal sealed class TlsTransport : ByteTransport
 {
     private readonly ByteTransport _transport;
     private readonly SslStream _stream;
+    private readonly TlsBytes _bytes;
 
-    private TlsTransport(ByteTransport transport, SslStream stream)
+    private TlsTransport(ByteTransport transport, SslStream stream, TlsBytes bytes)
     {
+        _bytes = bytes;
         _transport = transport;
         _stream = stream;
         PeerUser = stream.RemoteCertificate is X509Certificate2 certificate ? CertificateUser.Of(certificate) : null;
@@ -60,7 +62,7 @@ internal sealed class TlsTransport : ByteTransport
             }
 
             bytes.EndHandshake();
-            return new TlsTransport(transport, stream);
+            return new TlsTransport(transport, stream, bytes);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
@@ -81,6 +83,7 @@ internal sealed class TlsTransport : ByteTransport
     [AsyncMethodBuilder(typeof(ReusedMethodBuilder<>))]
     public override async ValueTask<int> ReceiveAsync(Memory<byte> buffer)
     {
+        await _bytes.Session.WaitAsync();
         try
         {
             return await _stream.ReadAsync(buffer);
@@ -88,6 +91,10 @@ internal sealed class TlsTransport : ByteTransport
         catch (Exception e) when (e is not (IOException or OutOfMemoryException))
         {
             throw Aborted(e);
+        }
+        finally
+        {
+            _bytes.Session.Release();
         }
     }
 
@@ -109,7 +116,19 @@ internal sealed class TlsTransport : ByteTransport
         try
         {
             // close_notify first: without it the end could be an attacker's.
-            await _stream.ShutdownAsync();
+            Task sending;
+            await _bytes.Session.WaitAsync();
+            try
+            {
+                sending = _stream.ShutdownAsync();
+            }
+            finally
+            {
+                _bytes.Session.Release();
+            }
+
+            // Reading goes on while the peer has no room for it.
+            await sending;
             await _transport.EndSendAsync();
         }
         catch (Exception e) when (e is not (IOException or OutOfMemoryException))
@@ -125,6 +144,7 @@ internal sealed class TlsTransport : ByteTransport
     protected override void Dispose(bool disposing)
     {
         _stream.Dispose();
+        _bytes.Dispose();
         _transport.Dispose();
     }
 }

@@ -51,6 +51,35 @@ public sealed class TlsOverMemoryChannelTests(TestAuthority authority) : Channel
         var (left, right) = MemoryTransport.TransportPair();
         return await TlsPair.OverAsync(left, right, authority);
     }
+
+    // The alert that ends the output is made by the same OpenSSL session that decrypts the input on another thread.
+    [Fact]
+    public async Task Ending_the_output_while_input_is_decrypted_loses_nothing()
+    {
+        var body = Bytes.Make(300_000, seed: 4);
+        for (var round = 0; round < 200; round++)
+        {
+            var (there, back) = MemoryTransport.TransportPair(capacity: 2 * body.Length);
+            var pair = await TlsPair.OverAsync(there, back, authority);
+            await using Channel left = pair.Left, right = pair.Right;
+            await left.Output.WriteAsync(body);
+            await left.CompleteOutputAsync();
+            using var both = new Barrier(2);
+            var reading = Task.Run(() =>
+            {
+                both.SignalAndWait();
+                return Bytes.ReadAllAsync(right);
+            });
+            await Task.Run(async () =>
+            {
+                both.SignalAndWait();
+                Thread.SpinWait(round * 10);
+                await right.CompleteOutputAsync();
+            });
+            Bytes.AssertSame(body, await reading);
+            Assert.Empty(await Bytes.ReadAllAsync(left));
+        }
+    }
 }
 
 /// <summary>Two ends of one TLS session.</summary>
