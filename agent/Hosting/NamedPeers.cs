@@ -37,7 +37,7 @@ internal sealed class NamedPeers
     public ImmutableArray<MeshPeer> Taken => _applied.Taken;
 
     /// <summary>The warning for a site of CHEOPS_PEERS that has joined by invitation.</summary>
-    public static string IsInvited(string site) => $"{site} is an invited site, and linked only with proof of its name: take it out of CHEOPS_PEERS, where it counts no more";
+    public static string InvitedWarning(string site) => $"{site} is an invited site, and linked only with proof of its name: take it out of CHEOPS_PEERS, where it counts no more";
 
     /// <summary>Whether a new link of a site needs no proof.</summary>
     public bool Takes(string site) => _wanted.Names.Contains(site);
@@ -100,7 +100,7 @@ internal sealed class NamedPeers
             }
             else if (state?.Other(site) is not null)
             {
-                choice.Lines.Add(IsInvited(site));
+                choice.Lines.Add(InvitedWarning(site));
             }
             else
             {

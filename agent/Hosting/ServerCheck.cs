@@ -32,7 +32,7 @@ internal static class ServerCheck
         var membership = MembershipOf(settings, mistakes);
         List<string> invited = [.. membership?.Others.Select(other => other.Site) ?? []];
         mistakes.AddRange(settings.Mesh.Peers.Select(peer => peer.Site).Intersect(invited)
-            .Select(site => new SettingMistake(Variables.Peers, NamedPeers.IsInvited(site)) { IsWarning = true }));
+            .Select(site => new SettingMistake(Variables.Peers, NamedPeers.InvitedWarning(site)) { IsWarning = true }));
         if (Programs.Find(settings.Mesh.NatsServer, searchPath) is not { } program)
         {
             if (membership is not null) mistakes.Add(new SettingMistake(Variables.NatsServer, SiteMesh.Missing(settings, searchPath)!));
