@@ -220,7 +220,8 @@ internal sealed class ReplicaGroup : IReplicaGroup
         // Whoever asks lacks entries that this site has: it cannot win, but this one may.
         var lacks = question.C < term || (question.C == term && question.B < index);
         var node = await _node.WakeAsync(campaigns: lacks, _site.Closing);
-        var result = await node.TakePreVoteAsync(_node.IdOf(from), question, _site.Closing);
+        // DotNext refuses a pre-vote for an earlier term, and the asker learns no term from the refusal. The vote that follows tells it.
+        var result = await node.TakePreVoteAsync(_node.IdOf(from), question with { A = Math.Max(question.A, _log.Term) }, _site.Closing);
         await _members.ReplyAsync(from, question, result.Term, (long)result.Value);
     }
 

@@ -49,6 +49,29 @@ public sealed class RaftElectionTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Two_elect_a_leader_although_one_has_the_longer_log_and_the_other_a_much_later_term()
+    {
+        _cluster.Options = _cluster.Options with { ElectionTimeMin = TimeSpan.FromMilliseconds(300) };
+        var group = await _cluster.FoundAsync("A", "B", "C");
+        var id = group.Founding.Id;
+        await _cluster.InsistAsync(() => group, "one");
+        var behind = (ReplicaGroup)await _cluster.FindAsync("B", id);
+        await _cluster.UntilAsync(() => _cluster.Machine("B", id).Entries.Contains("one"), "B follows");
+        _cluster.CutOff("B", true);
+        await _cluster.InsistAsync(() => group, "two");
+        await _cluster.CrashAsync("C");
+        await _cluster.UntilAsync(() => group.Status.Leader is null && behind.Status.Leader is null, "nobody leads");
+
+        // As after campaigns that nobody won.
+        await behind.Node.StopAsync();
+        await behind.Log.VoteAsync(group.Status.Term + 10, null);
+        _cluster.CutOff("B", false);
+
+        await _cluster.InsistAsync(() => group, "three");
+        await _cluster.UntilAsync(() => _cluster.Machine("B", id).Entries.Distinct().SequenceEqual(["one", "two", "three"]), "B catches up");
+    }
+
+    [Fact]
     public async Task Of_two_that_ask_each_other_for_their_votes_at_once_one_stands()
     {
         // A site rightly asks again when it gets no answer in a quarter of this time. A busy machine must not be the reason.
