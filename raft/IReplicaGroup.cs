@@ -249,7 +249,7 @@ public delegate void GroupMessageHandler(string site, ReadOnlySpan<byte> message
 /// <summary>What the mesh knows of a site.</summary>
 /// <param name="IsUp">Whether it was heard from within its bound.</param>
 /// <param name="Incarnation">The random name of its durable data; empty when it was not heard.</param>
-/// <param name="RoundTrip">Smoothed round-trip time; null when not measured.</param>
+/// <param name="RoundTrip">Round-trip time; null when not measured.</param>
 public sealed record GroupPeer(bool IsUp, string Incarnation, TimeSpan? RoundTrip)
 {
     /// <summary>Whether it is known to be gone, and not merely not heard from yet.</summary>

@@ -14,7 +14,7 @@ internal static class SiteMetrics
         metrics.Metric("cheops_link_heard_seconds", MetricKind.Gauge, "Seconds since the site was last heard from; none when it never was.");
         foreach (var site in others.Where(site => site.HeardAt is not null))
             metrics.Sample(Math.Max(0, (now - site.HeardAt!.Value).TotalSeconds), new MetricLabel("cheops_peer", site.Name));
-        metrics.Metric("cheops_link_round_trip_seconds", MetricKind.Gauge, "Smoothed round-trip time of the link, as last measured.");
+        metrics.Metric("cheops_link_round_trip_seconds", MetricKind.Gauge, "Round-trip time of the link: the median of its last heartbeats.");
         foreach (var site in others.Where(site => site.RoundTrip is not null))
             metrics.Sample(site.RoundTrip!.Value.TotalSeconds, new MetricLabel("cheops_peer", site.Name));
     }

@@ -107,7 +107,7 @@ public sealed record SiteStatus
     /// <summary>When the site was last heard from; null for never.</summary>
     public DateTimeOffset? HeardAt { get; init; }
 
-    /// <summary>Smoothed round-trip time; null when not measured. Zero for this site.</summary>
+    /// <summary>Round-trip time, as the median of the last heartbeats; null when not measured. Zero for this site.</summary>
     public TimeSpan? RoundTrip { get; init; }
 
     /// <summary>When <see cref="RoundTrip"/> was last updated.</summary>

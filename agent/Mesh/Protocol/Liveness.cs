@@ -52,6 +52,7 @@ internal sealed class Liveness(uint session, BeatSchedule beats)
 
     private readonly long[] _sentUs = new long[64];
     private readonly PeerClock _clock = new();
+    private readonly RoundTripFilter _roundTrip = new();
     private ulong _beat;
     private ulong _peerBeat;
     private uint _formerSession;
@@ -87,8 +88,8 @@ internal sealed class Liveness(uint session, BeatSchedule beats)
     /// <summary>When it was last heard; -1 for never.</summary>
     public long HeardUs { get; private set; } = -1;
 
-    /// <summary>Smoothed round-trip time; -1 when not measured.</summary>
-    public long RoundTripUs { get; private set; } = -1;
+    /// <inheritdoc cref="RoundTripFilter.MedianUs"/>
+    public long RoundTripUs => _roundTrip.MedianUs;
 
     /// <summary>When it was measured.</summary>
     public long RoundTripAtUs { get; private set; }
@@ -284,9 +285,7 @@ internal sealed class Liveness(uint session, BeatSchedule beats)
         _echoedUs = Math.Max(_echoedUs, sentUs);
         var sample = now - sentUs - (long)Math.Min(heldUs, int.MaxValue);
         if (sample < 0) return;
-
-        // RFC 6298's smoothing: an eighth of each new sample.
-        RoundTripUs = RoundTripUs < 0 ? sample : (RoundTripUs * 7 + sample) / 8;
+        _roundTrip.Add(sample, now);
         RoundTripAtUs = now;
     }
 

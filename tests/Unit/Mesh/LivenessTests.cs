@@ -28,6 +28,40 @@ public sealed class LivenessTests
         });
     }
 
+    [Theory]
+    [InlineData(700)]
+    [InlineData(2_000)]
+    [InlineData(4_500)]
+    [InlineData(20_000)]
+    public void A_stall_leaves_the_round_trip_as_it_was_and_a_slower_line_changes_it(int stallMs)
+    {
+        var mesh = new SimulatedMesh(stallMs, "Site1", "Site2");
+        mesh.Simulator.Run(async () =>
+        {
+            await mesh.TwoUpAsync();
+            await mesh.Simulator.Wait(TimeSpan.FromSeconds(10));
+
+            // All that is sent during the stall arrives at its end.
+            for (var leftMs = stallMs; leftMs > 0; leftMs -= 10) await DelayAsync(leftMs, forMs: 10);
+            for (var i = 0; i < 1_000; i++)
+            {
+                await DelayAsync(1, forMs: 10);
+                Assert.InRange(RoundTripMs(), 1, 4);
+            }
+
+            await DelayAsync(300, forMs: 7_000);
+            Assert.InRange(RoundTripMs(), 600, 604);
+        });
+
+        double RoundTripMs() => mesh.Status("Site1", "Site2").RoundTrip!.Value.TotalMilliseconds;
+
+        Task DelayAsync(int delayMs, int forMs)
+        {
+            mesh.Links.Way("Site1", "Site2").Delay = mesh.Links.Way("Site2", "Site1").Delay = TimeSpan.FromMilliseconds(delayMs);
+            return mesh.Simulator.Wait(TimeSpan.FromMilliseconds(forMs));
+        }
+    }
+
     /// <summary>One end of a link, and agents that all have the name of the other one.</summary>
     private sealed class OneName
     {
