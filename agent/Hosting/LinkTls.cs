@@ -16,6 +16,8 @@ internal static class LinkTls
     {
         try
         {
+            // Not on the socket thread: this reads files, and the machine's trust store at its first call.
+            await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding | ConfigureAwaitOptions.ContinueOnCapturedContext);
             var (own, authorities, name) = await identify();
             if (calls) return await TlsTransport.DialAsync(bytes, TlsOptions.ForClient(name, authorities, own), cancellation);
 

@@ -83,7 +83,6 @@ internal sealed class MemberTalk(MembersParts parts, KeptMembership kept, Cancel
             using var certificate = SiteAuthority.Pair(given.Control, state.LinkKey);
             await using var call = await LeafCall.ConnectAsync(at.Host, at.Port, certificate, authority => SiteEntry.KeyOf(authority) == other.Key, both.Token);
             var answer = await call.AskAsync(JoinTalk.Sites, default, both.Token);
-            await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding | ConfigureAwaitOptions.ContinueOnCapturedContext);
             if (JoinTalk.ReadWelcome(answer, out _) is { } told) News.Learn(told.Catalog);
         }
         catch (LeafException e) when (e.Failure == LeafFailure.NoAgent && kept.IsShutOut(state, other))

@@ -218,9 +218,6 @@ internal sealed partial class Members
         try
         {
             var entered = await Joining.EnterAsync(_kept.State ?? state, line, _parts.Time, _parts.Warn, cancellation);
-
-            // Not on the thread that reads from sockets.
-            await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding | ConfigureAwaitOptions.ContinueOnCapturedContext);
             _kept.Change(now => now.WithOwn(entered.Own).Learn(entered.Catalog) with { EnteredBy = entered.EnteredBy, Certificates = entered.Certificates });
         }
         finally

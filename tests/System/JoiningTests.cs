@@ -28,8 +28,8 @@ public sealed class JoiningTests
         async Task ShareAsync()
         {
             await Task.WhenAll(first.SeesAsync("Site2", "up"), second.SeesAsync("Site1", "up"));
-            Assert.Equal("Site2", (await Client.GetAsync(first.Of(ApiSites.Service), "/", "Site2")).Body);
-            Assert.Equal("Site1", (await Client.GetAsync(second.Of(ApiSites.Service), "/", "Site1")).Body);
+            await ReachesAsync(first, "Site2");
+            await ReachesAsync(second, "Site1");
         }
     }
 
@@ -46,6 +46,40 @@ public sealed class JoiningTests
         Daemon.Signal(first.NatsServer(), Daemon.SigKill);
         (await second.CheopsAsync("join", line)).Succeeded();
         await Task.WhenAll(first.SeesAsync("Site2", "up"), second.SeesAsync("Site1", "up"));
+    }
+
+    // The inviter's first handshake tests whether the newcomer is reached. A lease on the trust store blocks whoever opens that file.
+    [Fact]
+    public async Task A_new_link_works_while_a_handshake_loads_the_trust_store_of_the_machine()
+    {
+        const string Lease = """
+            import fcntl, signal, sys, time
+            signal.signal(signal.SIGIO, lambda *_: print("opened", flush=True))
+            store = open(sys.argv[1], "w")
+            fcntl.fcntl(store, fcntl.F_SETLEASE, fcntl.F_WRLCK)
+            print("leased", flush=True)
+            time.sleep(600)
+            """;
+        await using var first = new Site("Site1", Places.NewAddress());
+        await using var second = new Site("Site2", Places.NewAddress());
+        var store = first.Surroundings["SSL_CERT_FILE"] = Path.Combine(first.Directory, "trusted");
+        await using var firstService = await StartAsync(first);
+        await using var secondService = await StartAsync(second);
+        var line = (await first.CheopsAsync("invite", "Site2")).Succeeded().Output.TrimEnd('\n');
+        await using var lease = Daemon.Start(["python3", "-c", Lease, store], new Dictionary<string, string>());
+        await Wait.UntilAsync("the lease is taken", () => lease.Log.Contains("leased", StringComparison.Ordinal), more: () => lease.Log);
+
+        (await second.CheopsAsync("join", line)).Succeeded();
+        await Wait.UntilAsync("Site1 opens the trust store", () => lease.Log.Contains("opened", StringComparison.Ordinal), more: () => first.Log);
+
+        await Task.WhenAll(first.SeesAsync("Site2", "up"), second.SeesAsync("Site1", "up"));
+        await ReachesAsync(first, "Site2");
+    }
+
+    private static async Task ReachesAsync(Site site, string other)
+    {
+        var body = (await Client.GetAsync(site.Of(ApiSites.Service), "/", other)).Body;
+        Assert.True(body == other, $"{body}\n{site.Log}");
     }
 
     private static async Task<RestService> StartAsync(Site site)

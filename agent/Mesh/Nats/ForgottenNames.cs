@@ -49,16 +49,17 @@ internal sealed class ForgottenNames(Func<IPEndPoint, string, Task<bool>> shows)
         try
         {
             await socket.ConnectAsync(address, end.Token);
+            await using var stream = new OffloadingStream(socket.Client);
 
             // One line comes in the clear, and nothing behind it.
             var info = new byte[InfoLengthMax];
             for (var length = 0; length == 0 || info[length - 1] != '\n';)
             {
-                if (await socket.GetStream().ReadAsync(info.AsMemory(length), end.Token) is not (> 0 and var read)) return false;
+                if (await stream.ReadAsync(info.AsMemory(length), end.Token) is not (> 0 and var read)) return false;
                 length += read;
             }
 
-            await using var tls = new SslStream(socket.GetStream());
+            await using var tls = new SslStream(stream);
             var options = new SslClientAuthenticationOptions
             {
                 TargetHost = name,

@@ -53,7 +53,7 @@ internal sealed class LeafCall : IAsyncDisposable
     private int _end;
     private int _questions;
 
-    private LeafCall(TcpClient socket, string address) => (_socket, _address, _stream) = (socket, address, socket.GetStream());
+    private LeafCall(TcpClient socket, string address) => (_socket, _address, _stream) = (socket, address, new OffloadingStream(socket.Client));
 
     /// <summary>Connects.</summary>
     /// <param name="host">The host.</param>
