@@ -53,7 +53,7 @@ internal sealed class LeafCall : IAsyncDisposable
     private int _end;
     private int _questions;
 
-    private LeafCall(TcpClient socket, string address) => (_socket, _address, _stream) = (socket, address, new OffloadingStream(socket.Client));
+    private LeafCall(TcpClient socket, Stream stream, string address) => (_socket, _stream, _address) = (socket, stream, address);
 
     /// <summary>Connects.</summary>
     /// <param name="host">The host.</param>
@@ -73,8 +73,7 @@ internal sealed class LeafCall : IAsyncDisposable
         var address = $"{host}:{port}";
         try
         {
-            await socket.ConnectAsync(host, port, connecting.Token);
-            var call = new LeafCall(socket, address);
+            var call = new LeafCall(socket, await OffloadingStream.ConnectAsync(socket.Client, host, port, connecting.Token), address);
             await call.OpenAsync(certificate, isSite, opening.Token);
             return call;
         }

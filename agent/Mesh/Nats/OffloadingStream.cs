@@ -3,12 +3,30 @@ using System.Net.Sockets;
 namespace Cheops.Agent.Mesh.Nats;
 
 /// <summary>
-/// A stream over a socket whose reads complete on the thread pool. One thread polls the runtime's sockets, runs their completions and reads
+/// A stream over a socket that keeps its user on the thread pool. One thread polls the runtime's sockets, runs their completions and reads
 /// all heartbeats. A TLS handshake must not run there: the first one loads the machine's trust store, for seconds on a small or busy node.
 /// </summary>
-/// <param name="socket">The connected socket; it stays the caller's.</param>
-internal sealed class OffloadingStream(Socket socket) : NetworkStream(socket, ownsSocket: false)
+internal sealed class OffloadingStream : NetworkStream
 {
-    public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
-        await base.ReadAsync(buffer, cancellationToken).AsTask().ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+    private OffloadingStream(Socket socket)
+        : base(socket, ownsSocket: false)
+    {
+    }
+
+    /// <summary>Connects a socket, which stays the caller's.</summary>
+    public static async Task<OffloadingStream> ConnectAsync(Socket socket, string host, int port, CancellationToken cancellation)
+    {
+        await socket.ConnectAsync(host, port, cancellation);
+
+        // A yield in each read is not enough: the read may be complete before its caller awaits it, and the caller then stays on its thread.
+        await Task.Yield();
+        return new OffloadingStream(socket);
+    }
+
+    public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
+    {
+        var read = await base.ReadAsync(buffer, cancellationToken);
+        await Task.Yield();
+        return read;
+    }
 }
