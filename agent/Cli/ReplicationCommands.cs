@@ -287,7 +287,7 @@ internal static class ReplicationCommands
     private static async Task<int> ChangeAsync(Invocation invocation, string target, Func<string, string>? tell)
     {
         if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
-        var reply = await client.PostAsync(target);
+        var reply = await client.PostAsync(target, Bounds.OperationWaitMaxMs + Bounds.ApiTimeMaxMs);
         if (reply.Status is not (200 or 202)) return Fail(invocation, reply);
         await invocation.Out.WriteAsync(tell is null ? reply.Body : tell(reply.Body));
         return ExitCode.Ok;

@@ -15,8 +15,11 @@ namespace Cheops.Agent.Replication;
 /// <param name="time">The clock.</param>
 internal sealed class ReplicantCommands(string site, SiteReplication replication, TimeProvider time)
 {
-    // The command waits a little longer than this for its answer.
+    // A move and a division go on after this wait. The commands of released versions wait only a little longer for the response.
     private const int MoveWaitMs = Bounds.ApiTimeMaxMs - 1_000;
+
+    // Work that begins by reading from the services is given up at its bound, so it gets the time of a replicated change.
+    private CancellationTokenSource BoundWithServices() => new(TimeSpan.FromMilliseconds(Bounds.OperationWaitMaxMs), time);
 
     // POST …/replicants/{path or meta-id, percent-encoded}/sites?add=Site3[&taken=replace], or ?remove=Site3&replica=keep|delete, &service=…
     public async Task<ApiAnswer> MoveAsync(string name, ApiRequest request)
@@ -26,11 +29,10 @@ internal sealed class ReplicantCommands(string site, SiteReplication replication
         if ((added.Length == 0) == (removed.Length == 0) || replica is not ("keep" or "delete"))
             throw new MoveException(400, "say either add=SITE or remove=SITE, and with remove replica=keep or replica=delete");
         var (path, service) = (Uri.UnescapeDataString(name), request.Query.GetValueOrDefault("service", ""));
+        var taken = request.Query.GetValueOrDefault("taken", "") == "replace" ? WhenTaken.Replace : WhenTaken.TakeEqual;
         if (added.Length > 0)
         {
-            var taken = request.Query.GetValueOrDefault("taken", "") == "replace" ? WhenTaken.Replace : WhenTaken.TakeEqual;
-            using var adopting = new CancellationTokenSource(TimeSpan.FromMilliseconds(MoveWaitMs), time);
-            if (path.StartsWith('/') && TryFindReplicant(path, service) is not { LocalIds.IsEmpty: false }) return await AdoptAsync(path, service, added.Split(','), taken, adopting.Token);
+            if (path.StartsWith('/') && TryFindReplicant(path, service) is not { LocalIds.IsEmpty: false }) return await AdoptAsync(path, service, added.Split(','), taken);
             if (added.Contains(',', StringComparison.Ordinal)) throw new MoveException(422, $"{path} is a replicant already: add one site after the other");
         }
 
@@ -50,7 +52,7 @@ internal sealed class ReplicantCommands(string site, SiteReplication replication
             await from.Group!.BarrierAsync(bound.Token);
             if (from.Look(state => state.MoveOf(record.Key) is not null || state.LastMarkOf(record.Key) is { Kind: MoveMarkKind.Closed })) throw new MoveException(503, $"the sites of {record.Key} have just changed; try again");
             var isMissing = added.Length > 0 && !record.LocalIds.ContainsKey(added) && from.Look(state => !state.IsAwaited(record.Key, added));
-            return isMissing ? await MakeMissingAsync(from, record, added, request.Query.GetValueOrDefault("taken", "") == "replace" ? WhenTaken.Replace : WhenTaken.TakeEqual, bound.Token) : Moved(200, record.Key, now, "");
+            return isMissing ? await MakeMissingAsync(from, record, added, taken) : Moved(200, record.Key, now, "");
         }
 
         try
@@ -98,19 +100,21 @@ internal sealed class ReplicantCommands(string site, SiteReplication replication
     }
 
     // A site of the group that has no replica gets a copy of what this site has; what it has refused before is over then.
-    private async Task<ApiAnswer> MakeMissingAsync(GroupRunner runner, ReplicantRecord record, string at, WhenTaken taken, CancellationToken cancellation)
+    private async Task<ApiAnswer> MakeMissingAsync(GroupRunner runner, ReplicantRecord record, string at, WhenTaken taken)
     {
-        var result = await replication.RepairAsync(record, taken, cancellation);
+        using var bound = BoundWithServices();
+        var result = await replication.RepairAsync(record, taken, bound.Token);
         if (result.Problem is { } problem) throw new MoveException(problem.Status, problem.Detail);
         return Moved(202, record.Key, runner.Founding.Sites, $"{at} gets a copy of what {site} has");
     }
 
     // POST …/replicants/{path}/sites?add=Site2,Site3[&taken=replace], of a resource of this site that is no replicant yet.
-    private async Task<ApiAnswer> AdoptAsync(string path, string service, string[] added, WhenTaken taken, CancellationToken cancellation)
+    private async Task<ApiAnswer> AdoptAsync(string path, string service, string[] added, WhenTaken taken)
     {
         foreach (var one in added) CheckAdded(one);
         if (added.All(one => one == site)) throw new MoveException(422, $"name another site than {site}, which has it");
-        var result = await replication.AdoptAsync(path, service, added, taken, cancellation)
+        using var bound = BoundWithServices();
+        var result = await replication.AdoptAsync(path, service, added, taken, bound.Token)
             ?? throw new MoveException(404, $"{site} knows no replicant {path}, and has no such resource of its own");
         if (result.Problem is { } problem) throw new MoveException(problem.Status, problem.Detail);
         return Moved(200, result.Record!.Key, [.. added.Append(site).Distinct().Order(StringComparer.Ordinal)], result.Behind);
@@ -120,7 +124,7 @@ internal sealed class ReplicantCommands(string site, SiteReplication replication
     public async Task<ApiAnswer> RepairAsync(string name, ApiRequest request)
     {
         var record = FindReplicant(Uri.UnescapeDataString(name), request.Query.GetValueOrDefault("service", ""));
-        using var bound = new CancellationTokenSource(TimeSpan.FromMilliseconds(MoveWaitMs), time);
+        using var bound = BoundWithServices();
         var result = await replication.RepairAsync(record, WhenTaken.TakeEqual, bound.Token);
         if (result.Problem is { } problem) throw new MoveException(problem.Status, problem.Detail);
         if (result.Record is null) throw new MoveException(404, $"{site} has no {record.Key} any more");
@@ -146,7 +150,7 @@ internal sealed class ReplicantCommands(string site, SiteReplication replication
     public async Task<ApiAnswer> ConfirmAsync(string name, ApiRequest request)
     {
         var record = FindReplicant(Uri.UnescapeDataString(name), request.Query.GetValueOrDefault("service", ""));
-        using var bound = new CancellationTokenSource(TimeSpan.FromMilliseconds(Bounds.ApiTimeMaxMs), time);
+        using var bound = BoundWithServices();
         if (await replication.ConfirmAsync(record, bound.Token) is { Length: > 0 } problem)
             return ApiAnswer.Failure(site, 409, "not-confirmed", "It is not taken for the replica", problem);
         return ApiAnswer.Json(200, json =>

@@ -65,7 +65,7 @@ internal sealed class ReplicationApi(string site, SiteReplication replication, T
         catch (OperationCanceledException)
         {
             return ApiAnswer.Failure(
-                site, 504, "not-recorded", "It is not recorded yet", $"the replicas' sites have not agreed within {Bounds.ApiTimeMaxMs / 1000} s; it may be recorded still: look again");
+                site, 504, "not-recorded", "It is not recorded yet", "the replicas' sites or their services have not responded in time; it may be recorded still: look again");
         }
         catch (MoveException e)
         {

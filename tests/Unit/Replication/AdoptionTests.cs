@@ -191,6 +191,33 @@ public sealed class AdoptionTests : TwoClusters
     private Task RefusedAsync() => Sites.UntilAsync("it is refused", () => Sites["Site1"].Replication!.Groups.Any(runner => runner.Look(state => state.Open.Any(one => one.IsDiverged))));
 
     [Fact]
+    public async Task Commands_that_read_from_slow_services_wait_for_them()
+    {
+        await StatusAsync("Site1", "POST", Maps, Json, MapCluster.Object("web", "one"));
+        RespondAfter("Site1", TimeSpan.FromSeconds(6));
+
+        var (status, told) = await TellAsync("sites", ("add", "Site2"));
+        Assert.True(status == 200, told);
+        await QuietAsync();
+        Assert.Equal(("one", "one"), Seen);
+
+        Clusters["Site2"].Change("web", "drifted");
+        (status, told) = await TellAsync("repair");
+        Assert.True(status == 200, told);
+        await QuietAsync();
+        Assert.Equal(("one", "one"), Seen);
+
+        (status, told) = await TellAsync("confirm");
+        Assert.True(status == 200, told);
+    }
+
+    private void RespondAfter(string site, TimeSpan delay) => Sites[site].Services["kube"] = async asked =>
+    {
+        await Task.Delay(delay, Sites.Time);
+        return await Clusters[site].AnswerAsync(asked);
+    };
+
+    [Fact]
     public async Task Repair_says_that_it_does_nothing_while_a_change_is_under_way()
     {
         await StatusAsync("Site1", "POST", Maps, Both + Json, MapCluster.Object("web", "both"));
