@@ -59,7 +59,12 @@ suite() {
   job_is_suite[$!]=1
 }
 
-# suite_aside PROJECT: tests that only compute. They take the processor time that later phases leave while they wait.
+# job_aside NAME COMMAND…, suite_aside PROJECT: work that only computes. It takes the processor time that later phases leave while they wait.
+job_aside() {
+  job "$1" nice -n 19 "${@:2}"
+  job_is_aside[$!]=1
+}
+
 suite_aside() {
   TESTS_NICENESS=19 suite "$1"
   job_is_aside[$!]=1
