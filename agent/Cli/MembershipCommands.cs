@@ -166,23 +166,25 @@ internal static class MembershipCommands
         if (reply.Status != 200) return Failed(invocation, reply);
         using var document = JsonDocument.Parse(reply.Body);
         var sites = document.RootElement.GetProperty("sites").EnumerateArray().Select(one => one.GetString()!).ToArray();
-        var sitesNow = await LinkedAsync(client, sites, invocation.Context.Time);
+        var (sitesNow, unlinked) = await LinkedAsync(client, sites, invocation.Context.Time);
         await invocation.Out.WriteAsync(SitesCommand.Table(sitesNow));
-        await invocation.Out.WriteLineAsync(document.RootElement.GetProperty("new").GetBoolean()
-            ? $"{line.Site} has joined. Requests may name the sites now, such as with the field Scope: SERVICE: {line.Inviter}"
-            : $"{line.Site} had joined already; nothing was changed");
+        var next = unlinked.Length == 0
+            ? $"Requests may name the sites now, such as with the field Scope: SERVICE: {line.Inviter}"
+            : $"It has no link with {string.Join(", ", unlinked)} yet: the table or the agent's log says why";
+        await invocation.Out.WriteLineAsync(document.RootElement.GetProperty("new").GetBoolean() ? $"{line.Site} has joined. {next}" : $"{line.Site} had joined already; nothing was changed");
         return ExitCode.Ok;
     }
 
     // Until all are up, or need no link, or the time is over: then the table says who is not.
-    private static async Task<string> LinkedAsync(ApiClient client, string[] sites, TimeProvider time)
+    private static async Task<(string SitesNow, string[] Unlinked)> LinkedAsync(ApiClient client, string[] sites, TimeProvider time)
     {
         for (var start = time.GetTimestamp(); ; await Task.Delay(100))
         {
             var body = (await client.GetAsync(AgentApi.SitesPath)).Body;
             using var document = JsonDocument.Parse(body);
             var up = document.RootElement.GetProperty("sites").EnumerateArray().Where(one => one.GetProperty("state").GetString() is "up" or "idle").Select(one => one.GetProperty("name").GetString()!);
-            if (!sites.Except(up).Any() || time.GetElapsedTime(start) > TimeSpan.FromMilliseconds(Bounds.JoinLinkTimeMaxMs)) return body;
+            string[] unlinked = [.. sites.Except(up)];
+            if (unlinked.Length == 0 || time.GetElapsedTime(start) > TimeSpan.FromMilliseconds(Bounds.JoinLinkTimeMaxMs)) return (body, unlinked);
         }
     }
 

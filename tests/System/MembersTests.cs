@@ -13,7 +13,7 @@ public sealed class MembersTests() : HostsTest(4)
     {
         await Task.WhenAll(StartAsync(1), StartAsync(2));
         var joined = (await CheopsAsync(2, "join", await InviteAsync(1, "Site2"))).Succeeded();
-        Assert.Contains("Site2 has joined", joined.Output, StringComparison.Ordinal);
+        Assert.Contains("Site2 has joined. Requests may name the sites now", joined.Output, StringComparison.Ordinal);
         Assert.Matches("Site1 +up", joined.Output);
         Assert.Equal("Site2", await WhoAsync(1, "Site2"));
         Assert.Equal("Site1", await WhoAsync(2, "Site1"));
@@ -33,6 +33,17 @@ public sealed class MembersTests() : HostsTest(4)
         await SeesAsync(4, "Site1 up Site2 up Site3 up");
         foreach (var file in Directory.EnumerateFiles(Path.Combine(_directory, "data2"), "*", SearchOption.AllDirectories).Where(file => file.Contains("members", StringComparison.Ordinal)))
             Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(file));
+    }
+
+    [Fact]
+    public async Task Join_says_that_there_is_no_link_when_the_port_for_links_is_taken()
+    {
+        await using var holder = Daemon.Start(["python3", "-m", "http.server", "7422", "--directory", _directory], new Dictionary<string, string>(), _network.Of(2));
+        await Wait.UntilAsync("the port is taken", async () => (await _network.RunAsync(2, "curl", "-s", "http://127.0.0.1:7422/")).ExitCode == 0);
+        await Task.WhenAll(StartAsync(1), StartAsync(2));
+        var joined = await CheopsAsync(2, "join", await InviteAsync(1, "Site2"));
+        Assert.Contains("Site2 has joined. It has no link with Site1 yet", joined.Output, StringComparison.Ordinal);
+        Assert.Contains("address already in use", _agents[2]!.Log, StringComparison.Ordinal);
     }
 
     [Fact]
