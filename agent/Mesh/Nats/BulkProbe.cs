@@ -44,14 +44,19 @@ internal sealed class BulkProbe(string inbox, string replyTo, TimeProvider time)
         _usedAt = now;
     }
 
-    // The server answers in order: that nobody is there comes before the answer to the ping.
+    /// <summary>Sends a probe. If nobody subscribes to it, the reply has come when this completes: the server answers the ping after it.</summary>
+    public static async Task SendAsync(NatsConnection connection, string inbox, string replyTo, CancellationToken cancellation)
+    {
+        await MessageCopy.PublishAsync(connection, inbox, Probe, replyTo, cancellation);
+        await connection.PingAsync(cancellation);
+    }
+
     private async Task ProbeAsync(NatsConnection connection, CancellationToken cancellation)
     {
         while (true)
         {
             _isMissed = false;
-            await MessageCopy.PublishAsync(connection, inbox, Probe, replyTo, cancellation);
-            await connection.PingAsync(cancellation);
+            await SendAsync(connection, inbox, replyTo, cancellation);
             if (!_isMissed) return;
             await Task.Delay(Pause, time, cancellation);
         }

@@ -38,11 +38,14 @@ internal sealed class NatsLinkTransport : ILinkTransport, IAsyncDisposable
     private readonly NatsConnection?[] _connections = new NatsConnection?[2];
     private readonly CancellationTokenSource _stopping = new();
     private readonly string _nobody;
+    private readonly string _checkReply;
     private readonly BulkProbe _probe;
 
     // The connection holds its subscriptions weakly: without this they would fall silent at the next collection.
     private readonly List<NatsSubscription>[] _subscriptions = [[], []];
     private volatile bool _peerSharesBulk;
+    private volatile bool _isCheckMissed;
+    private LaneWatch? _watch;
     private Task _subscribing = Task.CompletedTask;
 
     /// <summary>Prepares the link.</summary>
@@ -58,12 +61,16 @@ internal sealed class NatsLinkTransport : ILinkTransport, IAsyncDisposable
         _signIn = signIn;
         _time = time;
         _nobody = "nobody." + self;
+        _checkReply = _nobody + ".check";
         _probe = new BulkProbe(NatsNames.Inbox(peer, bulk: true), _nobody + ".probe", time);
         SharesBulk = sharesBulk;
     }
 
     /// <summary>Told why a connection to the local server failed, or null when one was made. Set before the start.</summary>
     public Action<string?>? Connecting { get; init; }
+
+    /// <summary>Called when the link's connections are open but do not deliver (<see cref="LaneWatch"/>). Set before the start.</summary>
+    public Action? Dead { get; init; }
 
     /// <inheritdoc/>
     public bool SharesBulk { get; }
@@ -77,6 +84,8 @@ internal sealed class NatsLinkTransport : ILinkTransport, IAsyncDisposable
     /// <inheritdoc/>
     public void Start(Action<LinkLane, ReadOnlyMemory<byte>> receive, Action<ulong> undeliverable)
     {
+        if (Dead is not null) _watch = new LaneWatch(() => Task.Run(DeliversAsync), Dead, _time);
+
         // With shared links bulk arrives in the control account: from a peer that shares, or because this site does.
         _subscribing = Task.WhenAll(
             ConnectAsync(
@@ -91,7 +100,11 @@ internal sealed class NatsLinkTransport : ILinkTransport, IAsyncDisposable
     }
 
     private NatsSubscription Received(NatsConnection connection, LinkLane lane, Action<LinkLane, ReadOnlyMemory<byte>> receive) =>
-        new(connection, NatsNames.Inbox(_self, lane == LinkLane.Bulk), (_, _, payload) => receive(lane, payload));
+        new(connection, NatsNames.Inbox(_self, lane == LinkLane.Bulk), (_, _, payload) =>
+        {
+            receive(lane, payload);
+            if (lane == LinkLane.Control) _watch?.Heard();
+        });
 
     // The server answers "no responders" to the reply subject of a message that nobody is there to receive.
     private NatsSubscription Nobody(NatsConnection connection, Action<ulong> undeliverable) =>
@@ -99,6 +112,8 @@ internal sealed class NatsLinkTransport : ILinkTransport, IAsyncDisposable
         {
             if (!noResponders) return;
             _probe.Missed();
+            _watch?.Missed();
+            if (subject == _checkReply) _isCheckMissed = true;
             if (ulong.TryParse(subject.AsSpan(_nobody.Length + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var token))
                 undeliverable(token);
         });
@@ -179,6 +194,30 @@ internal sealed class NatsLinkTransport : ILinkTransport, IAsyncDisposable
         catch (Exception e) when (e is NatsException or TimeoutException or ObjectDisposedException or OperationCanceledException)
         {
             throw new IOException($"the local nats-server did not take a message: {e.Message}", e);
+        }
+    }
+
+    private async Task<bool?> DeliversAsync()
+    {
+        var control = await DeliversAsync(LinkLane.Control);
+        return control is true && !SharesBulk && !_peerSharesBulk ? await DeliversAsync(LinkLane.Bulk) : control;
+    }
+
+    // Null when the local server does not tell.
+    private async Task<bool?> DeliversAsync(LinkLane lane)
+    {
+        if (Volatile.Read(ref _connections[(int)lane]) is not { ConnectionState: NatsConnectionState.Open } connection) return null;
+        try
+        {
+            var most = TimeSpan.FromMilliseconds(Bounds.LinkSendTimeMaxMs);
+            using var bound = new CancellationTokenSource(most, _time);
+            _isCheckMissed = false;
+            await BulkProbe.SendAsync(connection, NatsNames.Inbox(_peer, lane == LinkLane.Bulk), _checkReply, bound.Token).WaitAsync(most, _time);
+            return !_isCheckMissed;
+        }
+        catch (Exception e) when (e is NatsException or TimeoutException or OperationCanceledException or ObjectDisposedException or IOException)
+        {
+            return null;
         }
     }
 

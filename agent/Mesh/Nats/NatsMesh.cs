@@ -58,7 +58,17 @@ public sealed class NatsMesh : IAsyncDisposable
         _transports[peer] = new NatsLinkTransport(_options.Site, peer, SharesBulk(peer), bulk => SignIn(peer, bulk), _time)
         {
             Connecting = _options.NatsUrl is { } url && !IsMember(peer) ? new OperatorsServerNews(url, peer, line => _log(line, true)).Note : null,
+            Dead = () => MakeAnew(peer),
         };
+
+    // No server ends a single leaf connection on request.
+    private void MakeAnew(string peer)
+    {
+        var server = IsMember(peer) ? _membersServer : _server;
+        var remedy = server is null ? "restart the server of CHEOPS_NATS_URL" : "nats-server is restarted";
+        _log($"{peer} is heard, but messages to it reach nobody, as can happen with a nats-server before 2.9.22: {remedy}", true);
+        server?.Restart();
+    }
 
     private bool SharesBulk(string peer) =>
         !IsMember(peer) && _options.SharesBulk && NatsConfiguration.Dials(_options, _options.Peers.First(candidate => candidate.Site == peer));

@@ -286,7 +286,8 @@ internal sealed partial class NatsServerProcess : IDisposable
         });
     }
 
-    private void Restart()
+    /// <summary>Starts the server again, which interrupts every link.</summary>
+    public void Restart()
     {
         _restarting = true;
         try

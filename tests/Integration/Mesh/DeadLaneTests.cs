@@ -1,0 +1,96 @@
+using System.Collections.Concurrent;
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Mesh.Nats;
+
+namespace Cheops.Tests.Integration.Mesh;
+
+/// <summary>The subscriptions of a leaf connection get lost on the way, as they can in a server before 2.9.22.</summary>
+[Trait("Covers", "links")]
+[Trait("Tier", "full")]
+public sealed class DeadLaneTests : IDisposable
+{
+    private readonly string _directory = Directory.CreateTempSubdirectory("cheops-mesh-").FullName;
+
+    public void Dispose() => Directory.Delete(_directory, recursive: true);
+
+    // All at once, since each takes 20 s.
+    [Fact]
+    public Task A_lane_that_is_connected_and_delivers_nothing_is_made_anew() =>
+        Task.WhenAll(MendsAsync("link_", ofDialer: false), MendsAsync("link_", ofDialer: true), MendsAsync("bulk_", ofDialer: false), MendsAsync("bulk_", ofDialer: true));
+
+    // The site whose messages reach nobody restarts its server.
+    private async Task MendsAsync(string lane, bool ofDialer)
+    {
+        var (name, port, warnings) = ($"{lane}{ofDialer}", NatsMeshTests.FreePort(), new ConcurrentQueue<string>());
+        using var between = new TcpListener(IPAddress.Loopback, 0);
+        between.Start();
+        await using var one = Make(name, "Site1", new MeshPeer("Site2", null, 0), new IPEndPoint(IPAddress.Loopback, port), warnings);
+        await using var two = Make(name, "Site2", new MeshPeer("Site1", "127.0.0.1", ((IPEndPoint)between.LocalEndpoint).Port), null, warnings);
+        var (sender, receiver, receiverName) = ofDialer ? (one, two, "Site2") : (two, one, "Site1");
+        _ = AcceptAsync(between, port, ofDialer, user => user.Contains(lane, StringComparison.Ordinal) && sender.ServerStarts < 2);
+        await one.StartAsync();
+        await two.StartAsync();
+        await UntilAsync(() => sender.ServerStarts > 1, "the server is restarted");
+
+        // Up may be what was seen before the restart.
+        var restarted = DateTimeOffset.UtcNow;
+        await UntilAsync(() => IsUpSince(one, restarted) && IsUpSince(two, restarted), "the link comes back");
+        Assert.True(await MeshContract.RoundTripAsync(two.Node, "Site1", 300_000));
+        Assert.Contains(warnings, line => line.StartsWith($"{receiverName} is heard, but messages to it reach nobody", StringComparison.Ordinal));
+        Assert.Equal((2, 1), (sender.ServerStarts, receiver.ServerStarts));
+
+        async Task UntilAsync(Func<bool> holds, string what)
+        {
+            for (var i = 0; !holds(); i++)
+            {
+                Assert.True(i < 1200, $"not so for {name}: {what}\n{string.Join('\n', warnings)}");
+                await Task.Delay(100);
+            }
+        }
+    }
+
+    private static bool IsUpSince(NatsMesh mesh, DateTimeOffset since) => mesh.Node.SitesNow.Any(site => site is { IsSelf: false, State: SiteState.Up } && site.HeardAt > since);
+
+    private NatsMesh Make(string name, string site, MeshPeer peer, IPEndPoint? listen, ConcurrentQueue<string> warnings)
+    {
+        var options = new MeshOptions { Site = site, Peers = [peer], Listen = listen, Directory = Path.Combine(_directory, name + site) };
+        var mesh = new NatsMesh(options, TimeProvider.System, (line, serious) =>
+        {
+            if (serious) warnings.Enqueue(line);
+        });
+        mesh.Node.StreamHandler = MeshContract.EchoAsync;
+        return mesh;
+    }
+
+    // Until the listener is disposed of.
+    private static async Task AcceptAsync(TcpListener between, int port, bool ofDialer, Func<string, bool> loses)
+    {
+        while (true) _ = PassAsync(await between.AcceptTcpClientAsync(), port, ofDialer, loses);
+    }
+
+    // The server that dials names its lane in its first message.
+    private static async Task PassAsync(TcpClient dialing, int port, bool ofDialer, Func<string, bool> loses)
+    {
+        using var from = dialing;
+        using var to = new TcpClient();
+        await to.ConnectAsync(IPAddress.Loopback, port);
+        bool? isLosing = null;
+        await Task.WhenAny(
+            CopyAsync(from, to, text => (isLosing ??= loses(text)) && ofDialer),
+            CopyAsync(to, from, _ => isLosing is true && !ofDialer));
+    }
+
+    // Latin-1 keeps every byte as it is.
+    private static async Task CopyAsync(TcpClient from, TcpClient to, Func<string, bool> spoils)
+    {
+        var buffer = new byte[64 * 1024];
+        while (await from.GetStream().ReadAsync(buffer) is > 0 and var size)
+        {
+            var text = Encoding.Latin1.GetString(buffer, 0, size);
+            await to.GetStream().WriteAsync(Encoding.Latin1.GetBytes(spoils(text) ? text.Replace("LS+ ", "LS+ lost.", StringComparison.Ordinal) : text));
+        }
+    }
+}
