@@ -102,6 +102,7 @@ internal sealed class NatsLinkTransport : ILinkTransport, IAsyncDisposable
     private NatsSubscription Received(NatsConnection connection, LinkLane lane, Action<LinkLane, ReadOnlyMemory<byte>> receive) =>
         new(connection, NatsNames.Inbox(_self, lane == LinkLane.Bulk), (_, _, payload) =>
         {
+            if (BulkProbe.Is(payload.Span)) return;
             receive(lane, payload);
             if (lane == LinkLane.Control) _watch?.Heard();
         });
@@ -144,6 +145,7 @@ internal sealed class NatsLinkTransport : ILinkTransport, IAsyncDisposable
 
                 Volatile.Write(ref _connections[(int)lane], connection);
                 if (_stopping.IsCancellationRequested) break;
+                new SubscriptionCheck(connection, [.. _subscriptions[(int)lane]], _time, _stopping.Token).Start();
                 return;
             }
             catch (Exception e) when (e is NatsException or OperationCanceledException or ObjectDisposedException or IOException)

@@ -10,11 +10,21 @@ namespace Cheops.Agent.Mesh.Nats;
 internal sealed class NatsSubscription(NatsConnection connection, string subject, Action<string, bool, ReadOnlyMemory<byte>> receive)
     : NatsSubBase(connection, connection.SubscriptionManager, subject, queueGroup: null, opts: null, CancellationToken.None)
 {
+    private volatile bool _hasReceived;
+
+    /// <summary>Whether a message has come since this was last cleared.</summary>
+    public bool HasReceived
+    {
+        get => _hasReceived;
+        set => _hasReceived = value;
+    }
+
     private static ReadOnlySpan<byte> NoRespondersHeader => "NATS/1.0 503"u8;
 
     protected override ValueTask ReceiveInternalAsync(
         string subject, string? replyTo, ReadOnlySequence<byte>? headersBuffer, ReadOnlySequence<byte> payloadBuffer)
     {
+        _hasReceived = true;
         var noResponders = headersBuffer is { } headers && payloadBuffer.IsEmpty && IsNoResponders(headers);
         if (payloadBuffer.IsSingleSegment)
         {
