@@ -44,11 +44,8 @@ internal sealed class BulkProbe(string inbox, string replyTo, TimeProvider time)
         _usedAt = now;
     }
 
-    /// <summary>Whether a message is a probe.</summary>
-    public static bool Is(ReadOnlySpan<byte> message) => message.SequenceEqual(Probe);
-
     /// <summary>Sends a probe and a ping. The local server answers in order, so what it makes of the probe has come when this completes.</summary>
-    public static async Task SendAsync(NatsConnection connection, string inbox, string? replyTo, CancellationToken cancellation)
+    public static async Task SendAsync(NatsConnection connection, string inbox, string replyTo, CancellationToken cancellation)
     {
         await MessageCopy.PublishAsync(connection, inbox, Probe, replyTo, cancellation);
         await connection.PingAsync(cancellation);

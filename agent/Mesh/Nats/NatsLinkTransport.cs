@@ -102,7 +102,8 @@ internal sealed class NatsLinkTransport : ILinkTransport, IAsyncDisposable
     private NatsSubscription Received(NatsConnection connection, LinkLane lane, Action<LinkLane, ReadOnlyMemory<byte>> receive) =>
         new(connection, NatsNames.Inbox(_self, lane == LinkLane.Bulk), (_, _, payload) =>
         {
-            if (BulkProbe.Is(payload.Span)) return;
+            // An empty message is this site's own (SubscriptionCheck).
+            if (payload.IsEmpty) return;
             receive(lane, payload);
             if (lane == LinkLane.Control) _watch?.Heard();
         });

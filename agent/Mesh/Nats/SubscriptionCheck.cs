@@ -5,7 +5,7 @@ namespace Cheops.Agent.Mesh.Nats;
 
 /// <summary>
 /// A nats-server before 2.9.17 can lose a subscription that is made during a reload, and says nothing. So a moment after each connect, the
-/// connection sends a probe to each of its own subscriptions. If one does not arrive, it reconnects, which makes them all again.
+/// connection sends an empty message to each of its own subscriptions. If one does not arrive, it reconnects, which makes them all again.
 /// </summary>
 /// <param name="connection">The connection.</param>
 /// <param name="subscriptions">All that it has.</param>
@@ -17,7 +17,7 @@ internal sealed class SubscriptionCheck(NatsConnection connection, NatsSubscript
     private static readonly TimeSpan Delay = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan WaitMax = TimeSpan.FromMilliseconds(Bounds.LinkSendTimeMaxMs);
 
-    // A server that never delivers the probes, such as for its permissions, must not cost the connection for ever.
+    // A server that never delivers these messages, such as for its permissions, must not cost the connection for ever.
     private const int ReconnectsMax = 3;
 
     private int _connects;
@@ -58,9 +58,11 @@ internal sealed class SubscriptionCheck(NatsConnection connection, NatsSubscript
         foreach (var subscription in subscriptions)
         {
             subscription.HasReceived = false;
-            await BulkProbe.SendAsync(connection, subscription.Subject.Replace('*', '0'), null, stopping);
+            await MessageCopy.PublishAsync(connection, subscription.Subject.Replace('*', '0'), ReadOnlyMemory<byte>.Empty, null, stopping);
         }
 
+        // The server answers in order: the messages come before the answer to the ping.
+        await connection.PingAsync(stopping);
         return subscriptions.All(subscription => subscription.HasReceived);
     }
 }

@@ -11,7 +11,7 @@ namespace Cheops.Tests.Integration.Mesh;
 public sealed class LostSubscriptionTests : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("cheops-mesh-").FullName;
-    private int _spoiled;
+    private int _subscribed;
 
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
@@ -51,7 +51,9 @@ public sealed class LostSubscriptionTests : IDisposable
             }
         }
 
-        Assert.Equal((1, 1), (_spoiled, server.Starts));
+        // Longer than the next check takes to come: it finds all, and the connection stays.
+        await Task.Delay(TimeSpan.FromSeconds(3));
+        Assert.Equal((2, 1), (_subscribed, server.Starts));
     }
 
     // Until the listener is disposed of.
@@ -75,7 +77,7 @@ public sealed class LostSubscriptionTests : IDisposable
         while (await from.ReadAsync(buffer) is > 0 and var size)
         {
             var at = buffer.AsSpan(0, size).IndexOf("SUB to.Site1"u8);
-            if (at >= 0 && Interlocked.Exchange(ref _spoiled, 1) == 0) buffer[at + "SUB ".Length] = (byte)'n';
+            if (at >= 0 && Interlocked.Increment(ref _subscribed) == 1) buffer[at + "SUB ".Length] = (byte)'n';
             await to.WriteAsync(buffer.AsMemory(0, size));
         }
     }
