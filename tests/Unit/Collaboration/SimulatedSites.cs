@@ -204,6 +204,13 @@ internal sealed class SimulatedSites : IAsyncDisposable
 
         public System.Collections.Concurrent.ConcurrentQueue<string> Warnings { get; } = new();
 
+        public MemoryReplicantTable Table { get; set; } = new();
+
+        public MemoryOperationLog OperationLog { get; } = new();
+
+        /// <summary>The state machines of its groups.</summary>
+        public Dictionary<GroupId, Cheops.Raft.IGroupMachine> Machines { get; } = [];
+
         public async Task ReplicateAsync(SimulatedGroups groups, CredentialSeal seal, Random chance)
         {
             _sealingKey = seal.PublicKey;
@@ -213,8 +220,8 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 Site = Name,
                 Profiles = _parts.Profiles,
                 Mesh = this,
-                Table = new MemoryReplicantTable(),
-                Journal = new Journal.Recovery().Open(new MemoryOperationLog(), new LogRetention()),
+                Table = Table,
+                Journal = new Journal.Recovery().Open(OperationLog, new LogRetention()),
                 Contents = contents,
                 Service = new PooledReplicaService(Name, _parts.Services),
                 Seal = seal,
@@ -226,7 +233,7 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 {
                     lock (chance) chance.NextBytes(bytes);
                 },
-                OpenHost = machines => new(Host = groups.Join(Name, machines)),
+                OpenHost = machines => new(Host = groups.Join(Name, founding => Machines[founding.Id] = machines(founding))),
                 TakeOverAfter = _all.TakeOverAfter,
                 Gone = () => _all.Gone(Name),
                 Warn = Warnings.Enqueue,
@@ -328,6 +335,9 @@ internal sealed class SimulatedSites : IAsyncDisposable
         /// <summary>Told of each stream that it opens: where to, and how.</summary>
         public Action<string, StreamOpening>? Opening { get; set; }
 
+        /// <summary>Stands between it and the other end of each stream that it opens.</summary>
+        public Func<string, StreamOpening, Channel, Channel> Between { get; set; } = static (_, _, channel) => channel;
+
         public Channel OpenStream(string site, StreamOpening opening)
         {
             Opening?.Invoke(site, opening);
@@ -336,7 +346,7 @@ internal sealed class SimulatedSites : IAsyncDisposable
             var there = _all[site];
             var origin = new ExchangeOrigin { Service = opening.Service, Scheme = opening.Scheme, Link = new InboundStream(Name, opening, theirs) };
             _ = new ServerConnection(theirs, origin, there.Context()).RunAsync();
-            return ours;
+            return Between(site, opening, ours);
         }
 
         public Task<ServiceAnswer> CallAsync(ServiceRequest request, CancellationToken cancellation) =>

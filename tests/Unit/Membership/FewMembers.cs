@@ -188,6 +188,9 @@ internal sealed class FewMembers : IAsyncDisposable
             set => throw new NotSupportedException();
         }
 
+        /// <summary>Stands between it and the other end of each stream that it opens.</summary>
+        public Func<string, StreamOpening, Channel, Channel> Between { get; set; } = static (_, _, channel) => channel;
+
         public Channel OpenStream(string site, StreamOpening opening)
         {
             if (_all.Away.Contains(site) || _all.Away.Contains(_name)) throw new LinkException(site, LinkError.SiteDown, $"{site} is down");
@@ -195,7 +198,7 @@ internal sealed class FewMembers : IAsyncDisposable
             var there = _all._members[site];
             var context = new ServerContext(there, there._deadlines, new InterceptionCounters(), there.Time, site, [], there);
             _ = new ServerConnection(theirs, new ExchangeOrigin { Service = opening.Service, Scheme = "http", Link = new InboundStream(_name, opening, theirs) }, context).RunAsync();
-            return ours;
+            return Between(site, opening, ours);
         }
 
         // Nothing listens at their addresses: whoever tried them would take all for unreached.
