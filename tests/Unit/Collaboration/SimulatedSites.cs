@@ -128,6 +128,9 @@ internal sealed class SimulatedSites : IAsyncDisposable
     /// <summary>Sites that have told nothing of themselves since the others' start.</summary>
     public HashSet<string> Unheard { get; } = [];
 
+    /// <summary>Sites to which links are made on demand, and that nobody has reached yet.</summary>
+    public HashSet<string> Idle { get; } = [];
+
     /// <summary>Sites whose agents are of the first release.</summary>
     public HashSet<string> Old { get; } = [];
 
@@ -320,7 +323,8 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 Name = site,
                 IsSelf = site == Name,
                 State = _all.Down.Contains(site) || !_all.Hears(Name, site) ? SiteState.Down : SiteState.Up,
-                SealingKey = _all.Unheard.Contains(site) ? "" : _sealingKey,
+                SealingKey = _all.Unheard.Contains(site) || _all.Idle.Contains(site) ? "" : _sealingKey,
+                IsOccasional = _all.Idle.Contains(site),
                 EntriesRead = _all.Old.Contains(site) ? (byte)1 : GroupEntry.Newest,
                 HoldsReplicants = _all._sites[site].Replication?.Index.Any == true,
                 Services = _pools.Keys.ToImmutableDictionary(service => service, _ => ""),
@@ -330,6 +334,12 @@ internal sealed class SimulatedSites : IAsyncDisposable
         public Func<InboundStream, Task> StreamHandler
         {
             set => throw new NotSupportedException("streams go straight to the other handler");
+        }
+
+        public ValueTask ReachAsync(string site)
+        {
+            _all.Idle.Remove(site);
+            return default;
         }
 
         /// <summary>Told of each stream that it opens: where to, and how.</summary>
