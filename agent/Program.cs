@@ -1,6 +1,7 @@
 using System.Collections;
 using System.Text;
 using Cheops.Agent.Cli;
+using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Hosting;
 
 // Strict UTF-8 without a byte order mark, written as lines come.

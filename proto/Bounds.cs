@@ -127,11 +127,11 @@ public static class Bounds
     /// <summary>Disk that all kept bodies together may take.</summary>
     public const long BodySpillTotalMax = 32L * 1024 * 1024 * 1024;
 
-    /// <summary>How long the answer of a token review is believed (the default of kube-apiserver's own webhook cache).</summary>
-    public const int TokenReviewTtlMs = 10_000;
+    /// <summary>How long the user of a bearer token is cached (the default of kube-apiserver's own webhook cache).</summary>
+    public const int TokenUserTtlMs = 10_000;
 
-    /// <summary>Most reviewed tokens remembered.</summary>
-    public const int TokenReviewCountMax = 4096;
+    /// <summary>Most bearer tokens whose users are cached.</summary>
+    public const int TokenUserCountMax = 4096;
 
     /// <summary>Largest file of a service credential, and longest token, in bytes.</summary>
     public const int CredentialSizeMax = 16 * 1024;
@@ -223,8 +223,8 @@ public static class Bounds
     /// <summary>How long a client may keep the agent waiting to take the next piece of an answer.</summary>
     public const int WriteStallTimeMaxMs = 60_000;
 
-    /// <summary>How long a service may take from the request's last byte to the head of its answer.</summary>
-    public const int AnswerTimeMaxMs = 600_000;
+    /// <summary>How long a service may take from the request's last byte to the head of its response.</summary>
+    public const int ResponseTimeMaxMs = 600_000;
 
     /// <summary>How long a tunnel (after an upgrade) may carry nothing.</summary>
     public const int TunnelIdleTimeMaxMs = 4 * 3_600_000;
@@ -399,11 +399,11 @@ public static class Bounds
     /// <summary>Largest answer of an agent's API that a command reads.</summary>
     public const int ApiAnswerSizeMax = 16 * 1024 * 1024;
 
-    /// <summary>How long replicas are compared for one command, in milliseconds; what is left then is told.</summary>
+    /// <summary>How long one command compares replicas. It reports that replicants are left after that.</summary>
     public const int CheckTimeMaxMs = 60_000;
 
-    /// <summary>Most replicants that are compared beside each other for a command.</summary>
-    public const int ChecksUnderWayMax = 8;
+    /// <summary>Most replicants whose replicas are compared concurrently.</summary>
+    public const int ConcurrentChecksMax = 8;
 
     /// <summary>How long a command waits for an agent's API.</summary>
     public const int ApiTimeMaxMs = 5_000;
@@ -545,8 +545,8 @@ public static class Bounds
     /// <summary>Bytes of an object that may name owners: Kubernetes takes no larger request.</summary>
     public const int OwnedObjectSizeMax = 3 * 1024 * 1024;
 
-    /// <summary>Bytes from the start of a Kubernetes protobuf body in which the object's name is looked for.</summary>
-    public const int ProtobufPrefixSizeMax = 64 * 1024;
+    /// <summary>Bytes from the start of a binary body, such as Kubernetes' protobuf, that are searched for the resource's id.</summary>
+    public const int BodyHeadSizeMax = 64 * 1024;
 
     // ---- lists of several sites (agent/Spread) ------------------------------------------------------------------------
 
@@ -594,7 +594,7 @@ public static class Bounds
     /// <summary>Sites of one group, its witness among them.</summary>
     public const int GroupSitesMax = 64;
 
-    /// <summary>Largest weight of a site among those that share a number: working shares out takes as many steps as all weights together.</summary>
+    /// <summary>Largest weight of a site in a division: computing the shares takes as many steps as all weights together.</summary>
     public const int ShareWeightMax = 100;
 
     /// <summary>Largest number that is divided between sites.</summary>
@@ -629,52 +629,52 @@ public static class Bounds
     /// </summary>
     public const int CreationSlackMs = 10_000;
 
-    /// <summary>Pages of a list that are read to find what a create has made.</summary>
-    public const int LookedPagesMax = 1_000;
+    /// <summary>Most pages of a list that are read to find a resource by its natural key.</summary>
+    public const int LookupPagesMax = 1_000;
 
-    /// <summary>Bytes of what tells a replica from another thing of its name.</summary>
-    public const int SamenessSizeMax = 512;
+    /// <summary>Largest identity, which distinguishes a replica from another resource of its name.</summary>
+    public const int IdentitySizeMax = 512;
 
     /// <summary>Bytes of a credential sealed for one site.</summary>
     public const int SealedSizeMax = 16 * 1024;
 
-    /// <summary>Bytes that a group remembers of the answer with which a service refused an operation.</summary>
-    public const int AnswerExcerptSizeMax = 1024;
+    /// <summary>Largest excerpt that a group records of the response with which a service has refused an operation.</summary>
+    public const int ResponseExcerptSizeMax = 1024;
 
-    /// <summary>Bytes of a service's answer to an operation.</summary>
-    public const int OperationAnswerSizeMax = 4 * 1024 * 1024;
+    /// <summary>Largest response of a service to an operation.</summary>
+    public const int OperationResponseSizeMax = 4 * 1024 * 1024;
 
-    /// <summary>How long a client waits for the outcome of its operation before it is answered with 504, in milliseconds.</summary>
+    /// <summary>How long a client waits for the outcome of its operation before it gets 504.</summary>
     public const int OperationWaitMaxMs = 50_000;
 
-    /// <summary>How long other sites may take to say whether they would take a create, in milliseconds.</summary>
-    public const int TrialTimeMaxMs = 1_000;
+    /// <summary>How long a site may take for a preflight or a dry run.</summary>
+    public const int PreflightTimeMaxMs = 1_000;
 
-    /// <summary>How long other sites may take to say what they have of a name, in milliseconds.</summary>
-    public const int LookTimeMaxMs = 3_000;
+    /// <summary>How long a site may take to report what it has under a replicant's name.</summary>
+    public const int ProbeTimeMaxMs = 3_000;
 
-    /// <summary>Shortest pause before a site that has refused to make a replica is asked again, in milliseconds; doubled each time.</summary>
-    public const int CurePauseMinMs = 10_000;
+    /// <summary>First backoff before a site that has refused a replica or a change is asked again. It doubles each time.</summary>
+    public const int RepairPauseMinMs = 10_000;
 
-    /// <summary>Longest pause before a site that has refused to make a replica is asked again, in milliseconds.</summary>
-    public const int CurePauseMaxMs = 3_600_000;
+    /// <summary>Longest backoff before a site that has refused a replica or a change is asked again.</summary>
+    public const int RepairPauseMaxMs = 3_600_000;
 
-    /// <summary>Most replicants of a group of which sites that have refused them are asked again.</summary>
-    public const int CuresMax = 100;
+    /// <summary>Most replicants of one group that are queued for a repair in the background.</summary>
+    public const int RepairsMax = 100;
 
-    /// <summary>How long what was found of a replicant is shown without another look, in milliseconds.</summary>
-    public const int ShownLookAgeMs = 30_000;
+    /// <summary>How long a list of replicants shows the result of a probe without probing again.</summary>
+    public const int ListProbeAgeMs = 30_000;
 
-    /// <summary>How long whoever has replicants listed waits for looks at them, in milliseconds.</summary>
-    public const int ShownLookWaitMs = 1_000;
+    /// <summary>How long a list of replicants waits for its probes.</summary>
+    public const int ListProbeWaitMs = 1_000;
 
-    /// <summary>Most replicants that are looked at when they are listed.</summary>
-    public const int ShownLooksMax = 64;
+    /// <summary>Most replicants that are probed for one list.</summary>
+    public const int ListProbesMax = 64;
 
-    /// <summary>Pause between two looks at the replicants that were changed last, in milliseconds.</summary>
+    /// <summary>Pause between two samples for drift. A sample compares the replicants that changed last.</summary>
     public const int SamplePauseMs = 60_000;
 
-    /// <summary>How many of them are looked at.</summary>
+    /// <summary>Replicants in one sample for drift.</summary>
     public const int SamplesMax = 3;
 
     /// <summary>Pause between two comparisons of all replicants, in milliseconds.</summary>
@@ -683,82 +683,84 @@ public static class Bounds
     /// <summary>Most replicants that are compared because a sample differs.</summary>
     public const int ComparedMax = 2_000;
 
-    /// <summary>Replicants of which a site remembers the last changes, or what it found of them.</summary>
+    /// <summary>Most replicants whose last changes, or last probes, a site remembers.</summary>
     public const int RecentChangesMax = 4096;
 
     /// <summary>How many changes of one replicant are remembered.</summary>
     public const int RecentChangesOfOneMax = 8;
 
-    /// <summary>Longest time, in milliseconds, in which two writers overwrite each other twice to be told.</summary>
-    public const long RivalsTimeMaxMs = 6 * 3_600_000;
+    /// <summary>Two writers are reported as a conflict if each overwrites the other twice within this time.</summary>
+    public const long ConflictTimeMaxMs = 6 * 3_600_000;
 
-    /// <summary>How long a service may take to say in JSON what it makes of a request whose numbers are divided, in milliseconds: not without that.</summary>
-    public const int DividedTrialTimeMaxMs = 20_000;
+    /// <summary>How long a dry run may take that converts a divided resource to JSON. The write cannot go on without it.</summary>
+    public const int DividedDryRunTimeMaxMs = 20_000;
 
-    /// <summary>Most operations that a group may have open for its sites to be asked: past it they have other things to do.</summary>
-    public const int TrialOpenMax = 1_000;
+    /// <summary>
+    /// Most open operations of a group whose sites still get a preflight. With more, the sites are too far behind to judge.
+    /// </summary>
+    public const int PreflightOpenMax = 1_000;
 
-    /// <summary>How long it is believed of which requests a service takes trials, in milliseconds.</summary>
-    public const int TrialPathsKeepMs = 60_000;
+    /// <summary>How long it is cached for which requests a service has dry runs.</summary>
+    public const int DryRunPathsKeepMs = 60_000;
 
-    /// <summary>Largest document in which a service lists its requests.</summary>
-    public const int TrialPathsSizeMax = 64 * 1024 * 1024;
+    /// <summary>Largest OpenAPI document that is read to find the requests that have dry runs.</summary>
+    public const int DryRunPathsSizeMax = 64 * 1024 * 1024;
 
-    /// <summary>How long, after the decision, a client's answer waits for the other sites that are there, in milliseconds.</summary>
-    public const int OthersWaitMaxMs = 500;
+    /// <summary>How long, after the decision, a client's response waits for the other sites that are up.</summary>
+    public const int ReplicaWaitMaxMs = 500;
 
     /// <summary>Most characters of one warning to a client, as they are written.</summary>
     public const int WarningLengthMax = 256;
 
-    /// <summary>Most bytes of all warnings that one answer has.</summary>
+    /// <summary>Most bytes of all warnings of one response.</summary>
     public const int WarningsSizeMax = 4 * 1024;
 
     /// <summary>
-    /// How long after its sender has gone a service may still carry out a request, in milliseconds: what may have been under way
-    /// when the agent ended is neither looked for nor sent again before so long after the start.
+    /// How long a service may still execute a request after its sender has gone. A request that may have been in flight when the agent
+    /// ended is neither looked up nor sent again until so long after the start.
     /// </summary>
     public const int AbandonedTimeMaxMs = 5_000;
 
-    /// <summary>How long a deciding site may be out of reach before another one decides, in milliseconds.</summary>
+    /// <summary>How long a deciding site may be unreachable before another site decides.</summary>
     public const int DeciderSilentMaxMs = 5_000;
 
     /// <summary>How long a request waits after a start until it is known whether it names a replicant, in milliseconds.</summary>
     public const int RecoveryTimeMaxMs = 5_000;
 
-    /// <summary>Sites that are asked, nearest first, whether a path names a replicant of theirs.</summary>
-    public const int ElsewhereSitesMax = 128;
+    /// <summary>Most sites that are asked, nearest first, whether a path names a replicant of theirs.</summary>
+    public const int RemoteSitesMax = 128;
 
-    /// <summary>How long they have to answer, in milliseconds.</summary>
-    public const int ElsewhereTimeMaxMs = 1_000;
+    /// <summary>How long a site may take to respond whether a path names a replicant of its own.</summary>
+    public const int RemoteTimeMaxMs = 1_000;
 
-    /// <summary>How long it is remembered what they said of a path, in milliseconds.</summary>
-    public const int ElsewhereKeepMs = 2_000;
+    /// <summary>How long the other sites' responses about a path are cached.</summary>
+    public const int RemoteCacheKeepMs = 2_000;
 
-    /// <summary>Paths of which that is remembered; while it is of so many, no site is asked of another one.</summary>
-    public const int ElsewhereKeptMax = 256;
+    /// <summary>Most paths whose responses are cached. While the cache is full, no site is asked about another path.</summary>
+    public const int RemoteCachedMax = 256;
 
     /// <summary>
-    /// How long a path of which a resource was deleted here means this site's own, in milliseconds: a DELETE that comes twice must
-    /// not delete a replicant of that name at other sites.
+    /// How long a path means this site's own resource after that was deleted: a repeated DELETE must not delete a replicant of that name at
+    /// other sites.
     /// </summary>
-    public const int ElsewhereDeletedKeepMs = 600_000;
+    public const int DeletedPathKeepMs = 600_000;
 
-    /// <summary>Paths of which that is remembered; past them the oldest is forgotten.</summary>
-    public const int ElsewhereDeletedKeptMax = 1_024;
+    /// <summary>Most paths of deleted resources that are remembered.</summary>
+    public const int DeletedPathsKeptMax = 1_024;
 
-    /// <summary>Heartbeats between two looks for sites that were removed from the mesh and still count in groups here.</summary>
+    /// <summary>Heartbeats between two scans for sites that were removed from the mesh and still count in groups here.</summary>
     public const int GoneSitesTicks = 5;
 
-    /// <summary>Heartbeats between two looks for pairs of sites that lack a witness.</summary>
+    /// <summary>Heartbeats between two scans for pairs of sites that lack a witness.</summary>
     public const int WitnessTicks = 5;
 
-    /// <summary>Pairs that one look gives a witness at most, one after the other: their groups may all be asleep.</summary>
+    /// <summary>Most pairs that one scan gives a witness, one after the other: their groups may all be asleep.</summary>
     public const int WitnessesAtOnceMax = 16;
 
     /// <summary>How long a witness may be silent before another site takes its place, if there is one, in milliseconds.</summary>
     public const int WitnessSilentMaxMs = 600_000;
 
-    /// <summary>How long after it was deleted everywhere something that is made again is for the same sites, in milliseconds.</summary>
+    /// <summary>How long after a replicant's deletion a create of its name is meant for the same sites.</summary>
     public const int ReplacementTimeMaxMs = 60_000;
 
     /// <summary>Heartbeats between two checkpoints of the replicant table.</summary>
@@ -770,52 +772,55 @@ public static class Bounds
     /// <summary>How long a following site's service may say "not allowed" or "not there" before that counts as a refusal, in milliseconds.</summary>
     public const int FollowRefusedMs = 30_000;
 
-    /// <summary>Longest pause before it is looked again whether a service has finished what it accepted, in milliseconds.</summary>
-    public const int RestPauseMaxMs = 2_000;
+    /// <summary>Longest backoff between two reads that check whether a service has finished an operation that it accepted.</summary>
+    public const int ReadinessPauseMaxMs = 2_000;
 
-    /// <summary>How long a service may take to finish what it accepted before later operations go on, in milliseconds.</summary>
-    public const int RestTimeMaxMs = 3_600_000;
+    /// <summary>How long a service may take to finish an operation that it accepted, before later operations go on.</summary>
+    public const int ReadinessMaxMs = 3_600_000;
 
     /// <summary>Longest pause before a following site tries an operation again, in milliseconds.</summary>
     public const int FollowPauseMaxMs = 15_000;
 
-    /// <summary>Most earlier operations whose requests are read to tell whether a refusal comes of them; with more, it may.</summary>
+    /// <summary>
+    /// Most earlier operations that are read to find the cause of a refusal. With more, one of them is assumed to be the cause.
+    /// </summary>
     public const int EarlierReadMax = 256;
 
-    /// <summary>Most operations that a group remembers as done here lately: one of them may explain a refusal that was on its way.</summary>
+    /// <summary>
+    /// Most operations that a group remembers as lately executed here: one of them may explain a refusal that was in flight.
+    /// </summary>
     public const int DoneLatelyKept = 256;
 
-    /// <summary>Most later operations on a replicant that are looked at for a credential by which an earlier one of the same user goes on.</summary>
+    /// <summary>Most later operations on a replicant that are searched for a newer credential of an earlier operation's user.</summary>
     public const int LaterCredentialsMax = 8;
 
     /// <summary>
-    /// Operations of which something is sent at one time to one service of a site: so many that this site decides, and so many that
-    /// it follows.
+    /// Permits at one service of a site: so many for operations that the site decides, and so many for those that it follows.
     /// </summary>
-    public const int OperationsUnderWayMax = 128;
+    public const int OperationsInFlightMax = 128;
 
     /// <summary>
-    /// How long an operation that this site decides waits until it may be sent to its service, in milliseconds; then it is not
-    /// executed, and its client is told so while it still waits.
+    /// How long an operation that this site decides waits for a permit. After that it is not executed, and its client learns so while it
+    /// still waits.
     /// </summary>
-    public const int OperationTurnMaxMs = 30_000;
+    public const int PermitWaitMaxMs = 30_000;
 
-    /// <summary>Time between two operations that are tried again at a service which answers, and does not carry them out, in milliseconds.</summary>
+    /// <summary>Time between two retries at a service that responds but does not execute operations.</summary>
     public const int RetrySpacingMs = 5;
 
-    /// <summary>Operations up to which the next entry that tells of operations does not wait for more.</summary>
+    /// <summary>Up to so many results, a following site reports them without waiting for more.</summary>
     public const int AppliedAtOnceMax = 8;
 
-    /// <summary>How long a following site gathers what it has carried out before it tells the group, when it is more than that, in milliseconds.</summary>
+    /// <summary>How long a following site gathers a larger number of results before it reports them to the group.</summary>
     public const int AppliedGatherMs = 20;
 
-    /// <summary>Operations that are told of in one entry.</summary>
+    /// <summary>Most results that one entry reports.</summary>
     public const int AppliedManyMax = 256;
 
     /// <summary>Operations of one group that are not finished at all sites; past it new ones are refused as busy.</summary>
     public const int OperationsPendingMax = 100_000;
 
-    /// <summary>Finished operations of one group that are still told of.</summary>
+    /// <summary>Finished operations of one group that the API still shows.</summary>
     public const int OperationsFinishedKept = 1_000;
 
     /// <summary>Bytes of operations' entries kept in memory, of all groups, so that they need not be read again.</summary>
@@ -836,11 +841,11 @@ public static class Bounds
     /// <summary>Groups through which one replicant that has moved on and on is followed, when a request names sites that it has left.</summary>
     public const int MoveHopsMax = 64;
 
-    /// <summary>Bytes of what sites ask each other about moves, and of what is answered.</summary>
-    public const int MoveQuestionSizeMax = 64 * 1024;
+    /// <summary>Largest request or response of a call between agents about a move.</summary>
+    public const int MoveCallSizeMax = 64 * 1024;
 
-    /// <summary>How long a site may take to answer what it is asked about a move, in milliseconds.</summary>
-    public const int MoveQuestionTimeMaxMs = 10_000;
+    /// <summary>How long a site may take to respond to a call about a move.</summary>
+    public const int MoveCallTimeMaxMs = 10_000;
 
     /// <summary>How long whoever moves a replicant may take before another member completes the move, in milliseconds.</summary>
     public const int MoverSilentMaxMs = 10_000;

@@ -255,38 +255,3 @@ public sealed record GroupPeer(bool IsUp, string Incarnation, TimeSpan? RoundTri
     /// <summary>Whether it is known to be gone, and not merely not heard from yet.</summary>
     public bool IsAway { get; init; }
 }
-
-/// <summary>Why a group did not do what was asked.</summary>
-public enum GroupError
-{
-    /// <summary>No majority of the voters answers within the bound.</summary>
-    NoMajority,
-    /// <summary>The leader changed or fell silent while the entry was under way: it may have been committed.</summary>
-    Unknown,
-    /// <summary>Too much is waiting here or at the leader. Nothing was proposed.</summary>
-    Busy,
-    /// <summary>The disk here or at the leader is full. Nothing was proposed.</summary>
-    Full,
-    /// <summary>The entry is larger than one may be. Nothing was proposed.</summary>
-    TooLarge,
-    /// <summary>The group is not founded: a member was not reached, refuses, or lost its data.</summary>
-    NotFounded,
-    /// <summary>This site is no member, or the site asked for is none that may lead.</summary>
-    NotMember,
-    /// <summary>The host is closing, or the log failed.</summary>
-    Closed,
-}
-
-/// <summary>A group did not do what was asked.</summary>
-/// <param name="error">Why.</param>
-/// <param name="detail">What, where, what to do; for a person.</param>
-/// <param name="surelyNotCommitted">Whether the entry surely is not in the log and will not be.</param>
-/// <param name="cause">What it came from, where there is something.</param>
-public sealed class GroupException(GroupError error, string detail, bool surelyNotCommitted = true, Exception? cause = null) : IOException(detail, cause)
-{
-    /// <summary>Why.</summary>
-    public GroupError Error { get; } = error;
-
-    /// <summary>Whether the entry surely is not in the log and will not be.</summary>
-    public bool SurelyNotCommitted { get; } = surelyNotCommitted && error != GroupError.Unknown;
-}

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Text;
 using Cheops.Proto;
+using Cheops.Proto.Operations;
 using Cheops.Raft.Groups;
 using Cheops.Raft.Protocol;
 

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text;
 using Cheops.Agent.Interception;
-using Cheops.Agent.Settings;
+using Cheops.Agent.Translation.Text;
 using Cheops.Proto.Http;
 
 namespace Cheops.Agent.Api;

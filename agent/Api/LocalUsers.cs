@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
-using Cheops.Agent.Requests;
+using Cheops.Agent.Support;
 
 namespace Cheops.Agent.Api;
 

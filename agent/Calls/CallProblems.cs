@@ -1,5 +1,6 @@
 using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Replication.Instance;
 using Cheops.Proto;
 using Cheops.Proto.Http;
 using Cheops.Proto.Problems;
@@ -30,12 +31,12 @@ internal static class CallProblems
         RetrySafe = true,
     };
 
-    public static Problem TrialNotRead(string service) => new()
+    public static Problem TrialNotRead(string service, string option) => new()
     {
         Kind = "trial-not-read",
         Title = "The request would delete, though its query says that it is to be tried",
         Status = 422,
-        Detail = $"{service} reads no query of a DELETE that has a body: say 'dryRun' in the body, in JSON, or send none",
+        Detail = $"{service} reads no query of a DELETE that has a body: say '{option}' in the body, in JSON, or send none",
         Stage = Stage.Forward,
         RetrySafe = true,
     };
@@ -61,7 +62,7 @@ internal static class CallProblems
         _ when connection.Error is { } error && DiskErrors.IsOfDisk(error) => Problems.OfDisk(error),
         CallFailure.BodyRefused => BodyRefused(bodyRefusal),
         CallFailure.AnswerLate => Begun(
-            "answer-late", "The service did not answer in time", 504, $"{service} did not answer within {Bounds.AnswerTimeMaxMs / 1000} s", Stage.Respond),
+            "answer-late", "The service did not answer in time", 504, $"{service} did not answer within {Bounds.ResponseTimeMaxMs / 1000} s", Stage.Respond),
         CallFailure.AnswerInvalid => Begun(
             "answer-invalid", "The service's answer is not acceptable HTTP", 502, $"{service}: {connection.Detail}", Stage.Respond),
         _ => Begun("answer-lost", "The service's answer was lost", 502, $"{service}: {connection.Detail}", Stage.Respond),

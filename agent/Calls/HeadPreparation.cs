@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
-using Cheops.Agent.Mesh;
-using Cheops.Agent.Profiles;
+using Cheops.Agent.Applications;
+using Cheops.Agent.Support;
 using Cheops.Agent.Workflows;
 using Cheops.Proto.Http;
 
@@ -38,7 +38,7 @@ internal sealed class HeadPreparation(Passages passages)
         if (isRead) edits.RemovedNames.Add(AcceptEncoding);
 
         // Whoever sends these would be believed: only what the agent itself has verified may say who the user is.
-        if (request.Profile.Identity == IdentityRule.FrontProxy) AddUser(edits, request.User, assertUser);
+        if (request.Profile.FrontProxy is { } proxy) AddUser(proxy, edits, request.User, assertUser);
         if (request.Workflow is not null) AddWorkflow(exchange.Request, edits, request.Fields);
         if (request.Question is { } question) AddQuestion(edits, question);
     }
@@ -51,15 +51,16 @@ internal sealed class HeadPreparation(Passages passages)
         edits.Added.Add("Accept"u8, question.Accept);
     }
 
-    private static void AddUser(HeadEdits edits, UserIdentity? user, bool assertUser)
+    private static void AddUser(IFrontProxy proxy, HeadEdits edits, UserIdentity? user, bool assertUser)
     {
-        edits.Removed |= KnownField.XRemote.Bit();
+        proxy.RemoveUserHeaders(edits);
         if (user is null) return;
 
         // The credential is worth nothing at another site, and is no other site's business.
         edits.Removed |= KnownField.Authorization.Bit();
         if (!assertUser) return;
-        UserFields.Add(edits.Added, user);
+        proxy.AddUser(edits.Added, user);
+        proxy.AddAttributes(edits.Added, user);
     }
 
     private static void AddWorkflow(RequestHead head, HeadEdits edits, ImmutableArray<OutgoingField> fields)

@@ -1,8 +1,9 @@
 using System.Buffers;
 using System.Text;
+using Cheops.Agent.Calls.Bodies;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
-using Cheops.Agent.Translation;
+using Cheops.Agent.Translation.Ids;
 using Cheops.Proto;
 using Cheops.Proto.Http;
 using Cheops.Proto.Operations;
@@ -66,7 +67,7 @@ internal sealed class IdTranslation(IReplicaIds ids)
     }
 
     /// <summary>Translates the answer to an operation.</summary>
-    public KeptAnswer ToMeta(KeptAnswer answer, ReplicantKey replicant, string resourceName, ServiceProfile profile)
+    public BufferedResponse ToMeta(BufferedResponse answer, ReplicantKey replicant, string resourceName, ServiceProfile profile)
     {
         if (!IsNeeded(profile, replicant.Service)) return answer;
         var service = profile.Named(replicant.Service);
@@ -75,7 +76,7 @@ internal sealed class IdTranslation(IReplicaIds ids)
         return answer with
         {
             Body = Translate(answer.Body, new JsonTranslator(service, resource, Direction.ToMeta, ids, resourceName)),
-            Fields = TranslateFields(answer.Fields, service),
+            Headers = TranslateFields(answer.Headers, service),
         };
     }
 
@@ -115,7 +116,8 @@ internal sealed class IdTranslation(IReplicaIds ids)
     {
         var path = TargetParts.PathOf(target);
         var match = service.Paths.Match(path);
-        resourceName = match.Kind == PathKind.Convention && ids.IsCollection(service.Name, path) ? Encoding.ASCII.GetString(path) : Conventions.ResourceName(match, path);
+        resourceName = match.Kind == PathKind.Convention && ids.IsCollection(service.Name, path)
+            ? Encoding.ASCII.GetString(path) : ResourceNames.Of(match, path);
         return match.Resource;
     }
 

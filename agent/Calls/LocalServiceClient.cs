@@ -1,5 +1,5 @@
 using System.Collections.Frozen;
-using Cheops.Agent.Identity;
+using Cheops.Agent.Applications;
 using Cheops.Proto;
 using Cheops.Proto.Http;
 
@@ -11,19 +11,26 @@ internal sealed class LocalServiceClient(string site, FrozenDictionary<string, L
     private static readonly CallLimits Limits = new(Bounds.OwnCallAnswerSizeMax, Bounds.OwnCallTimeMaxMs);
 
     /// <inheritdoc/>
-    public async Task<ServiceAnswer> CallAsync(ServiceRequest request, CancellationToken cancellation)
+    public async Task<ServiceResponse> CallAsync(ServiceRequest request, CancellationToken cancellation)
     {
         if (!services.TryGetValue(request.Service, out var service)) throw new IOException($"{site} has no instance of {request.Service}");
         await using var connection = await service.Pool.AcquireAsync(request.User is not null, fresh: true);
-        var answer = await connection.AskAsync(new OwnRequest(request.Method, request.Target, FieldsOf(request)) { Content = request.Json }, Limits);
-        return new ServiceAnswer(answer.Status, answer.Body);
+        var response = await connection.AskAsync(RequestOf(request, request.Service, service.Profile.Rules.FrontProxy), Limits);
+        return new ServiceResponse(response.Status, response.Body) { Headers = response.Headers };
     }
 
-    private static FieldLines FieldsOf(ServiceRequest request)
+    /// <summary>The HTTP request for a host. <paramref name="proxy"/> asserts the request's user, if it has one.</summary>
+    public static OwnRequest RequestOf(ServiceRequest request, string host, IFrontProxy? proxy)
     {
-        var lines = new FieldLines().Add("Host"u8, request.Service).Add("Accept"u8, "application/json"u8).Add("User-Agent"u8, "cheops"u8);
-        if (request.User is { } user) UserFields.Add(lines, user);
-        if (request.Token.Length > 0) lines.Add("X-Auth-Token"u8, request.Token).Add("X-Subject-Token"u8, request.Token);
-        return request.Json.IsEmpty ? lines : lines.Add("Content-Type"u8, "application/json"u8);
+        var headers = new FieldLines().Add("Host"u8, host).Add("Accept"u8, "application/json"u8).Add("User-Agent"u8, "cheops"u8);
+        if (request.User is { } user)
+        {
+            proxy?.AddUser(headers, user);
+            proxy?.AddAttributes(headers, user);
+        }
+
+        headers.AddEncoded(request.Headers.Span);
+        if (!request.Json.IsEmpty) headers.Add("Content-Type"u8, "application/json"u8);
+        return new OwnRequest(request.Method, request.Target, headers) { Content = request.Json };
     }
 }

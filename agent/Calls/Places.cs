@@ -51,13 +51,15 @@ internal sealed class Places(
         if (request.Workflow is not null && lending.OfChanged(exchange, service.Name, request.Profile) is { IsEmpty: false } loans) request.Workflow.Loans = loans;
         var asFrontProxy = request.User is not null && request.Profile.Identity == IdentityRule.FrontProxy;
         Rewriting? rewriting = null;
-        var (isTranslated, isTrial) = (ids?.IsNeeded(request.Profile, request.Service) == true, DeletionTrials.IsOne(request));
-        if (isTranslated || isTrial)
+        var isTranslated = ids?.IsNeeded(request.Profile, request.Service) == true;
+        var dryRunOption = DryRunDeletes.IgnoredOptionOf(request);
+        if (isTranslated || dryRunOption is not null)
         {
             try
             {
                 if (isTranslated) rewriting = await ids!.PrepareAsync(request);
-                if (isTrial && (rewriting = await DeletionTrials.AsTrialAsync(request, rewriting)) is null) return new Call(exchange, CallProblems.TrialNotRead(service.Name));
+                if (dryRunOption is not null && (rewriting = await DryRunDeletes.RewriteAsync(request, rewriting)) is null)
+                    return new Call(exchange, CallProblems.TrialNotRead(service.Name, dryRunOption));
             }
             catch (IOException e) when (DiskErrors.IsOfDisk(e))
             {

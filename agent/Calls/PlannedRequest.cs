@@ -1,8 +1,9 @@
 using System.Collections.Immutable;
+using Cheops.Agent.Calls.Bodies;
 using Cheops.Agent.Interception;
-using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Support;
 using Cheops.Agent.Workflows;
 using Cheops.Proto;
 using Cheops.Proto.Http;
@@ -80,5 +81,5 @@ internal sealed record Question(ReadOnlyMemory<byte> Target)
     public Patience? Patience { get; init; }
 
     /// <summary>How long the place has until the answer's head, in milliseconds.</summary>
-    public int TimeMaxMs { get; init; } = Bounds.AnswerTimeMaxMs;
+    public int TimeMaxMs { get; init; } = Bounds.ResponseTimeMaxMs;
 }

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using Cheops.Agent.Interception;
+using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Transport;
 using Cheops.Proto.Http;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
@@ -185,7 +186,7 @@ public sealed class UpstreamConnection : IAsyncDisposable, IInputOwner
     /// <param name="request">The request.</param>
     /// <param name="limits">How much and how long.</param>
     /// <exception cref="IOException">The answer was lost, late, too large, or no HTTP.</exception>
-    internal async Task<KeptAnswer> AskAsync(OwnRequest request, CallLimits limits)
+    internal async Task<BufferedResponse> AskAsync(OwnRequest request, CallLimits limits)
     {
         var kept = new ArrayBufferWriter<byte>();
         await AskAsync(request, limits.TimeMaxMs, piece =>
@@ -194,7 +195,7 @@ public sealed class UpstreamConnection : IAsyncDisposable, IInputOwner
             kept.Write(piece.Span);
             return default;
         });
-        return new KeptAnswer(Answer.Status, KeptAnswer.FieldsOf(Answer), kept.WrittenMemory);
+        return new BufferedResponse(Answer.Status, BufferedResponse.HeadersOf(Answer), kept.WrittenMemory);
     }
 
     /// <summary>Sends a request of the agent's own and hands on the answer's body, piece by piece.</summary>

@@ -1,8 +1,10 @@
 using System.Text.Json;
 using Cheops.Agent.Api;
+using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Mesh.Nats;
 using Cheops.Agent.Settings;
+using Cheops.Agent.Support;
 using Microsoft.Extensions.Logging;
 
 namespace Cheops.Agent.Cli;
@@ -91,7 +93,7 @@ internal static partial class AgentCommands
             settings = mistakes.IsEmpty ? settings with { Warnings = [.. settings.Warnings, .. found.Mistakes] } : null;
         }
 
-        if (settings?.Mesh.Tls is { } mesh && Native.EffectiveUser() == 0 && UnitUser.Installed() is { } user)
+        if (settings?.Mesh.Tls is { } mesh && Posix.EffectiveUser() == 0 && UnitUser.Installed() is { } user)
             settings = settings with { Warnings = [.. settings.Warnings, .. user.MistakesOf(mesh)] };
         if (invocation.WantsJson)
         {

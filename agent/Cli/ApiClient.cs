@@ -1,7 +1,9 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Settings;
+using Cheops.Agent.Transport;
 using Cheops.Proto;
 using Cheops.Proto.Http;
 

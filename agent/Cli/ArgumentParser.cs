@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using Cheops.Agent.Cli.Core;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Cli;

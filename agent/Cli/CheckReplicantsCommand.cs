@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Cheops.Agent.Api;
+using Cheops.Agent.Cli.Core;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Cli;

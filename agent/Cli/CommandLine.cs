@@ -1,3 +1,5 @@
+using Cheops.Agent.Cli.Core;
+
 namespace Cheops.Agent.Cli;
 
 /// <summary>The command line: from arguments to exit code.</summary>

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Cli.Named;
 using Cheops.Agent.Cli.Running;
 

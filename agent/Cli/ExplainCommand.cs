@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Api;
+using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
+using Cheops.Agent.Cli.Core;
 
 namespace Cheops.Agent.Cli;
 

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Membership;
 using Cheops.Agent.Mesh.Nats;

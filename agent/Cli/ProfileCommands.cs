@@ -1,4 +1,6 @@
 using System.Text;
+using Cheops.Agent.Cli.Core;
+using Cheops.Agent.Hosting;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Settings;
 using Cheops.Proto;
@@ -59,7 +61,8 @@ internal static class ProfileCommands
         if (!ScopeParser.IsName(service)) return invocation.Fail(ExitCode.Mistake, $"--service: '{service}' is no service's name");
         try
         {
-            await invocation.Out.WriteAsync(ProfileInference.Infer(Read(file), name, service, out var leftOut));
+            var inferred = ProfileInference.Infer(KnownApplications.Catalog, Read(file), name, service, out var leftOut);
+            await invocation.Out.WriteAsync(inferred);
             if (invocation.Value(Service) is null)
                 await invocation.Error.WriteLineAsync($"the profile is for a service called '{service}' in CHEOPS_SERVICES; --service NAME says another");
             if (!leftOut.IsEmpty) await invocation.Error.WriteLineAsync($"left out, since they are no collection's:\n  {string.Join("\n  ", leftOut)}");
@@ -84,7 +87,7 @@ internal static class ProfileCommands
     private static int RunCheck(Invocation invocation)
     {
         var file = invocation.Positionals[0];
-        if (ProfileReader.TryRead(WrittenFile.Read(file, Bounds.ProfileSizeMax), out var profile, out var mistakes))
+        if (ProfileLoader.TryRead(WrittenFile.Read(file, Bounds.ProfileSizeMax), out var profile, out var mistakes))
         {
             invocation.Out.WriteLine($"{profile.Name}: the profile is right; services: {string.Join(", ", profile.Services.Keys.Order(StringComparer.Ordinal))}");
             var whole = profile.Services.Values.Select(service => (service.Name, Kinds: NotDivisible(service))).Where(static one => one.Kinds.Length > 0).OrderBy(static one => one.Name, StringComparer.Ordinal).ToArray();

@@ -1,8 +1,10 @@
 using System.Collections.Immutable;
 using System.Net;
-using Cheops.Agent.Hosting;
+using Cheops.Agent.Cli.Core;
+using Cheops.Agent.Hosting.Lifecycle;
 using Cheops.Agent.Redirection;
 using Cheops.Agent.Settings;
+using Cheops.Agent.Translation.Text;
 
 namespace Cheops.Agent.Cli;
 

@@ -1,7 +1,8 @@
 using System.Globalization;
 using System.Text.Json;
 using Cheops.Agent.Api;
-using Cheops.Agent.Translation;
+using Cheops.Agent.Cli.Core;
+using Cheops.Agent.Translation.Json;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Cli;
@@ -393,7 +394,7 @@ internal static class ReplicationCommands
         var word = $"{site}={Text(step, "step")}";
         if (step.TryGetProperty("waits", out var waits)) return $"{word} ({waits.GetString()})";
         if (!step.TryGetProperty("answer", out var answer) || answer.GetString() is not { Length: > 0 } text) return word;
-        var said = AnswerText.MessageIn(text).ReplaceLineEndings(" ");
+        var said = ResponseText.MessageIn(text).ReplaceLineEndings(" ");
         return $"{word} ({Number(step, "status")}: {(said.Length > AnswerLengthMax ? said[..AnswerLengthMax] + "…" : said)})";
     }
 }

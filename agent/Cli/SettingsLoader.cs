@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Settings;
 using Cheops.Proto;

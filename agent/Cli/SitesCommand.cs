@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using Cheops.Agent.Api;
+using Cheops.Agent.Cli.Core;
 
 namespace Cheops.Agent.Cli;
 

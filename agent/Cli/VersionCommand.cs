@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using System.Text;
 using Cheops.Agent.Api;
+using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Hosting;
 
 namespace Cheops.Agent.Cli;

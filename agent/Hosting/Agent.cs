@@ -53,6 +53,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
     private readonly CurrentHandler _handler = new();
     private readonly AgentListeners _listeners;
     private readonly AgentReplication _replication;
+    private readonly AgentMembership _membership;
     private readonly Members _members;
     private volatile AgentSettings _settings;
     private volatile bool _bound;
@@ -84,7 +85,8 @@ public sealed partial class Agent : IAgent, IAgentStatus
             });
         _calls = new CallCounters(context.Time);
         _named = new NamedPeers(_settings, context.Data, Warn);
-        _mesh = new NatsMesh(SiteMesh.OptionsOf(_settings, context.Data.PathOf("nats"), context.Data.Incarnation) with { Peers = _named.Taken }, context.Time, MeshLine);
+        var meshOptions = SiteMesh.OptionsOf(_settings, context.Data.PathOf("nats"), context.Data.Incarnation);
+        _mesh = new NatsMesh(meshOptions with { Peers = _named.Taken }, context.Time, MeshLine);
         _named.Show(_mesh.Node);
         _workflows = new WorkflowTable(context.Time, NewWorkflowId, _profiles);
         var sweep = TimeSpan.FromMilliseconds(Bounds.WorkflowSweepMs);
@@ -94,15 +96,23 @@ public sealed partial class Agent : IAgent, IAgentStatus
         _planner = new Planner(_settings.Site, _services.Keys.Concat(_profiles.ServiceNames), EmptyReplicantIndex.Instance);
         var client = new LocalServiceClient(_settings.Site, _services);
         _tokens = new TokenUsers(client, context.Time);
-        _known = new KnownParts(_settings.Site, _profiles, _mesh.Node, new SmallFiles(context.Data.PathOf("known")), _tokens, _deadlines, context.Time, Warn);
+        _known = new KnownParts(
+            _settings.Site, _profiles, _mesh.Node, new SmallFiles(context.Data.PathOf("known")), _tokens, _deadlines, context.Time, Warn);
         _credentials = SiteCredentials.Make(() => _settings, _deadlines, context.Time);
-        _versions = new VersionWatch(_services.Values.Select(service => service.Profile.Named(service.Name)), client, context.Time, _mesh.Node.SetServices);
-        _watch = new ServiceWatch(_services.Values, service => _connectors[service].ConnectAsync, client, context.Time, _mesh.Node.SetTroubles);
+        _versions = new VersionWatch(
+            _services.Values.Select(service => service.Profile.Named(service.Name)), client, context.Time, _mesh.Node.SetServices);
+        _watch = new ServiceWatch(
+            _services.Values, service => _connectors[service].ConnectAsync, client, context.Time, _mesh.Node.SetTroubles);
         _listeners = new AgentListeners(context, () => _settings, _deadlines, _profiles, _services, _handler, Warn);
         _mesh.Node.StreamHandler = _listeners.ServeLinkAsync;
-        _members = MakeMembers();
-        _mesh.Node.Security = (bytes, site, calls, cancellation) => LinkTls.SecureAsync(bytes, () => IdentityForAsync(site, calls), calls, cancellation);
-        _replication = new AgentReplication(context, _profiles, _mesh.Node, _services, _credentials, _deadlines, Warn, detail => Recovered(_log, detail)) { Members = _members };
+        _membership = new AgentMembership(context, () => _settings, _mesh, _named, _deadlines, OpenReplicationAsync, _log, Warn);
+        _members = _membership.Members;
+        _replication = new AgentReplication(
+            context, _profiles, _mesh.Node, _services, _credentials, _deadlines, Warn, detail => Recovered(_log, detail))
+        {
+            Members = _members,
+        };
+        _members.LeaveGroups = () => _replication.Opened?.Protocol.Administration.LeaveAsync() ?? Task.FromResult("");
     }
 
     private RequestHandler MakeHandler() => RequestComposition.Compose(new RequestParts
@@ -127,12 +137,15 @@ public sealed partial class Agent : IAgent, IAgentStatus
     private ApiHandler MakeApi()
     {
         var silence = TimeSpan.FromMilliseconds(Bounds.HeartbeatMs * (Bounds.HeartbeatsMissedMax + 1));
-        var api = new AgentApi(this, _context.Time, silence, _replication, new MembersApi(_settings.Site, _members, _settings.Mesh.NatsUrl is not null, _context.Time));
+        var members = new MembersApi(_settings.Site, _members, _settings.Mesh.NatsUrl is not null, _context.Time);
+        var api = new AgentApi(this, _context.Time, silence, _replication, members);
         return new ApiHandler(api, new ChangeGuard(_settings.Site, _settings.ApiGroup));
     }
 
     private static ServiceSocket SocketOf(ServiceSettings service) => new(
-        service.Name, System.Net.IPAddress.TryParse(service.Upstream.Host.Trim('[', ']'), out var address) ? address : null, service.Upstream.Port);
+        service.Name,
+        System.Net.IPAddress.TryParse(service.Upstream.Host.Trim('[', ']'), out var address) ? address : null,
+        service.Upstream.Port);
 
     // Replication may be opened while requests are served: those that come then meet a handler that knows of it.
     private sealed class CurrentHandler : IExchangeHandler
@@ -167,7 +180,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
         _versions.Start();
         _watch.Start();
         _bound = true;
-        if (_settings.Join is { } line) _joining = Task.Run(() => new JoinAtStart(_members, _log, _context.Time).RunAsync(line, _ending.Token), CancellationToken.None);
+        if (_settings.Join is { } line) _membership.StartJoining(line);
     }
 
     /// <inheritdoc/>
@@ -192,22 +205,26 @@ public sealed partial class Agent : IAgent, IAgentStatus
         _credentials.Files = SiteCredentials.FilesOf(settings);
 
         // The files that are named now, read anew at the next handshake; all else as it was.
-        await ChangeMeshAsync(async () => _settings = await ReloadMeshAsync(before, fixedOnes.IsEmpty ? settings : before with { LogLevel = settings.LogLevel }));
+        await _membership.ChangeMeshAsync(async () =>
+            _settings = await ReloadMeshAsync(before, fixedOnes.IsEmpty ? settings : before with { LogLevel = settings.LogLevel }));
     }
 
     // Where a default scope names a site that is not linked yet, creates must be refused.
-    private static bool MayReplicate(AgentSettings settings) => !settings.Mesh.Peers.IsEmpty || settings.Services.Any(service => !service.DefaultScopes.IsEmpty);
+    private static bool MayReplicate(AgentSettings settings) =>
+        !settings.Mesh.Peers.IsEmpty || settings.Services.Any(service => !service.DefaultScopes.IsEmpty);
+
+    private async Task OpenReplicationAsync()
+    {
+        if (_replication.Opened is not null) return;
+        await _replication.OpenAsync();
+        _handler.Current = MakeHandler();
+    }
 
     private async Task<AgentSettings> ReloadMeshAsync(AgentSettings before, AgentSettings after)
     {
         try
         {
-            if (_replication.Opened is null && MayReplicate(after))
-            {
-                await _replication.OpenAsync();
-                _handler.Current = MakeHandler();
-            }
-
+            if (MayReplicate(after)) await OpenReplicationAsync();
             await _named.ChooseAsync(after, _members.State, _mesh.Node, _mesh.ReloadAsync);
         }
         catch (IOException e)
@@ -238,7 +255,8 @@ public sealed partial class Agent : IAgent, IAgentStatus
     /// <inheritdoc/>
     public async Task<bool> IsAliveAsync(CancellationToken cancellation)
     {
-        // The threads that serve plain requests must come round; that the sweep ran lately shows the same of the pool's, and that time-outs are kept.
+        // The threads that serve plain requests must come round; that the sweep ran lately shows the same of the pool's, and that time-outs
+        // are kept.
         await Reactor.PingAllAsync().WaitAsync(cancellation);
         var silent = _context.Time.GetElapsedTime(_deadlines.LastSweepTimestamp);
         return silent < TimeSpan.FromMilliseconds(20 * Bounds.DeadlineSweepMs);
@@ -248,8 +266,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
     public async ValueTask DisposeAsync()
     {
         await _listeners.CloseAsync();
-        await _ending.CancelAsync();
-        await _joining;
+        await _membership.StopJoiningAsync();
         _known.Dispose();
         await _members.DisposeAsync();
         await _replication.DisposeAsync();
@@ -261,8 +278,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
         await _workflowSweep.DisposeAsync();
         await _loans.DisposeAsync();
         _deadlines.Dispose();
-        _ending.Dispose();
-        _meshTurn.Dispose();
+        _membership.Dispose();
     }
 
     // ---- status -------------------------------------------------------------------------------------------------
@@ -278,18 +294,19 @@ public sealed partial class Agent : IAgent, IAgentStatus
 
     /// <inheritdoc/>
     public ScopeExplanation Explain(string scope, string service) =>
-        ScopeExplanation.Explain(scope, service, _planner, Sites, _context.Time.GetUtcNow(), profile: _profiles.For(service), defaults: _settings.DefaultScopesOf(service));
+        ScopeExplanation.Explain(
+            scope, service, _planner, Sites, _context.Time.GetUtcNow(), profile: _profiles.For(service),
+            defaults: _settings.DefaultScopesOf(service));
 
     /// <inheritdoc/>
     public void WriteMetrics(MetricsWriter metrics)
     {
         ProcessMetrics.Write(metrics, AgentVersion.Text, Site, _startedAt);
-        InterceptionMetrics.Write(
-            metrics,
-            [.. _services.Values.OrderBy(service => service.Name, StringComparer.Ordinal).Select(service => new ServedService(service.Name, service.Counters)),
-                new ServedService(ServedService.Links, _listeners.LinkCounters)]);
+        var served = _services.Values.OrderBy(service => service.Name, StringComparer.Ordinal)
+            .Select(service => new ServedService(service.Name, service.Counters));
+        InterceptionMetrics.Write(metrics, [.. served, new ServedService(ServedService.Links, _listeners.LinkCounters)]);
         AgentMetrics.Write(metrics, _services.Values, _mesh, _workflows, _bodies);
-        CollaborationMetrics.Write(metrics, _plans, _calls, _replication.Opened?.Elsewhere);
+        CollaborationMetrics.Write(metrics, _plans, _calls, _replication.Opened?.Status.Lookups);
     }
 
     private void MeshLine(string line, bool serious)
@@ -303,7 +320,8 @@ public sealed partial class Agent : IAgent, IAgentStatus
     [LoggerMessage(EventId = 10, EventName = "Warning", Level = LogLevel.Warning, Message = "{Detail}")]
     private static partial void Warning(ILogger log, string detail);
 
-    [LoggerMessage(EventId = 11, EventName = "MeshWithoutTls", Level = LogLevel.Warning, Message = "the mesh runs without certificates, on loopback only: set CHEOPS_MESH_CERT, _KEY and _CA for sites on other machines")]
+    [LoggerMessage(EventId = 11, EventName = "MeshWithoutTls", Level = LogLevel.Warning,
+        Message = "the mesh runs without certificates, on loopback only: set CHEOPS_MESH_CERT, _KEY and _CA for sites on other machines")]
     private static partial void MeshWithoutTls(ILogger log);
 
     [LoggerMessage(EventId = 12, EventName = "MeshSerious", Level = LogLevel.Warning, Message = "mesh: {Line}")]
@@ -312,16 +330,19 @@ public sealed partial class Agent : IAgent, IAgentStatus
     [LoggerMessage(EventId = 13, EventName = "Mesh", Level = LogLevel.Debug, Message = "mesh: {Line}")]
     private static partial void MeshNotable(ILogger log, string line);
 
-    [LoggerMessage(EventId = 14, EventName = "NeedsRestart", Level = LogLevel.Warning, Message = "{Variables} changed: that takes a restart; certificates and the log's level were taken over")]
+    [LoggerMessage(EventId = 14, EventName = "NeedsRestart", Level = LogLevel.Warning,
+        Message = "{Variables} changed: that takes a restart; certificates and the log's level were taken over")]
     private static partial void NeedsRestart(ILogger log, string variables);
 
     [LoggerMessage(EventId = 15, EventName = "PeersChanged", Level = LogLevel.Information, Message = "the other sites are others now")]
     private static partial void PeersChanged(ILogger log, string peers);
 
-    [LoggerMessage(EventId = 16, EventName = "PeersKept", Level = LogLevel.Error, Message = "CHEOPS_PEERS was not taken over, the peers before hold: {Reason}")]
+    [LoggerMessage(EventId = 16, EventName = "PeersKept", Level = LogLevel.Error,
+        Message = "CHEOPS_PEERS was not taken over, the peers before hold: {Reason}")]
     private static partial void PeersKept(ILogger log, string reason);
 
-    [LoggerMessage(EventId = 17, EventName = "ServerIsOperators", Level = LogLevel.Warning, Message = "the server at {Url} needs its configuration anew: cheops mesh config prints it")]
+    [LoggerMessage(EventId = 17, EventName = "ServerIsOperators", Level = LogLevel.Warning,
+        Message = "the server at {Url} needs its configuration anew: cheops mesh config prints it")]
     private static partial void ServerIsOperators(ILogger log, string url);
 
     [LoggerMessage(EventId = 18, EventName = "Recovered", Level = LogLevel.Information, Message = "{Detail}")]

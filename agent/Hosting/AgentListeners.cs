@@ -3,6 +3,7 @@ using System.Collections.Frozen;
 using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Api;
+using Cheops.Agent.Applications;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Logging;
@@ -114,7 +115,9 @@ internal sealed class AgentListeners(
 
     private Listener MakeApiListener(System.Net.IPEndPoint address, ApiHandler api) => new(
         new ListenerOptions(address, ApiAnswer.Service),
-        Context(api, new InterceptionCounters()) with { IsDraining = static () => false, ErrorsOf = static _ => Proto.Problems.ErrorForm.Problem },
+        Context(api, new InterceptionCounters())
+            with
+        { IsDraining = static () => false, ErrorsOf = static _ => ProblemErrors.Instance },
         warn);
 
     private ServerContext Context(IExchangeHandler handler, InterceptionCounters counters) =>

@@ -1,5 +1,7 @@
+using Cheops.Agent.Hosting.Lifecycle;
 using Cheops.Agent.Logging;
 using Cheops.Agent.Settings;
+using Cheops.Agent.Support;
 using Microsoft.Extensions.Logging;
 
 namespace Cheops.Agent.Hosting;

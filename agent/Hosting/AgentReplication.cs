@@ -5,9 +5,12 @@ using Cheops.Agent.Api;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Membership;
-using Cheops.Agent.Mesh;
+using Cheops.Agent.Mesh.Node;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication;
+using Cheops.Agent.Replication.Bodies;
+using Cheops.Agent.Replication.Consensus;
+using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Transport;
 
 namespace Cheops.Agent.Hosting;
@@ -31,7 +34,7 @@ internal sealed class AgentReplication(
     private readonly string _site = context.Settings.Site;
     private CredentialSeal? _seal;
     private ReplicationStores? _stores;
-    private volatile ReplicationApi? _api;
+    private volatile IApiSection? _api;
 
     /// <summary>What replicates; null while there is nobody to replicate with.</summary>
     public SiteReplication? Opened { get; private set; }
@@ -57,7 +60,7 @@ internal sealed class AgentReplication(
             Mesh = mesh,
             Table = _stores.Table,
             Journal = _stores.Journal,
-            Contents = new Contents(_site, _stores.Contents, mesh, deadlines, context.Time),
+            Blobs = new BlobStore(_site, _stores.Contents, mesh, deadlines, context.Time),
             Service = new PooledReplicaService(_site, services),
             Credentials = credentials,
             Seal = _seal,
@@ -65,16 +68,17 @@ internal sealed class AgentReplication(
             SiteVersions = new SiteKeys(context.Data.Read("sites.versions"), text => context.Data.Keep("sites.versions", text), warn, "what other sites' agents understand"),
             Deadlines = deadlines,
             Time = context.Time,
-            Chance = RandomNumberGenerator.Fill,
-            OpenHost = machines => _stores.OpenHost(transport, machines, context.Time),
+            Random = RandomNumberGenerator.Fill,
+            Protocol = parts => new RaftProtocol(
+                parts, machines => _stores.OpenHost(transport, machines, context.Time), () => Members.Gone),
             TakeOverAfter = context.Settings.TakeOverAfter,
-            Gone = () => Members.Gone,
+            RemoveFromMesh = Members.RemoveAsync,
             Warn = warn,
         });
         Opened = opened;
         mesh.HoldsReplicants = () => opened.Index.Any;
-        mesh.Partners = () => opened.Partners;
-        _api = new ReplicationApi(_site, opened, context.Time) { Removed = Members.RemoveAsync };
+        mesh.Partners = () => opened.Protocol.Administration.Members;
+        _api = opened.Api;
     }
 
     /// <inheritdoc/>

@@ -1,7 +1,7 @@
 using Cheops.Agent.Api;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Planning;
-using Cheops.Agent.Replication;
+using Cheops.Agent.Replication.Reads;
 using Cheops.Agent.Requests;
 
 namespace Cheops.Agent.Hosting;
@@ -9,11 +9,11 @@ namespace Cheops.Agent.Hosting;
 /// <summary>Metrics of plans, and of requests sent to instances here and at other sites, under OpenTelemetry's name for HTTP clients.</summary>
 internal static class CollaborationMetrics
 {
-    public static void Write(MetricsWriter metrics, PlanCounters plans, CallCounters calls, Elsewhere? elsewhere)
+    public static void Write(MetricsWriter metrics, PlanCounters plans, CallCounters calls, LocatorCounters? elsewhere)
     {
         metrics.Metric("cheops_elsewhere_paths_total", MetricKind.Counter, "Paths that the instance here answered with 404 and that may name a replicant of other sites: these were asked, or left alone since too much was asked.");
-        metrics.Sample(elsewhere?.AsksMade ?? 0, new MetricLabel("asked", "yes"));
-        metrics.Sample(elsewhere?.AsksLeft ?? 0, new MetricLabel("asked", "no"));
+        metrics.Sample(elsewhere?.Asked ?? 0, new MetricLabel("asked", "yes"));
+        metrics.Sample(elsewhere?.Shed ?? 0, new MetricLabel("asked", "no"));
 
         metrics.Metric("cheops_plans_total", MetricKind.Counter, "Plans of clients' requests, by what became of them.");
         foreach (var fate in Enum.GetValues<PlanFate>()) metrics.Sample(plans.Plans(fate), new MetricLabel("fate", NameOf(fate)));

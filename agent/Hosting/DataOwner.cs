@@ -1,4 +1,5 @@
 using System.Text;
+using Cheops.Agent.Support;
 
 namespace Cheops.Agent.Hosting;
 

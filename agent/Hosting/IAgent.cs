@@ -1,5 +1,6 @@
 using Cheops.Agent.Api;
 using Cheops.Agent.Settings;
+using Cheops.Agent.Support;
 using Microsoft.Extensions.Logging;
 
 namespace Cheops.Agent.Hosting;

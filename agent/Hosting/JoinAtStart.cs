@@ -1,5 +1,6 @@
 using Cheops.Agent.Membership;
 using Cheops.Agent.Membership.State;
+using Cheops.Agent.Support;
 using Microsoft.Extensions.Logging;
 
 namespace Cheops.Agent.Hosting;
@@ -10,10 +11,12 @@ namespace Cheops.Agent.Hosting;
 /// <param name="time">The clock.</param>
 internal sealed partial class JoinAtStart(Members members, ILogger log, TimeProvider time)
 {
+    private static readonly Backoff Pauses = new(1_000, 32_000);
+
     /// <summary>Tries until it is in, or refused for good.</summary>
     public async Task RunAsync(JoinLine line, CancellationToken ending)
     {
-        for (var pause = TimeSpan.FromSeconds(1); !ending.IsCancellationRequested; pause = pause < TimeSpan.FromSeconds(30) ? 2 * pause : pause)
+        for (var pauseMs = Pauses.MinMs; !ending.IsCancellationRequested; pauseMs = Pauses.After(pauseMs))
         {
             try
             {
@@ -32,7 +35,7 @@ internal sealed partial class JoinAtStart(Members members, ILogger log, TimeProv
 
             try
             {
-                await Task.Delay(pause, time, ending);
+                await Task.Delay(TimeSpan.FromMilliseconds(pauseMs), time, ending);
             }
             catch (OperationCanceledException)
             {

@@ -1,4 +1,6 @@
 using System.Security.Cryptography.X509Certificates;
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Support;
 using Cheops.Agent.Transport;
 
 namespace Cheops.Agent.Hosting;
@@ -6,6 +8,12 @@ namespace Cheops.Agent.Hosting;
 /// <summary>Secures links that go through other sites from end to end: with mutual TLS, by the certificates of the direct links.</summary>
 internal static class LinkTls
 {
+    /// <summary>Loads the identity for a link to a site that the settings name.</summary>
+    /// <exception cref="IOException">No certificate is configured, or its files cannot be used.</exception>
+    public static LinkIdentity IdentityOf(MeshTls? tls, string name) => tls is null
+        ? throw new IOException("there is no certificate for it")
+        : new(Certificates.Identity(tls.Certificate, tls.Key), Certificates.Authorities(tls.Ca)!, name);
+
     /// <summary>Shakes hands.</summary>
     /// <param name="bytes">What carries the session; released when that fails.</param>
     /// <param name="identify">Tells what this site shows, and whom it believes.</param>
@@ -17,7 +25,7 @@ internal static class LinkTls
         try
         {
             // Not on the socket thread: this reads files, and the machine's trust store at its first call.
-            await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            await Scheduling.Yield();
             var (own, authorities, name) = await identify();
             if (calls) return await TlsTransport.DialAsync(bytes, TlsOptions.ForClient(name, authorities, own), cancellation);
 

@@ -1,3 +1,4 @@
+using Cheops.Agent.Support;
 using Cheops.Agent.Workflows;
 
 namespace Cheops.Agent.Hosting;

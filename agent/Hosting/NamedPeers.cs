@@ -2,8 +2,10 @@ using System.Collections.Immutable;
 using Cheops.Agent.Membership;
 using Cheops.Agent.Membership.State;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Mesh.Node;
 using Cheops.Agent.Mesh.Relaying;
 using Cheops.Agent.Settings;
+using Cheops.Agent.Support;
 
 namespace Cheops.Agent.Hosting;
 

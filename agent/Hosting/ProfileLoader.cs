@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
-using Cheops.Agent.Identity;
+using System.Diagnostics.CodeAnalysis;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Settings;
+using Cheops.Agent.Translation.Text;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Hosting;
@@ -25,11 +26,20 @@ public static class ProfileLoader
                 found.Add(Unused(reference, profile, [.. services]));
         }
 
-        var set = ProfileSet.Combine(profiles, out var conflicts);
+        var set = Combine(profiles, out var conflicts);
         foreach (var conflict in conflicts) found.Add(new SettingMistake("CHEOPS_PROFILES", conflict));
         mistakes = found.ToImmutable();
         return set;
     }
+
+    /// <summary>Reads a profile's document with the <see cref="KnownApplications"/>.</summary>
+    public static bool TryRead(
+        ReadOnlyMemory<byte> json, [NotNullWhen(true)] out Profile? profile, out ImmutableArray<ProfileMistake> mistakes) =>
+        ProfileReader.TryRead(json, KnownApplications.Catalog, out profile, out mistakes);
+
+    /// <summary>Combines profiles. The built-in profile <c>rest</c> applies to every service that none of them names.</summary>
+    public static ProfileSet Combine(IEnumerable<Profile> profiles, out ImmutableArray<string> mistakes) =>
+        ProfileSet.Combine(profiles, BuiltInProfiles.Find("rest")!.Services[Profile.AnyService], out mistakes);
 
     /// <summary>What is wrong with default scopes by what is known of their services.</summary>
     /// <param name="settings">The settings.</param>
@@ -44,8 +54,11 @@ public static class ProfileLoader
                 yield return new SettingMistake(variable, $"no profile tells what is created in {service.Name}; write one ('cheops profile infer' begins it), or leave its default scope out: set {variable} to nothing");
             else if (named is not null && profile.Identity != IdentityRule.ServiceCredential && profile.Resources.Values.All(static resource => resource.Contains.Length == 0))
                 yield return new SettingMistake(variable, $"'{Shown.Of(named.Place)}': {service.Name} has neither namespaces nor projects; give a scope alone");
-            else if (named is not null && profile.Identity == IdentityRule.ServiceCredential && settings.Services.All(static one => one.Name != TokenUsers.Keystone))
-                yield return new SettingMistake(variable, $"'{Shown.Of(named.Place)}': the project of a request is asked of {TokenUsers.Keystone}, which {Variables.Services} does not name");
+            else if (named is not null && profile is { Identity: IdentityRule.ServiceCredential, Rules.Identity.Service: var issuer }
+                && settings.Services.All(one => one.Name != issuer))
+                yield return new SettingMistake(
+                    variable,
+                    $"'{Shown.Of(named.Place)}': the project of a request is asked of {issuer}, which {Variables.Services} does not name");
             foreach (var site in service.DefaultScopes.SelectMany(static one => one.Sites).Distinct().Where(site => site != settings.Site && !settings.Mesh.Peers.IsEmpty && settings.Mesh.Peers.All(peer => peer.Site != site)))
                 yield return new SettingMistake(variable, $"'{site}' is none of {Variables.Peers}: what would be created there is refused until a site of that name is linked{NearestName.Hint(site, settings.Mesh.Peers.Select(peer => peer.Site))}") { IsWarning = true };
         }
@@ -79,7 +92,7 @@ public static class ProfileLoader
 
         try
         {
-            if (ProfileReader.TryRead(WrittenFile.Read(reference.Name, Bounds.ProfileSizeMax), out var profile, out var wrong)) return profile;
+            if (TryRead(WrittenFile.Read(reference.Name, Bounds.ProfileSizeMax), out var profile, out var wrong)) return profile;
             foreach (var mistake in wrong) mistakes.Add(new SettingMistake("CHEOPS_PROFILES", $"{reference.Name}: {mistake}"));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

@@ -1,4 +1,6 @@
-using Cheops.Agent.Replication;
+using Cheops.Agent.Replication.Consensus.Groups;
+using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Support;
 using Cheops.Proto.Operations;
 using Cheops.Raft;
 using Cheops.Store.Contents;

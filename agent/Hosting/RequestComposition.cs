@@ -7,6 +7,7 @@ using Cheops.Agent.Otherwise;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication;
+using Cheops.Agent.Replication.Writes;
 using Cheops.Agent.Requests;
 using Cheops.Agent.Settings;
 using Cheops.Agent.Spread;
@@ -65,12 +66,14 @@ internal static class RequestComposition
         var users = new UserFinder(parts.Site, parts.Tokens);
         var oneSite = new OneSite(places, parts.Tokens);
         IReplicants replicants = parts.Replication is { } known ? known.Replicants : new NoReplicants();
-        var replicated = parts.Replication?.RequestsWith(oneSite);
+        var replicated = parts.Replication?.ReplicatedRequests(oneSite);
         var planner = new RequestPlanner(
             new Planner(parts.Site, parts.Services.Keys.Concat(parts.Profiles.ServiceNames), replicants.Index), parts.Mesh, mayReplicate: parts.Replication is not null, parts.Plans);
         var defaults = new DefaultScopes(parts.Site, parts.DefaultScopes, places, parts.Tokens, parts.Owner, planner);
-        var deletions = parts.Replication is { } holding ? new CollectionRequests(holding.Index, replicated!, defaults, users, oneSite) : null;
-        var spread = new SpreadRequests(parts.Site, places, parts.Mesh, replicants.Index, parts.Bodies, replicated, deletions, parts.Known);
+        var deletions = parts.Replication?.CollectionRequests(oneSite, defaults, users, parts.Bodies, next: oneSite);
+        var atFirst = new MadeAtFirst(parts.Site, places, parts.Mesh, parts.Known);
+        var spread = new SpreadRequests(
+            parts.Site, places, parts.Mesh, replicants.Index, parts.Bodies, replicated, deletions, atFirst.RunAsync);
         Collaborations collaborations = null!;
         collaborations = new Collaborations
         {
@@ -79,7 +82,8 @@ internal static class RequestComposition
                 ? new ShownHereRequests(
                     parts.Site, places, parts.Mesh, from.Index, parts.Bodies, users, [new PlacesShown(parts.Site, places, from.Index), .. parts.Known is { } shown ? [shown.Shown] : (IShownHere[])[]], spread,
                     new DividedLists(
-                        parts.Site, places, parts.Mesh, from.Index, users, new CollectionRequests(from.Index, replicated!, defaults, users, new ElsewhereRequests(places, oneSite, from.Elsewhere, parts.Bodies, users))))
+                        parts.Site, places, parts.Mesh, from.Index, users,
+                        from.CollectionRequests(oneSite, defaults, users, parts.Bodies, from.RemoteReplicantRequests(oneSite, places, users, parts.Bodies))))
                 : null,
             Lent = new LentReads(places, users),
             First = new FirstThatWorks(parts.Site, places, parts.Bodies, planner, () => collaborations),
@@ -99,7 +103,7 @@ internal static class RequestComposition
             Lending = lending,
             Users = users,
             Collaborations = collaborations,
-            OfSites = new SiteRequests(parts.Site, parts.Profiles, scopes, parts.Workflows, replicants, planner, collaborations, [.. parts.Offered, .. parts.Known is { } news ? [news.News] : (IAgentService[])[], .. parts.Replication?.Offered ?? []]),
+            OfSites = new SiteRequests(parts.Site, parts.Profiles, scopes, parts.Workflows, replicants, planner, collaborations, [.. parts.Offered, .. parts.Known is { } news ? [news.News] : (IAgentService[])[], .. parts.Replication?.Services ?? []]),
         });
     }
 }

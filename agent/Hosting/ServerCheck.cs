@@ -5,6 +5,7 @@ using Cheops.Agent.Membership.State;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Mesh.Nats;
 using Cheops.Agent.Settings;
+using Cheops.Agent.Support;
 
 namespace Cheops.Agent.Hosting;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
+using Cheops.Agent.Applications;
 using Cheops.Agent.Calls;
-using Cheops.Agent.Identity;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Hosting;

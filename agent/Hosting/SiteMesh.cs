@@ -3,6 +3,7 @@ using System.Net;
 using Cheops.Agent.Membership;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Settings;
+using Cheops.Agent.Support;
 
 namespace Cheops.Agent.Hosting;
 

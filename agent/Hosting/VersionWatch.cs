@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
-using Cheops.Agent.Identity;
-using Cheops.Agent.Mesh;
+using Cheops.Agent.Applications;
 using Cheops.Agent.Profiles;
 using Cheops.Proto;
 
@@ -12,9 +11,6 @@ namespace Cheops.Agent.Hosting;
 /// </summary>
 internal sealed class VersionWatch : IAsyncDisposable
 {
-    // What Kubernetes lets every user read is not for requests without one where anonymous ones are turned off.
-    private static readonly UserIdentity Asker = new("system:cheops", ["system:authenticated"]);
-
     private readonly ImmutableArray<ServiceProfile> _asked;
     private readonly IServiceClient _client;
     private readonly TimeProvider _time;
@@ -76,8 +72,8 @@ internal sealed class VersionWatch : IAsyncDisposable
         try
         {
             var answer = await _client.CallAsync(request, _ending.Token).WaitAsync(_ending.Token);
-            if (answer.Status is 401 or 403 && service.Identity == IdentityRule.FrontProxy)
-                answer = await _client.CallAsync(request with { User = Asker }, _ending.Token).WaitAsync(_ending.Token);
+            if (answer.Status is 401 or 403 && service.FrontProxy is { } proxy)
+                answer = await _client.CallAsync(request with { User = proxy.AnyUser }, _ending.Token).WaitAsync(_ending.Token);
 
             // 300 is how OpenStack's services list their versions.
             return (service.Name, answer.Status is 200 or 300 ? ServiceVersion.Find(answer.Body, source.Field) : "");

@@ -1,3 +1,4 @@
+using Cheops.Agent.Applications;
 using Cheops.Agent.Settings;
 
 namespace Cheops.Agent.Identity;
@@ -29,14 +30,6 @@ public interface IServiceCredentials
     /// <exception cref="IOException">It cannot be told; the message says why, and holds no secret.</exception>
     ValueTask<UserToken?> FindUserAsync(string service, string token, CancellationToken cancellation) => throw new IOException($"the credential for {service} does not tell whose tokens are");
 }
-
-/// <summary>What the identity service of a site says of a user's token.</summary>
-/// <param name="User">The user's id.</param>
-/// <param name="Project">The id of the project that it is for; empty for none.</param>
-/// <param name="ExpiresAt">Until when it is good.</param>
-/// <param name="CarriedUntil">Until when a service token may carry it on: later the identity service may have forgotten that it was withdrawn.</param>
-/// <param name="IsRestricted">Whether it is good for some requests only, which services do not look at beside a service token.</param>
-public sealed record UserToken(string User, string Project, DateTimeOffset ExpiresAt, DateTimeOffset CarriedUntil, bool IsRestricted);
 
 /// <summary>The credentials of a site that has none.</summary>
 public sealed class NoServiceCredentials : IServiceCredentials

@@ -1,7 +1,10 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Text;
+using Cheops.Agent.Applications;
 using Cheops.Agent.Settings;
+using Cheops.Agent.Translation.Text;
+using Cheops.Agent.Transport;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Identity;
@@ -10,7 +13,8 @@ namespace Cheops.Agent.Identity;
 /// This site's own credentials, each from a file that is read anew whenever a token is obtained. A token is kept in memory until
 /// shortly before it expires, or until its service refuses it.
 /// </summary>
-internal sealed class ServiceCredentials(KeystoneTokens keystone, TimeProvider time) : IServiceCredentials
+internal sealed class ServiceCredentials(ImmutableArray<ICredentialFormat> formats, Dial dial, Deadlines deadlines, TimeProvider time)
+    : IServiceCredentials
 {
     private readonly ConcurrentDictionary<string, Known> _known = new();
 
@@ -56,20 +60,25 @@ internal sealed class ServiceCredentials(KeystoneTokens keystone, TimeProvider t
     }
 
     /// <inheritdoc/>
-    public bool KnowsUsers(string service) => Files.TryGetValue(service, out var file) && CredentialFile.Read(file, out var credential).Length == 0 && credential is KeystoneCredential;
+    public bool KnowsUsers(string service) =>
+        Files.TryGetValue(service, out var file) && CredentialFile.Read(file, formats, out var credential).Length == 0
+        && credential!.Account is not null;
 
     /// <inheritdoc/>
-    public async ValueTask<ReadOnlyMemory<byte>> GetForAsync(string service, string project, CancellationToken cancellation) =>
-        FieldsOf(await keystone.ObtainAsync(service, KeystoneOf(service), project, cancellation));
+    public async ValueTask<ReadOnlyMemory<byte>> GetForAsync(string service, string project, CancellationToken cancellation)
+    {
+        var account = AccountOf(service);
+        return (await account.ObtainAsync(IssuerOf(account), service, project, cancellation)).Headers;
+    }
 
     /// <inheritdoc/>
     public async ValueTask<UserToken?> FindUserAsync(string service, string token, CancellationToken cancellation)
     {
-        var credential = KeystoneOf(service);
+        var account = AccountOf(service);
         var own = await GetAsync(service, default, cancellation);
         try
         {
-            return await keystone.FindAsync(service, credential, own, token, cancellation);
+            return await account.FindUserAsync(IssuerOf(account), service, own, token, cancellation);
         }
         catch (UnauthorizedAccessException)
         {
@@ -78,31 +87,35 @@ internal sealed class ServiceCredentials(KeystoneTokens keystone, TimeProvider t
 
         try
         {
-            return await keystone.FindAsync(service, credential, own, token, cancellation);
+            return await account.FindUserAsync(IssuerOf(account), service, own, token, cancellation);
         }
         catch (UnauthorizedAccessException e)
         {
-            throw new IOException($"the identity service at {credential.Address} does not take this site's own credential", e);
+            var address = UpstreamAddress.Of(account.Issuer);
+            throw new IOException($"the identity service at {address} does not take this site's own credential", e);
         }
     }
 
     private async Task<(ReadOnlyMemory<byte> Fields, DateTimeOffset Until)> ObtainAsync(string service, CancellationToken cancellation)
     {
         var credential = CredentialOf(service);
-        if (credential is FixedCredential { Value: var value }) return (Encoding.ASCII.GetBytes($"Authorization: {value}\r\n"), DateTimeOffset.MaxValue);
-        var token = await keystone.ObtainAsync(service, (KeystoneCredential)credential, "", cancellation);
-        return (FieldsOf(token), token.ExpiresAt - TimeSpan.FromMilliseconds(Bounds.TokenRenewBeforeMs));
+        if (credential.Account is not { } account)
+            return (Encoding.ASCII.GetBytes($"Authorization: {credential.Authorization}\r\n"), DateTimeOffset.MaxValue);
+        var issued = await account.ObtainAsync(IssuerOf(account), service, "", cancellation);
+        return (issued.Headers, issued.ExpiresAt - TimeSpan.FromMilliseconds(Bounds.TokenRenewBeforeMs));
     }
 
-    private static ReadOnlyMemory<byte> FieldsOf(KeystoneToken token) => Encoding.ASCII.GetBytes($"X-Auth-Token: {token.Token}\r\n");
+    private IssuerClient IssuerOf(IServiceAccount account) => new(UpstreamAddress.Of(account.Issuer), dial, deadlines);
 
-    private KeystoneCredential KeystoneOf(string service) =>
-        CredentialOf(service) as KeystoneCredential ?? throw new IOException($"the credential for {service} is none of an identity service, which could tell whose a token is");
+    private IServiceAccount AccountOf(string service) => CredentialOf(service).Account
+        ?? throw new IOException($"the credential for {service} is none of an identity service, which could tell whose a token is");
 
     private ServiceCredential CredentialOf(string service)
     {
         var file = Files.GetValueOrDefault(service) ?? throw new IOException(WhyNone(service));
-        return CredentialFile.Read(file, out var credential) is { Length: > 0 } mistake ? throw new IOException(mistake) : credential!;
+        return CredentialFile.Read(file, formats, out var credential) is { Length: > 0 } mistake
+            ? throw new IOException(mistake)
+            : credential!;
     }
 
     private sealed class Known
@@ -128,9 +141,10 @@ internal static class CredentialFile
 
     /// <summary>Reads a file.</summary>
     /// <param name="file">Its path; whoever else may do something with it makes it unusable.</param>
+    /// <param name="formats">The applications' own formats.</param>
     /// <param name="credential">The credential; null when there is a mistake.</param>
     /// <returns>What is wrong, without showing the text; empty for nothing.</returns>
-    public static string Read(string file, out ServiceCredential? credential)
+    public static string Read(string file, ImmutableArray<ICredentialFormat> formats, out ServiceCredential? credential)
     {
         credential = null;
         try
@@ -138,7 +152,7 @@ internal static class CredentialFile
             if (!File.Exists(file)) return $"{Shown.Of(file)} does not exist";
             if ((File.GetUnixFileMode(file) & Others) != 0) return $"{file} holds a secret, and others than its owner may use it: chmod 600 {file}";
             if (WrittenFile.ReadText(file, Bounds.CredentialSizeMax) is not { } text) return $"{file} is larger than {Bounds.CredentialSizeMax} bytes";
-            return ServiceCredential.TryParse(text, out credential, out var mistake) ? "" : $"{file}: {mistake}";
+            return ServiceCredential.TryParse(text, formats, out credential, out var mistake) ? "" : $"{file}: {mistake}";
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -1,4 +1,5 @@
 using System.Buffers;
+using Cheops.Agent.Replication.Instance;
 using Cheops.Proto.Http;
 
 namespace Cheops.Agent.Interception;

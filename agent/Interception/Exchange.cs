@@ -1,6 +1,8 @@
 using System.Buffers;
+using System.Collections.Immutable;
 using System.Globalization;
 using System.IO.Pipelines;
+using Cheops.Agent.Applications;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
 using Cheops.Proto.Http;
@@ -8,12 +10,19 @@ using Cheops.Proto.Problems;
 
 namespace Cheops.Agent.Interception;
 
+/// <summary>Something that is done for a client's request, and is pointless without the client.</summary>
+internal interface IForClient
+{
+    /// <summary>The client is gone: whatever is under way fails.</summary>
+    void End();
+}
+
 /// <summary>
 /// One request and its answer, on the connection that the client has with the agent. Used again for request after
 /// request of its connection; nothing of it may be kept when the handler returns. The type is long because there is one for each of
 /// thousands of connections: parts of it would be as many objects more, and each way to end an answer ends all of it.
 /// </summary>
-public sealed partial class Exchange : ITimed, IInputOwner
+public sealed class Exchange : ITimed, IInputOwner
 {
     internal enum Phase
     {
@@ -30,7 +39,7 @@ public sealed partial class Exchange : ITimed, IInputOwner
     private readonly Deadline _deadline;
     private readonly InterceptionCounters _counters;
     private readonly ServerContext _context;
-    private readonly ErrorForm _errors;
+    private readonly IErrorFormat _errors;
     private byte[] _rootedTarget = [];
     private int _targetStart;
     private bool _closeAfter;
@@ -78,7 +87,9 @@ public sealed partial class Exchange : ITimed, IInputOwner
     /// <summary>Whether the client went away; nothing needs to be answered any more.</summary>
     public bool ClientGone { get; private set; }
 
-    /// <summary>What Cheops itself answered, or why it answered nothing or only a part, for the log; null when the application answered.</summary>
+    /// <summary>
+    /// What Cheops itself answered, or why it answered nothing or only a part, for the log; null when the application answered.
+    /// </summary>
     public Problem? Failure { get; private set; }
 
     /// <summary>Whether an answer was begun that the client sees to be incomplete, through no doing of its own.</summary>
@@ -163,11 +174,14 @@ public sealed partial class Exchange : ITimed, IInputOwner
         if (rest.IsEmpty || rest[0] != '/') _rootedTarget = [(byte)'/', .. rest];
     }
 
-    /// <summary>Opens a connection within the agent on which a handler is asked as if by this client. What passes there is not counted again.</summary>
+    /// <summary>
+    /// Opens a connection within the agent on which a handler is asked as if by this client. What passes there is not counted again.
+    /// </summary>
     internal Channel ConnectTo(IExchangeHandler handler)
     {
         var (client, server) = MemoryTransport.Pair();
-        _ = new ServerConnection(server, Origin with { SignedIn = SignedIn }, _context with { Handler = handler, Counters = new(), IsDraining = static () => false }).RunAsync();
+        var context = _context with { Handler = handler, Counters = new(), IsDraining = static () => false };
+        _ = new ServerConnection(server, Origin with { SignedIn = SignedIn }, context).RunAsync();
         return client;
     }
 
@@ -272,16 +286,18 @@ public sealed partial class Exchange : ITimed, IInputOwner
 
     private void WriteProblem(Problem problem)
     {
-        var body = problem.ToJson(_errors).Span;
+        var body = _errors.Write(problem).Span;
         WriteProblemHead(problem, body.Length);
         if (Request.Method != Proto.Http.HttpMethod.Head) Output.Write(body);
     }
 
     private void WriteProblemHead(Problem problem, long size)
     {
-        var own = new FieldLines().Add("Cheops-Error"u8, $"stage={Problem.NameOf(problem.Stage)};retry-safe={(problem.RetrySafe ? "?1" : "?0")}");
-        if (problem is { RetrySafe: true, RetryAfter: > 0 and var seconds }) own.Add("Retry-After"u8, seconds.ToString(CultureInfo.InvariantCulture));
-        WriteOwnHead(problem.Status, ProblemDocument.MediaTypeOf(_errors), size, own);
+        var own = new FieldLines()
+            .Add("Cheops-Error"u8, $"stage={Problem.NameOf(problem.Stage)};retry-safe={(problem.RetrySafe ? "?1" : "?0")}");
+        if (problem is { RetrySafe: true, RetryAfter: > 0 and var seconds })
+            own.Add("Retry-After"u8, seconds.ToString(CultureInfo.InvariantCulture));
+        WriteOwnHead(problem.Status, _errors.MediaType, size, own);
     }
 
     /// <summary>Answers with something small of Cheops' own.</summary>
@@ -297,10 +313,10 @@ public sealed partial class Exchange : ITimed, IInputOwner
 
     /// <summary>Answers with an application's answer that was kept.</summary>
     /// <param name="answer">The answer.</param>
-    internal ValueTask RespondAsync(KeptAnswer answer)
+    internal ValueTask RespondAsync(BufferedResponse answer)
     {
         if (ClientGone) return default;
-        var fields = new FieldLines().AddEncoded(answer.Fields.Span);
+        var fields = new FieldLines().AddEncoded(answer.Headers.Span);
         WriteOwn(answer.Status, "", answer.Body.Span, fields);
         return SendAsync();
     }
@@ -348,7 +364,8 @@ public sealed partial class Exchange : ITimed, IInputOwner
         added.AddEncoded(_context.SiteLine);
         added.AddEncoded(_context.Date.Now);
         if (mediaType.Length > 0) added.Add("Content-Type"u8, mediaType);
-        if (size is { } length && status is not 204) added.Add("Content-Length"u8, length.ToString(System.Globalization.CultureInfo.InvariantCulture));
+        if (size is { } length && status is not 204)
+            added.Add("Content-Length"u8, length.ToString(System.Globalization.CultureInfo.InvariantCulture));
         else if (size is null && Request.MinorVersion > 0) added.Add("Transfer-Encoding"u8, "chunked"u8);
         var option = ConnectionOption(status);
         if (!option.IsEmpty) added.Add("Connection"u8, option);
@@ -371,5 +388,243 @@ public sealed partial class Exchange : ITimed, IInputOwner
         {
             Disarm();
         }
+    }
+
+    // ---- responses that are made while they are sent ----------------------------------------------------------------
+
+    /// <summary>
+    /// Answers with a body that is made here, piece by piece, each sent as soon as it is there; how long it becomes is not known.
+    /// </summary>
+    /// <param name="status">The status code.</param>
+    /// <param name="fields">Its fields, without those of the framing.</param>
+    /// <param name="body">The body. When it fails, the client's connection is reset: a part must not look whole.</param>
+    internal async ValueTask RespondAsync(int status, FieldLines fields, BodySource body)
+    {
+        var framing = Request.MinorVersion == 0 ? BodyFraming.UntilClose : BodyFraming.Chunked;
+        if (framing == BodyFraming.UntilClose) _closeAfter = true;
+        WriteOwnHead(status, "", null, fields);
+        var isWaiting = false;
+        try
+        {
+            while (true)
+            {
+                var reading = body.ReadAsync();
+                if (!reading.IsCompleted)
+                {
+                    // What was gathered goes out meanwhile, and the client's going away is noticed.
+                    await Output.FlushAsync();
+                    WatchClient();
+                    Disarm();
+                }
+
+                isWaiting = true;
+                var piece = await reading;
+                isWaiting = false;
+                if (piece.IsEmpty) break;
+                Arm(Phase.Write, Bounds.WriteStallTimeMaxMs);
+                await BodyWriter.WriteAsync(Output, framing, piece);
+                BytesSent += piece.Length;
+            }
+
+            BodyWriter.WriteEnd(Output, framing, default);
+            await SendAsync();
+        }
+        catch (IOException e) when (isWaiting && !ClientGone)
+        {
+            Fail(Problems.Cut(e.Message));
+        }
+        catch (IOException)
+        {
+            NoteClientGone();
+        }
+    }
+
+    // ---- who may end a connection that waits ------------------------------------------------------------------------
+
+    // While a request is awaited, whoever comes first has the connection: the request that arrives, or the time or a drain
+    // that ends it. What has been ended carries nothing out any more, or it would be executed and never answered.
+    private const int Waiting = 0, Taken = 1, Ending = 2;
+
+    private int _turn = Taken;
+    private TaskCompletionSource? _ended;
+    private volatile Phase _phase;
+    private volatile bool _aborted;
+
+    /// <summary>Whether nothing of the next request has come.</summary>
+    internal bool IsIdle => _phase == Phase.Idle;
+
+    /// <summary>Whether the time or a drain has ended the connection while a request was awaited.</summary>
+    internal bool IsEnded => Volatile.Read(ref _turn) == Ending;
+
+    /// <summary>Whether the connection was ended for a head that did not arrive in time; <see cref="Failure"/> tells.</summary>
+    internal bool HeadWasLate { get; private set; }
+
+    /// <summary>From now on the connection may be ended, until <see cref="TryTake"/>.</summary>
+    internal void AwaitRequest()
+    {
+        Arm(Phase.Idle, Bounds.IdleTimeMaxMs);
+        Interlocked.Exchange(ref _turn, Waiting);
+    }
+
+    /// <summary>Takes the connection back: neither the time nor a drain ends it any more.</summary>
+    /// <returns>False when it was ended before.</returns>
+    internal bool TryTake() => Interlocked.CompareExchange(ref _turn, Taken, Waiting) != Ending;
+
+    /// <summary>Completes when what has ended the connection, so that <see cref="TryTake"/> failed, has said so to the client.</summary>
+    internal Task EndedAsync() => _ended!.Task;
+
+    /// <summary>Ends the connection, unless a request has taken it.</summary>
+    internal void EndIdle() => _ = EndWaitingAsync(null);
+
+    // Says why, ends our direction, and gives the client a moment to read it before the connection is reset. Runs beside the
+    // owner, who may still be reading a head: the request is left alone, and nobody else writes.
+    private async Task EndWaitingAsync(Problem? problem)
+    {
+        // Both the time and a drain may try: whoever loses leaves the other's.
+        Interlocked.CompareExchange(ref _ended, new TaskCompletionSource(), null);
+        if (Interlocked.CompareExchange(ref _turn, Ending, Waiting) != Waiting) return;
+        try
+        {
+            if (problem is not null) WriteLateHead(problem);
+            Arm(Phase.Linger, Bounds.LingerStallTimeMaxMs);
+            await _channel.CompleteOutputAsync();
+        }
+        catch (IOException)
+        {
+            _channel.Abort();
+        }
+        finally
+        {
+            _ended.SetResult();
+        }
+    }
+
+    private void WriteLateHead(Problem problem)
+    {
+        // What the answer before it had is not this one's.
+        ResponseEdits.Clear();
+        _closeAfter = true;
+        Failure = Placed(problem);
+        HeadWasLate = true;
+        var body = _errors.Write(Failure).Span;
+        WriteProblemHead(Failure, body.Length);
+        Output.Write(body);
+    }
+
+    /// <summary>Forgets a head of which only a part came.</summary>
+    internal void ForgetHead()
+    {
+        Request.Reset();
+        _rootedTarget = [];
+        _targetStart = 0;
+    }
+
+    // ---- deadlines ----------------------------------------------------------------------------------------------
+
+    internal void Arm(Phase phase, int ms)
+    {
+        _phase = phase;
+        _deadline.Arm(ms);
+    }
+
+    internal void Disarm() => _deadline.Disarm();
+
+    /// <summary>
+    /// From now on the next piece of the request's body is waited for. What another agent sends on, that one has bounded.
+    /// </summary>
+    internal void ArmBody() => Arm(Phase.Body, RequestBody.PatienceMs);
+
+    void ITimed.OnDeadline()
+    {
+        var phase = _phase;
+        switch (phase)
+        {
+            case Phase.Idle or Phase.Head when IsEnded:
+                // It was ended while the owner was about to give it more time.
+                AbortClient();
+                break;
+            case Phase.Idle:
+                EndIdle();
+                break;
+            case Phase.Head:
+                _ = EndWaitingAsync(Problems.HeadTimeout());
+                break;
+            case Phase.Serve:
+                // The time of what is over had passed, just when the next began.
+                break;
+            case Phase.Linger:
+                _counters.ClientStalled();
+                AbortClient();
+                break;
+            case Phase.Tunnel:
+                Fail(Problems.TunnelIdle());
+                break;
+            default:
+                _counters.ClientStalled();
+                Fail(phase == Phase.Body ? Problems.BodyStalled() : Problems.ReaderStalled());
+                break;
+        }
+    }
+
+    // ---- the client's presence ----------------------------------------------------------------------------------
+
+    // Most requests have one thing under way; what is beside it is rare.
+    private IForClient? _underWay;
+    private ImmutableArray<IForClient> _beside = [];
+
+    /// <summary>From now on, something ends when the client goes away. From any thread.</summary>
+    internal void Attach(IForClient one)
+    {
+        if (Interlocked.CompareExchange(ref _underWay, one, null) is not null)
+            ImmutableInterlocked.Update(ref _beside, static (all, one) => all.Add(one), one);
+        if (ClientGone) one.End();
+    }
+
+    /// <summary>It is over, or the client's fate is no longer its own.</summary>
+    internal void Detach(IForClient one)
+    {
+        if (Interlocked.CompareExchange(ref _underWay, null, one) != one)
+            ImmutableInterlocked.Update(ref _beside, static (all, one) => all.Remove(one), one);
+    }
+
+    private void EndWhatIsUnderWay()
+    {
+        Volatile.Read(ref _underWay)?.End();
+        foreach (var one in _beside) one.End();
+    }
+
+    /// <summary>Begins to watch for the client going away, once its whole request is read and let go of.</summary>
+    internal void WatchClient()
+    {
+        if (RequestBody.IsReleased && !ClientGone) Input.Post();
+    }
+
+    void IInputOwner.OnEarlyInput()
+    {
+        if (Input.IsGone) NoteClientGone();
+    }
+
+    internal void NoteClientGone()
+    {
+        ClientGone = true;
+        _closeAfter = true;
+        EndWhatIsUnderWay();
+        OnClientGone?.Invoke();
+    }
+
+    /// <summary>Ends our direction towards the client, in an orderly way.</summary>
+    internal ValueTask EndOutputAsync()
+    {
+        _closeAfter = true;
+        return _channel.CompleteOutputAsync();
+    }
+
+    /// <summary>Resets the client's connection: what it has got so far is seen to be incomplete.</summary>
+    public void AbortClient()
+    {
+        _aborted = true;
+        _closeAfter = true;
+        _channel.Abort();
+        NoteClientGone();
     }
 }

@@ -1,6 +1,7 @@
 using System.Net;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Settings;
+using Cheops.Agent.Support;
 
 namespace Cheops.Agent.Interception;
 

@@ -1,3 +1,4 @@
+using Cheops.Agent.Replication.Instance;
 using Cheops.Proto;
 using Cheops.Proto.Http;
 using Cheops.Proto.Problems;

@@ -1,3 +1,4 @@
+using Cheops.Agent.Applications;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
 using Cheops.Proto.Http;
@@ -26,7 +27,7 @@ public sealed record ServerContext(
     public Func<bool> IsDraining { get; init; } = static () => false;
 
     /// <summary>In which form the clients of a service read errors.</summary>
-    public Func<string, Proto.Problems.ErrorForm> ErrorsOf { get; init; } = static _ => Proto.Problems.ErrorForm.Problem;
+    public Func<string, IErrorFormat> ErrorsOf { get; init; } = static _ => ProblemErrors.Instance;
 
     internal DateLine Date { get; } = new(Time);
 }

@@ -1,5 +1,5 @@
 using System.Net.Sockets;
-using Cheops.Agent.Settings;
+using Cheops.Agent.Transport;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Membership;

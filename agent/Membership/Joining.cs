@@ -4,7 +4,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Cheops.Agent.Membership.State;
 using Cheops.Agent.Mesh.Nats;
-using Cheops.Agent.Settings;
+using Cheops.Agent.Transport;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Membership;
@@ -45,12 +45,7 @@ internal static class Joining
         return new MemberState { AuthorityKey = authority.PrivateKey, LinkKey = linkKey, Own = own, Listen = listen.ToString(), Catalog = Catalog.Empty.With(own) };
     }
 
-    /// <summary>What speaks against joining with a line, whoever is asked; null for nothing.</summary>
-    public static string? Mistake(string site, JoinLine line) => site == line.Site
-        ? null
-        : $"the invitation is for {line.Site}, and this site is called {site} (CHEOPS_SITE): ask {line.Inviter} for another one (cheops invite {site}), or call this site {line.Site}";
-
-    /// <summary>What speaks against it at a site as it is now; null for nothing.</summary>
+    /// <summary>What speaks against joining with a line at a site as it is now; null for nothing.</summary>
     /// <param name="state">Its membership; null for none.</param>
     /// <param name="listed">The invited sites that its settings list; null for all.</param>
     /// <param name="line">The line.</param>

@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Net;
-using Cheops.Agent.Hosting;
 using Cheops.Agent.Membership.State;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Support;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Membership;

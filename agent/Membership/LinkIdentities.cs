@@ -2,10 +2,8 @@ using System.Collections.Concurrent;
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using Cheops.Agent.Hosting;
 using Cheops.Agent.Membership.State;
 using Cheops.Agent.Mesh;
-using Cheops.Agent.Mesh.Relaying;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Membership;

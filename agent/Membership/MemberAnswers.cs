@@ -1,50 +1,40 @@
-using System.Buffers;
-using System.Text;
 using Cheops.Agent.Calls;
-using Cheops.Agent.Interception;
 using Cheops.Agent.Membership.State;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Membership;
 
-/// <summary>Answers what other members ask over their links (<see cref="MemberCalls"/>).</summary>
-/// <param name="parts">What membership is made from.</param>
-/// <param name="kept">The membership.</param>
-/// <param name="talk">Learns what they tell.</param>
-/// <param name="members">Lets them leave.</param>
-internal sealed class MemberAnswers(MembersParts parts, KeptMembership kept, MemberTalk talk, Members members) : IAgentService
+/// <summary>Serves the calls of other members (<see cref="MemberCalls"/>).</summary>
+internal sealed class MemberAnswers(
+    MembersParts parts, KeptMembership kept, MemberTalk talk, Inviter inviter, Departures departures, KeyRenewal renewal)
+    : AgentService(MemberCalls.LinkService, Bounds.CatalogSizeMax)
 {
     /// <inheritdoc/>
-    public string Name => MemberCalls.LinkService;
-
-    /// <summary>Answers another member.</summary>
-    public async ValueTask ServeAsync(Exchange exchange)
+    protected override async Task<AgentResponse> HandleAsync(AgentRequest request)
     {
-        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding | ConfigureAwaitOptions.ContinueOnCapturedContext);
-        var question = await QuestionAsync(exchange);
-        var from = exchange.Origin.Link!.FromSite;
-        var isLinked = kept.State is { } state && state.Others.Any(other => other.Site == from && kept.MayLink(state, other));
-        var answer = question is null || !isLinked ? null : await AnswerAsync(from, Encoding.ASCII.GetString(exchange.Target), question.Value);
-
-        // Who is not known yet is to ask again; 403 is for what is not understood here.
-        await exchange.RespondAsync(answer is not null ? 200 : isLinked ? 403 : 401, answer is null ? "" : "application/octet-stream", answer ?? default);
+        // A site that is not known yet is to retry after 401; 403 is for a request that is not understood here.
+        var isLinked = kept.State is { } state && state.Others.Any(other => other.Site == request.Site && kept.MayLink(state, other));
+        if (!isLinked) return new AgentResponse(401);
+        return request.Body is { } body && await AnswerAsync(request.Site, request.Target, body) is { } response
+            ? AgentResponse.Binary(response)
+            : new AgentResponse(403);
     }
 
-    private async Task<ReadOnlyMemory<byte>?> AnswerAsync(string from, string path, ReadOnlyMemory<byte> question)
+    private async Task<ReadOnlyMemory<byte>?> AnswerAsync(string from, string path, ReadOnlyMemory<byte> request)
     {
         try
         {
             return path switch
             {
-                MemberCalls.NewsPath => talk.News.Answer(from, question),
-                MemberCalls.CatalogPath => talk.News.AnswerWhole(from, question),
-                MemberCalls.CertificatesPath => await AnswerCertificatesAsync(question),
-                MemberCalls.SuccessionPath => members.AnswerSuccession(from, question),
-                MemberCalls.SucceededPath => members.AnswerSucceeded(from, question),
-                MemberCalls.InvitePath => await members.AnswerInviteAsync(from, question),
-                MemberCalls.LeavePath => members.AnswerLeave(from),
-                MemberCalls.ReachPath => await talk.Reach.AnswerReachAsync(from, question),
+                MemberCalls.NewsPath => talk.News.Answer(from, request),
+                MemberCalls.CatalogPath => talk.News.AnswerWhole(from, request),
+                MemberCalls.CertificatesPath => await AnswerCertificatesAsync(request),
+                MemberCalls.SuccessionPath => renewal.HandleSuccession(from, request),
+                MemberCalls.SucceededPath => renewal.HandleSucceeded(from, request),
+                MemberCalls.InvitePath => await inviter.HandleInviteAsync(from, request),
+                MemberCalls.LeavePath => departures.HandleLeave(from),
+                MemberCalls.ReachPath => await talk.Reach.AnswerReachAsync(from, request),
                 _ => null,
             };
         }
@@ -55,13 +45,13 @@ internal sealed class MemberAnswers(MembersParts parts, KeptMembership kept, Mem
         }
     }
 
-    private async Task<ReadOnlyMemory<byte>?> AnswerCertificatesAsync(ReadOnlyMemory<byte> question)
+    private async Task<ReadOnlyMemory<byte>?> AnswerCertificatesAsync(ReadOnlyMemory<byte> request)
     {
-        var reader = new EntryReader(question);
+        var reader = new EntryReader(request);
         var by = reader.Text(64);
         if (SiteEntry.Read(reader.Bytes(2 * Bounds.SiteEntrySizeMax).ToArray()) is not { } entry) return null;
 
-        // Who asks may have heard of a newcomer first.
+        // The caller may have heard of a newcomer first.
         talk.News.Learn(Catalog.Empty.With(entry));
         if (kept.State is not { } state || state.Catalog.Of(entry.Key) is null) return null;
         if (by == state.Own.Key && !kept.MayLink(state, entry)) return null;
@@ -69,20 +59,8 @@ internal sealed class MemberAnswers(MembersParts parts, KeptMembership kept, Mem
 
         // Who has joined just now may have no other way to the sites with which it is to be linked.
         var giver = state.Others.FirstOrDefault(other => other.Key == by && kept.MayLink(state, other));
-        return giver is not null && await talk.CertificatesAsync(giver, entry) is { } given ? given.Write(new EntryWriter()).Written : Absent.Bytes;
-    }
-
-    private static async ValueTask<ReadOnlyMemory<byte>?> QuestionAsync(Exchange exchange)
-    {
-        var question = new ArrayBufferWriter<byte>();
-        exchange.ArmBody();
-        for (ReadOnlyMemory<byte> piece; !(piece = await exchange.Body.ReadAsync()).IsEmpty; exchange.ArmBody())
-        {
-            if (question.WrittenCount + piece.Length > Bounds.CatalogSizeMax) return null;
-            question.Write(piece.Span);
-        }
-
-        exchange.Disarm();
-        return question.WrittenMemory;
+        return giver is not null && await talk.CertificatesAsync(giver, entry) is { } given
+            ? given.Write(new EntryWriter()).Written
+            : Absent.Bytes;
     }
 }

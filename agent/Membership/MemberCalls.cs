@@ -1,7 +1,6 @@
 using Cheops.Agent.Calls;
 using Cheops.Agent.Interception;
 using Cheops.Proto;
-using Cheops.Proto.Http;
 
 namespace Cheops.Agent.Membership;
 
@@ -39,6 +38,7 @@ internal static class MemberCalls
 
     /// <summary>Asks another member.</summary>
     /// <exception cref="IOException">It does not answer.</exception>
-    public static Task<KeptAnswer> CallAsync(this MembersParts parts, string other, string path, ReadOnlyMemory<byte> question, CallLimits? limits = null) =>
-        parts.Mesh.AskAsync(other, LinkService, new OwnRequest("POST", path, new FieldLines().Add("Host"u8, LinkService)) { Content = question }, limits ?? Limits, parts.Deadlines);
+    public static Task<BufferedResponse> CallAsync(
+        this MembersParts parts, string other, string path, ReadOnlyMemory<byte> request, CallLimits? limits = null) =>
+        new AgentClient(LinkService, Limits, parts.Mesh, parts.Deadlines).PostAsync(other, path, request, limits);
 }

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Cheops.Agent.Membership.State;
+using Cheops.Agent.Support;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
@@ -57,8 +58,7 @@ internal sealed class MemberNews(MembersParts parts, KeptMembership kept)
                 if (answer.Status == 403) return await ExchangeAsync(other);
                 if (answer.Status != 200) return false;
                 _older.TryRemove(other, out _);
-                await Task.CompletedTask.ConfigureAwait(
-                    ConfigureAwaitOptions.ForceYielding | ConfigureAwaitOptions.ContinueOnCapturedContext);
+                await Scheduling.Yield();
                 if (kept.State is null || Telling.Read(answer.Body, kept.State.Catalog) is not { } told) return false;
                 kept.Clocks.Note(other, told.Time, kept.NowMs);
                 Learn(told.News);
@@ -84,7 +84,7 @@ internal sealed class MemberNews(MembersParts parts, KeptMembership kept)
             if (kept.State is not { } state) return false;
             var answer = await parts.CallAsync(other, MemberCalls.CatalogPath, state.Catalog.Write(new EntryWriter()).Written);
             if (answer.Status != 200) return false;
-            await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            await Scheduling.Yield();
             var reader = new EntryReader(answer.Body);
             var theirs = Catalog.Read(ref reader, state.Catalog);
             if (reader.Failed) return false;

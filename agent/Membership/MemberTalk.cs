@@ -3,7 +3,8 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Cheops.Agent.Membership.State;
 using Cheops.Agent.Mesh.Nats;
-using Cheops.Agent.Settings;
+using Cheops.Agent.Support;
+using Cheops.Agent.Transport;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
@@ -198,7 +199,7 @@ internal sealed class MemberTalk(MembersParts parts, KeptMembership kept, Cancel
         {
             var answer = await parts.CallAsync(asked.Site, path, question);
             if (answer.Status != 200) return null;
-            await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            await Scheduling.Yield();
             var reader = new EntryReader(answer.Body);
             var given = GivenCertificates.Read(ref reader);
             return !reader.Failed && given.By == by && IsCertificate(given.Control) && IsCertificate(given.Bulk) ? given : null;

@@ -2,20 +2,25 @@ using System.Collections.Immutable;
 using System.Security.Cryptography;
 using Cheops.Agent.Membership.State;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Support;
+using Cheops.Proto;
 
 namespace Cheops.Agent.Membership;
 
 /// <summary>
 /// This site as a member of a mesh of invited sites: who they are, how they are linked, who may enter. Without an invitation, given or
-/// taken, there is nothing of it: no key, no file, no port. The type is long because inviting, leaving and new keys, each in a file of its own,
-/// all drive the one loop that brings the links to what is kept.
+/// taken, there is nothing of it: no key, no file, no port. It runs the loop that reconciles the links with the stored membership, and
+/// hands each command to the part that executes it.
 /// </summary>
-internal sealed partial class Members : IAsyncDisposable
+internal sealed class Members : IAsyncDisposable
 {
     private readonly MembersParts _parts;
     private readonly KeptMembership _kept;
     private readonly MemberLinks _links;
     private readonly MemberTalk _talk;
+    private readonly Inviter _inviter;
+    private readonly Newcomers _newcomers;
+    private readonly Departures _departures;
     private readonly CancellationTokenSource _closing = new();
     private Task? _running;
 
@@ -27,15 +32,28 @@ internal sealed partial class Members : IAsyncDisposable
         _kept = new KeptMembership(parts);
         _links = new MemberLinks(parts, _kept);
         _talk = new MemberTalk(parts, _kept, _closing.Token);
-        Answers = new MemberAnswers(parts, _kept, _talk, this);
+        _inviter = new Inviter(parts, _kept, _links, Run);
+        _newcomers = new Newcomers(parts, _kept, _links, _talk);
+        _departures = new Departures(parts, _kept, _links, _talk);
+        Renewal = new KeyRenewal(parts, _kept, _links, _talk);
+        Answers = new MemberAnswers(parts, _kept, _talk, _inviter, _departures, Renewal);
         Identities = new LinkIdentities(parts, _kept, _links, _talk);
     }
 
     /// <summary>What links through other sites are secured with.</summary>
     public LinkIdentities Identities { get; }
 
-    /// <summary>Answers other members.</summary>
+    /// <summary>Serves the calls of other members.</summary>
     public MemberAnswers Answers { get; }
+
+    /// <summary>Renews certificates and keys.</summary>
+    public KeyRenewal Renewal { get; }
+
+    /// <summary>Takes this site out of its groups; returns the obstacle, or nothing when it is done.</summary>
+    public Func<Task<string>> LeaveGroups { get; set; } = static () => Task.FromResult("");
+
+    /// <inheritdoc cref="Departures.Gone"/>
+    public IEnumerable<string> Gone => _departures.Gone;
 
     /// <summary>The membership; null for none.</summary>
     public MemberState? State => _kept.State;
@@ -47,17 +65,33 @@ internal sealed partial class Members : IAsyncDisposable
     public string? BarOf(string site) =>
         _kept.State is { } state && state.Other(site) is { } other ? _kept.Bar(state, other) : null;
 
-    /// <summary>What is known of sites, with what only the membership knows: who proves its name, why an invited site is not linked, and of a copy of this one.</summary>
+    /// <summary>
+    /// What is known of sites, with what only the membership knows: who proves its name, why an invited site is not linked, and of a copy
+    /// of this one.
+    /// </summary>
     public ImmutableArray<SiteStatus> Explained(ImmutableArray<SiteStatus> sites)
     {
         var state = _kept.State;
-        var invited = state?.Others.OrderBy(state.Catalog.IsContested).DistinctBy(other => other.Site).ToDictionary(other => other.Site) ?? [];
-        return [.. sites.Select(site => site.IsSelf ? site with { InvitedBy = InviterOf(state?.Own), Reason = _links.Twin ?? state?.Catalog.ContestFor(site.Name) ?? site.Reason }
-            : invited.TryGetValue(site.Name, out var other) && !_parts.IsUnproven(site.Name) ? site with { IsProven = true, InvitedBy = InviterOf(other), Reason = BarOf(site.Name) ?? _kept.Clocks.Of(site.Name) ?? site.Reason }
-            : site with { IsProven = false })];
+        var invited = state?.Others.OrderBy(state.Catalog.IsContested).DistinctBy(other => other.Site).ToDictionary(other => other.Site)
+            ?? [];
+        return [.. sites.Select(Explain)];
+
+        SiteStatus Explain(SiteStatus site)
+        {
+            if (site.IsSelf)
+            {
+                var contest = _links.Twin ?? state?.Catalog.ContestFor(site.Name);
+                return site with { InvitedBy = InviterOf(state?.Own), Reason = contest ?? site.Reason };
+            }
+
+            if (!invited.TryGetValue(site.Name, out var other) || _parts.IsUnproven(site.Name)) return site with { IsProven = false };
+            var reason = BarOf(site.Name) ?? _kept.Clocks.Of(site.Name) ?? site.Reason;
+            return site with { IsProven = true, InvitedBy = InviterOf(other), Reason = reason };
+        }
     }
 
-    private static string InviterOf(SiteEntry? site) => site?.Facts is not { } facts ? "" : facts.InvitedBy.Length > 0 ? facts.InvitedBy : facts.AdmittedBy;
+    private static string InviterOf(SiteEntry? site) =>
+        site?.Facts is not { } facts ? "" : facts.InvitedBy.Length > 0 ? facts.InvitedBy : facts.AdmittedBy;
 
     /// <summary>Links the invited sites, if there are any.</summary>
     /// <exception cref="IOException">nats-server cannot be started.</exception>
@@ -77,11 +111,76 @@ internal sealed partial class Members : IAsyncDisposable
         Run();
     }
 
+    /// <inheritdoc cref="Inviter.InviteAsync"/>
+    public Task<JoinLine> InviteAsync(string name, TimeSpan life, ImmutableArray<string> addresses, bool again = false) =>
+        _inviter.InviteAsync(name, life, addresses, again, by: null);
+
+    /// <inheritdoc cref="Inviter.Withdraw"/>
+    public bool Withdraw(string name) => _inviter.Withdraw(name);
+
+    /// <inheritdoc cref="Newcomers.HandleAsync"/>
+    public Task<ReadOnlyMemory<byte>> AnswerNewcomerAsync(string id, string what, ReadOnlyMemory<byte> request) =>
+        _newcomers.HandleAsync(id, what, request);
+
+    /// <inheritdoc cref="Departures.RemoveAsync"/>
+    public Task<bool> RemoveAsync(string name, string key) => _departures.RemoveAsync(name, key);
+
+    /// <summary>Leaves the mesh; see <see cref="Departures.LeaveAsync"/>.</summary>
+    public Task<string[]> LeaveAsync(bool evenIfAlone) => _departures.LeaveAsync(LeaveGroups, evenIfAlone);
+
+    /// <inheritdoc cref="KeyRenewal.RenewAsync"/>
+    public Task<string[]> RenewAsync() => Renewal.RenewAsync();
+
+    /// <inheritdoc cref="KeyRenewal.RenewKeyAsync"/>
+    public Task<string[]> RenewKeyAsync() => Renewal.RenewKeyAsync();
+
+    /// <summary>Joins with a line.</summary>
+    /// <param name="line">The line.</param>
+    /// <param name="addresses">Where this site is reached, beside the addresses that it finds by itself.</param>
+    /// <param name="cancellation">Ends the waiting for the other site.</param>
+    /// <returns>False when this site was there already.</returns>
+    /// <exception cref="JoinException">It was not let in.</exception>
+    /// <exception cref="IOException">It was, and the links cannot be made.</exception>
+    public async Task<bool> JoinAsync(JoinLine line, ImmutableArray<string> addresses, CancellationToken cancellation)
+    {
+        if (line.MistakeFor(_parts.Site) is { } mistake) throw new JoinException(mistake, isFinal: true);
+        if (Joining.HasEntered(_kept.State, line)) return false;
+        if (Joining.Obstacle(_kept.State, _parts.Listed(), line) is { } obstacle) throw new JoinException(obstacle, isFinal: true);
+
+        if (_parts.Missing() is { } missing) throw new JoinException(missing, isFinal: false);
+
+        // Its key is stored before it is sent: a retry after a crash has the same identity.
+        var state = _kept.Change(
+            now => now with { GivenAddresses = [.. addresses.Concat(now.GivenAddresses).Distinct().Take(Bounds.SiteAddressesMax / 2)] },
+            founds: true);
+
+        // Meanwhile no other entry of this site is made: the one that is sent there is to be the last.
+        await _links.Turn.WaitAsync(cancellation);
+        try
+        {
+            var entered = await Joining.EnterAsync(_kept.State ?? state, line, _parts.Time, _parts.Warn, cancellation);
+            _kept.Change(now => now.WithOwn(entered.Own).Learn(entered.Catalog) with
+            {
+                EnteredBy = entered.EnteredBy,
+                Certificates = entered.Certificates,
+            });
+        }
+        finally
+        {
+            _links.Turn.Release();
+        }
+
+        _parts.Tell($"joined the mesh of {line.Inviter}");
+        await _links.StepAsync();
+        Run();
+        return true;
+    }
+
     private void Run() => _running ??= RunAsync();
 
     private async Task RunAsync()
     {
-        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        await Scheduling.Yield();
         var hasFailed = false;
         while (!_closing.IsCancellationRequested)
         {

@@ -3,7 +3,8 @@ using System.Globalization;
 using System.Text;
 using Cheops.Agent.Api;
 using Cheops.Agent.Membership.State;
-using Cheops.Agent.Settings;
+using Cheops.Agent.Translation.Text;
+using Cheops.Agent.Transport;
 using Cheops.Proto;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 

@@ -1,7 +1,7 @@
 using System.Net;
-using Cheops.Agent.Hosting;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Mesh.Relaying;
+using Cheops.Agent.Support;
 using Cheops.Agent.Transport;
 
 namespace Cheops.Agent.Membership;

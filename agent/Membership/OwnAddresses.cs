@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using System.Net.NetworkInformation;
 using System.Net.Sockets;
-using Cheops.Agent.Settings;
+using Cheops.Agent.Transport;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Membership;

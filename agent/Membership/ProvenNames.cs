@@ -1,5 +1,5 @@
-using Cheops.Agent.Hosting;
 using Cheops.Agent.Membership.State;
+using Cheops.Agent.Support;
 
 namespace Cheops.Agent.Membership;
 

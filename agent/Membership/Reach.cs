@@ -3,7 +3,8 @@ using System.Security.Cryptography;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Membership.State;
 using Cheops.Agent.Mesh.Nats;
-using Cheops.Agent.Settings;
+using Cheops.Agent.Support;
+using Cheops.Agent.Transport;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
@@ -64,7 +65,7 @@ internal sealed class Reach(MembersParts parts, KeptMembership kept, Cancellatio
         {
             var question = kept.Authority.IssueFor(other, parts.Time.GetUtcNow()).Write(new EntryWriter()).Texts(addresses).Written;
             var answer = await parts.CallAsync(other.Site, MemberCalls.ReachPath, question, ReachLimits);
-            await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            await Scheduling.Yield();
             if (answer.Status != 200) return null;
             var reader = new EntryReader(answer.Body);
             var reached = reader.Texts(Bounds.SiteAddressesMax, SiteEntry.AddressLengthMax);

@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Cheops.Agent.Membership.State;
 using Cheops.Agent.Mesh;
-using Cheops.Agent.Settings;
+using Cheops.Agent.Transport;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Membership;

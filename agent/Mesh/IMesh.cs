@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Cheops.Agent.Support;
 using Cheops.Agent.Transport;
 
 namespace Cheops.Agent.Mesh;
@@ -58,18 +59,6 @@ public sealed record StreamOpening
 /// <param name="Id">The workflow's id (32 lower-case hexadecimal digits, usable as a W3C trace id).</param>
 /// <param name="Scope">The scope as text, with <c>here</c> already replaced by the site where the request came in.</param>
 public sealed record WorkflowOrigin(string Id, string Scope);
-
-/// <summary>An authenticated user, as a front proxy asserts it.</summary>
-/// <param name="Name">The user's name.</param>
-/// <param name="Groups">The groups the user is in.</param>
-public sealed record UserIdentity(string Name, ImmutableArray<string> Groups)
-{
-    /// <summary>The user's uid, which no other user of that name ever has; empty for none.</summary>
-    public string Uid { get; init; } = "";
-
-    /// <summary>What else the authenticator has told, such as what a token may be used for: by it the service may allow less.</summary>
-    public ImmutableArray<KeyValuePair<string, string>> Extra { get; init; } = [];
-}
 
 /// <summary>A stream that another site opened. <paramref name="FromSite"/> is proven by the link, not claimed in it.</summary>
 /// <param name="FromSite">The site at the other end.</param>
@@ -132,7 +121,7 @@ public sealed record SiteStatus
     public bool HoldsReplicants { get; init; }
 
     /// <summary>The newest version of groups' entries that the agent there reads; 0 when it was not heard.</summary>
-    public byte EntriesRead { get; init; }
+    public byte EntryVersion { get; init; }
 
     /// <summary>Whether it passes links between others that have no direct one.</summary>
     public bool Relays { get; init; }

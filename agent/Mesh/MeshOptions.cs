@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Net;
-using Cheops.Agent.Mesh.Relaying;
 
 namespace Cheops.Agent.Mesh;
 
@@ -91,6 +90,6 @@ public sealed record MeshOptions
     /// <summary>The agent's version.</summary>
     public string AgentVersion { get; init; } = "";
 
-    /// <summary>The name of this site's durable data, until <see cref="MeshNode.SetData"/> tells another.</summary>
+    /// <summary>The name of this site's durable data, until <see cref="Node.MeshNode.SetData"/> tells another.</summary>
     public string Incarnation { get; init; } = "";
 }

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Cheops.Agent.Mesh.Relaying;
 
 namespace Cheops.Agent.Mesh;
 

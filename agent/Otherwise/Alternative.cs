@@ -2,6 +2,7 @@ using Cheops.Agent.Calls;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Requests;
+using Cheops.Agent.Support;
 
 namespace Cheops.Agent.Otherwise;
 
@@ -19,7 +20,7 @@ internal sealed class Alternative(PlannedRequest request, Plan alternative, Requ
     public async ValueTask HandleAsync(Exchange exchange)
     {
         // Replicants are looked up off the threads that serve sockets.
-        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        await Scheduling.Yield();
         var planned = planner.PlanAlternative(exchange, request.Service, request.Profile, alternative);
         if (planned.Plan is not { } plan)
         {

@@ -1,4 +1,5 @@
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Bodies;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Requests;
@@ -74,7 +75,7 @@ internal sealed class FirstThatWorks(string site, Places places, IBodyStore bodi
         if (isComposed && step.Index > 0 && last.Outcome is { Kind: AttemptKind.Answered, Status: < 400 })
         {
             kept?.Release();
-            await AnswerAsync(exchange, last, trail, CallProblems.Lost(), WarningField.Of(site, $"carried out at {alternatives[step.Index]}, since it did not work at {PlanShape.First(alternatives[..step.Index])}"));
+            await AnswerAsync(exchange, last, trail, CallProblems.Lost(), WarningHeader.Of(site, $"carried out at {alternatives[step.Index]}, since it did not work at {PlanShape.First(alternatives[..step.Index])}"));
             return;
         }
 

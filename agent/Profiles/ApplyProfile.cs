@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
+using Cheops.Agent.Translation.Json;
 using Cheops.Proto.Http;
 
 namespace Cheops.Agent.Profiles;

@@ -1,16 +1,18 @@
 using System.Collections.Immutable;
+using System.Text;
 using Cheops.Proto;
+using Cheops.Proto.Http;
 
 namespace Cheops.Agent.Profiles;
 
 /// <summary>Reads how a service's requests are correlated: <c>propagate</c> and <c>correlate</c>.</summary>
 internal static class CorrelationReader
 {
-    // Fields that a proxy must never take for an id, or set.
+    // Headers that a proxy must never take for an id, or set. Credentials are reserved too.
     private static readonly ImmutableArray<string> Reserved =
     [
-        "authorization", "connection", "content-length", "content-type", "cookie", "host", "scope", "set-cookie", "te",
-        "trailer", "transfer-encoding", "upgrade", "via", "x-auth-token",
+        "connection", "content-length", "content-type", "host", "scope", "set-cookie", "te",
+        "trailer", "transfer-encoding", "upgrade", "via",
     ];
 
     public static Correlation Read(ProfileObject service, Correlation defaults)
@@ -58,7 +60,8 @@ internal static class CorrelationReader
     {
         if (name.Length is 0 or > 64 || !name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_'))
             document.Mistake(path, $"'{name}' is not a field name of letters, digits, '-' and '_', at most 64");
-        else if (Reserved.Contains(name.ToLowerInvariant()))
+        else if (Reserved.Contains(name.ToLowerInvariant())
+            || (KnownFields.Resolve(Encoding.ASCII.GetBytes(name)).Bit() & KnownFields.Credentials) != 0)
             document.Mistake(path, $"'{name}' has another meaning and cannot carry an id");
         else
             return true;

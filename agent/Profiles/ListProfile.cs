@@ -1,4 +1,6 @@
 using System.Collections.Immutable;
+using Cheops.Agent.Applications;
+using Cheops.Agent.Translation.Json;
 
 namespace Cheops.Agent.Profiles;
 
@@ -38,20 +40,16 @@ public sealed record ListProfile
     /// <summary>Parameters that ask for changes instead of a list, with any value but <c>0</c> and <c>false</c>.</summary>
     public ImmutableArray<string> Watch { get; init; } = [];
 
-    /// <summary>In which form changes come.</summary>
-    public EventForm Events { get; init; }
+    /// <summary>
+    /// The format of the lists' versions and changes. Null when none is known: several sites cannot be watched together then.
+    /// </summary>
+    public IWatchFormat? Events { get; init; }
+
+    /// <summary>The fields with the id of an element whose kind names none, from the service's <see cref="FieldConventions"/>.</summary>
+    public ImmutableArray<FieldPath> Ids { get; init; } = [];
 
     /// <summary>How a list looks that is a table; null when there is none.</summary>
     public ListTable? Table { get; init; }
-}
-
-/// <summary>In which form a service tells what changes in a list.</summary>
-public enum EventForm
-{
-    /// <summary>In none that is known: one site can be watched, several together cannot.</summary>
-    None,
-    /// <summary>As Kubernetes: a list and each resource in it have a version, and a watch goes on after one (<see cref="Spread.Watching.KubernetesEvents"/>).</summary>
-    Kubernetes,
 }
 
 /// <summary>How a list goes on after a page.</summary>
@@ -69,11 +67,3 @@ public sealed record ListContinuation(string Parameter, bool IsMarker, FieldPath
 /// <param name="Default">The keys where the request says none, and those that decide between equal ones; with <c>-</c> before them they fall.</param>
 /// <param name="Fields">The fields of the elements that keys stand for; other keys are fields themselves.</param>
 public sealed record ListSort(string Key, string Direction, string Both, ImmutableArray<string> Default, ImmutableDictionary<string, FieldPath> Fields);
-
-/// <summary>How a list looks that is a table.</summary>
-/// <param name="Rows">The member with the rows.</param>
-/// <param name="Columns">The member that describes the columns.</param>
-/// <param name="Cells">The member of a row with its cells.</param>
-/// <param name="Resource">The member of a row with the resource, or a part of it.</param>
-/// <param name="SiteColumn">What describes the column that tells the site, as JSON.</param>
-public sealed record ListTable(string Rows, string Columns, string Cells, string Resource, string SiteColumn);

@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using Cheops.Agent.Applications;
+using Cheops.Agent.Translation.Json;
 
 namespace Cheops.Agent.Profiles;
 
@@ -14,7 +16,7 @@ namespace Cheops.Agent.Profiles;
 /// </remarks>
 internal static class ListReader
 {
-    public static ListProfile Read(ProfileObject service, ListProfile otherwise)
+    public static ListProfile Read(ProfileObject service, ListProfile otherwise, ApplicationCatalog applications)
     {
         if (service.Object("lists") is not { } document) return otherwise;
         var read = new ListProfile
@@ -29,7 +31,7 @@ internal static class ListReader
             OfOneSite = Fields(document, "ofOneSite"),
             Without = document.Texts("without"),
             Watch = document.Texts("watch"),
-            Events = document.Choice("events", EventForm.None, ("kubernetes", EventForm.Kubernetes)),
+            Events = document.Choice("events", null, applications.WatchFormats.AsSpan()),
             Table = ReadTable(document),
         };
         document.Done();

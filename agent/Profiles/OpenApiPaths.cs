@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using Cheops.Agent.Applications;
+using Cheops.Agent.Translation.Json;
 
 namespace Cheops.Agent.Profiles;
 
@@ -30,8 +32,8 @@ internal sealed record FoundResource
 /// <summary>Finds collections in the paths of an OpenAPI 3 or Swagger 2 document; pure.</summary>
 internal sealed class OpenApiPaths
 {
-    // What a profile finds by itself.
-    private static readonly string[] UsualIds = ["id", "uuid", "metadata"];
+    // The members in which an id is found without a profile's help.
+    private readonly string[] _usualIds;
     private static readonly string[] Changing = ["post", "put", "patch", "delete"];
 
     private readonly JsonElement _root;
@@ -40,9 +42,10 @@ internal sealed class OpenApiPaths
 
     /// <summary>Reads a document's paths.</summary>
     /// <exception cref="FormatException">It has none; the message says what is missing.</exception>
-    public OpenApiPaths(JsonElement root)
+    public OpenApiPaths(JsonElement root, FieldConventions conventions)
     {
         _root = root;
+        _usualIds = [.. conventions.Ids.Select(field => field.Segments[0])];
         if (root.ValueKind != JsonValueKind.Object || !root.TryGetProperty("paths", out var paths) || paths.ValueKind != JsonValueKind.Object)
             throw new FormatException("the document has no 'paths': it is no OpenAPI document");
         _base = BaseOf(root);
@@ -89,7 +92,7 @@ internal sealed class OpenApiPaths
         var schema = creates ? AnswerOf(at.GetProperty("post")) : AnswerOf(Member(_paths[item], "put"));
         if (schema is null && Has(_paths[item], "get")) schema = AnswerOf(_paths[item].GetProperty("get"));
         var fields = PropertiesOf(schema);
-        var id = fields.Any(field => UsualIds.Contains(field.Name)) || fields.All(field => field.Name != variable) ? "" : variable;
+        var id = fields.Any(field => _usualIds.Contains(field.Name)) || fields.All(field => field.Name != variable) ? "" : variable;
         return new FoundResource
         {
             Name = name,
@@ -98,7 +101,8 @@ internal sealed class OpenApiPaths
             Path = item,
             Id = id,
             IsIdChosenByClient = !creates && Has(_paths[item], "put"),
-            SiteSpecific = [.. fields.Where(field => field.IsReadOnly && field.Name != variable && !UsualIds.Contains(field.Name) && FieldPath.Parse(field.Name) is not null).Select(field => field.Name)],
+            SiteSpecific = [.. fields.Where(field => field.IsReadOnly && field.Name != variable && !_usualIds.Contains(field.Name)
+                && FieldPath.Parse(field.Name) is not null).Select(field => field.Name)],
             Actions = [.. ActionsOf(item)],
         };
     }

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
-using Cheops.Agent.Translation;
+using Cheops.Agent.Translation.Text;
 
 namespace Cheops.Agent.Profiles;
 

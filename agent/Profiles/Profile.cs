@@ -1,10 +1,11 @@
 using System.Collections.Frozen;
 using System.Collections.Immutable;
-using Cheops.Proto.Problems;
+using Cheops.Agent.Applications;
+using Cheops.Agent.Translation.Json;
 
 namespace Cheops.Agent.Profiles;
 
-/// <summary>What Cheops must know of an application's API (docs/profiles.md): data, never code. Immutable.</summary>
+/// <summary>What Cheops must know of an application's API (docs/profiles.md), with the code that it has chosen. Immutable.</summary>
 /// <param name="Name">The profile's name.</param>
 /// <param name="Services">Its services by name; <c>*</c> stands for every service that no profile names.</param>
 public sealed record Profile(string Name, FrozenDictionary<string, ServiceProfile> Services)
@@ -19,6 +20,9 @@ public sealed record ServiceProfile
     /// <summary>Its name, as in <c>CHEOPS_SERVICES</c>.</summary>
     public required string Name { get; init; }
 
+    /// <summary>The code that interprets its API, chosen by the profile's name.</summary>
+    public required ApplicationRules Rules { get; init; }
+
     /// <summary>How its requests are told to belong to a workflow.</summary>
     public Correlation Correlation { get; init; } = Correlation.None;
 
@@ -32,7 +36,10 @@ public sealed record ServiceProfile
     public IdentityRule Identity { get; init; }
 
     /// <summary>The form in which its clients read errors.</summary>
-    public ErrorForm Errors { get; init; }
+    public IErrorFormat Errors { get; init; } = ProblemErrors.Instance;
+
+    /// <summary>Asserts users to the service; null where credentials are passed on instead.</summary>
+    public IFrontProxy? FrontProxy => Identity == IdentityRule.FrontProxy ? Rules.FrontProxy : null;
 
     /// <summary>How it is asked whether it would take a request; null where it cannot be.</summary>
     public TrialProfile? Trial { get; init; }

@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using Cheops.Agent.Applications;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Profiles;
@@ -18,13 +19,15 @@ public static class ProfileInference
     private static readonly JsonWriterOptions Options = new() { Indented = true, Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <summary>Infers a profile of one service.</summary>
+    /// <param name="applications">They give the conventions, which the profile need not state.</param>
     /// <param name="openApi">The document, OpenAPI 3 or Swagger 2 in JSON or YAML, in any encoding that <see cref="WrittenText"/> knows.</param>
     /// <param name="name">The profile's name.</param>
     /// <param name="service">The service's name, as in the settings.</param>
     /// <param name="leftOut">The document's paths of which the profile says nothing.</param>
     /// <returns>The profile's JSON, which <see cref="ProfileReader"/> takes, with a line feed at its end.</returns>
     /// <exception cref="FormatException">The document is too large, neither JSON nor YAML, no OpenAPI, or describes no collection.</exception>
-    public static string Infer(ReadOnlyMemory<byte> openApi, string name, string service, out ImmutableArray<string> leftOut)
+    public static string Infer(
+        ApplicationCatalog applications, ReadOnlyMemory<byte> openApi, string name, string service, out ImmutableArray<string> leftOut)
     {
         if (openApi.Length > Bounds.OpenApiSizeMax) throw new FormatException($"the document is too large; at most {Bounds.OpenApiSizeMax} bytes are read");
         openApi = WrittenText.ToUtf8(openApi);
@@ -34,7 +37,7 @@ public static class ProfileInference
         try
         {
             using var document = JsonDocument.Parse(openApi, Reading);
-            var paths = new OpenApiPaths(document.RootElement);
+            var paths = new OpenApiPaths(document.RootElement, applications.RulesFor(name).Fields);
             resources = paths.Find();
             leftOut = paths.LeftOut(resources);
         }
@@ -47,7 +50,7 @@ public static class ProfileInference
 
         if (resources.IsEmpty) throw new FormatException("the document describes no collection: no path /things beside a path /things/{id}");
         var json = Write(name, service, resources);
-        return ProfileReader.TryRead(Encoding.UTF8.GetBytes(json), out _, out var mistakes)
+        return ProfileReader.TryRead(Encoding.UTF8.GetBytes(json), applications, out _, out var mistakes)
             ? json
             : throw new FormatException($"the document's paths make no profile: {string.Join("; ", mistakes.Take(3))}");
     }

@@ -3,8 +3,9 @@ using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Text.Json;
+using Cheops.Agent.Applications;
+using Cheops.Agent.Translation.Json;
 using Cheops.Proto;
-using Cheops.Proto.Problems;
 using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Profiles;
@@ -15,7 +16,7 @@ namespace Cheops.Agent.Profiles;
 /// profile  = { "profile": name, "description"?: text, "defaults"?: service, "services": { name: service, … } }
 /// service  = { "description"?, "propagate"?: [field], "correlate"?: { "send"?: { field: format }, "match"?: [field],
 ///              "learn"?: [field], "keep"?: duration }, "ambiguous"?: refuse | local,
-///              "identity"?: passCredential | frontProxy | serviceCredential, "errors"?: problem | kubernetes | openstack,
+///              "identity"?: passCredential | frontProxy | serviceCredential, "errors"?: problem | application,
 ///              "trial"?: { "query": mark, "openApi": path, "unless"?: [text] }, "operators"?: [group], "ownUsers"?: [text], "version"?: { "path": path, "field": field }, "lists"?: lists, "siteField"?: field, "ofEverySite"?: [path], "governs"?: [path],
 ///              "defaults"?: resource, "resources"?: { name: resource, … } }
 /// </code>
@@ -26,17 +27,20 @@ public sealed class ProfileReader
 {
     private readonly List<ProfileMistake> _mistakes = [];
 
-    private ProfileReader()
-    {
-    }
+    private readonly ApplicationCatalog _applications;
+
+    private ProfileReader(ApplicationCatalog applications) => _applications = applications;
 
     /// <summary>Reads a document. Exactly one of the two results is set.</summary>
     /// <param name="json">The document's bytes, in any encoding that <see cref="WrittenText"/> knows; comments and trailing commas are passed over.</param>
+    /// <param name="applications">The applications from which the profile chooses its code.</param>
     /// <param name="profile">The profile; null when there is any mistake.</param>
     /// <param name="mistakes">Every mistake, at most <see cref="Bounds.ProfileMistakeCountMax"/>; empty when there is none.</param>
-    public static bool TryRead(ReadOnlyMemory<byte> json, [NotNullWhen(true)] out Profile? profile, out ImmutableArray<ProfileMistake> mistakes)
+    public static bool TryRead(
+        ReadOnlyMemory<byte> json, ApplicationCatalog applications, [NotNullWhen(true)] out Profile? profile,
+        out ImmutableArray<ProfileMistake> mistakes)
     {
-        var reader = new ProfileReader();
+        var reader = new ProfileReader(applications);
         profile = reader.Read(json);
         mistakes = [.. reader._mistakes];
         if (!mistakes.IsEmpty)
@@ -84,7 +88,8 @@ public sealed class ProfileReader
         if (name.Length > 0 && !ScopeParser.IsName(name))
             document.Mistake("$.profile", $"'{name}' is not a name (a letter, then letters, digits, '_', '.' or '-', at most {Bounds.SiteNameLengthMax})");
         document.Text("description");
-        var defaults = document.Object("defaults") is { } given ? ReadService("defaults", given, new ServiceProfile { Name = "" }, isDefaults: true) : new ServiceProfile { Name = "" };
+        var defaults = new ServiceProfile { Name = "", Rules = _applications.RulesFor(name) };
+        if (document.Object("defaults") is { } given) defaults = ReadService("defaults", given, defaults, isDefaults: true);
         if (!document.Has("services"))
             document.Mistake("$", "'services' is missing");
         var services = new Dictionary<string, ServiceProfile>();
@@ -106,22 +111,25 @@ public sealed class ProfileReader
         var service = new ServiceProfile
         {
             Name = name,
+            Rules = defaults.Rules,
             Correlation = CorrelationReader.Read(document, defaults.Correlation),
             Ambiguous = document.Choice("ambiguous", defaults.Ambiguous, ("refuse", AmbiguityRule.Refuse), ("local", AmbiguityRule.Local)),
             Identity = ReadIdentity(document, defaults.Identity),
-            Errors = document.Choice("errors", defaults.Errors, ("problem", ErrorForm.Problem), ("kubernetes", ErrorForm.Kubernetes), ("openstack", ErrorForm.OpenStack)),
+            Errors = document.Choice("errors", defaults.Errors, _applications.ErrorFormats.AsSpan()),
             Trial = TrialProfile.Read(document) ?? defaults.Trial,
             Apply = ApplyProfile.Read(document) ?? defaults.Apply,
             Operators = document.Has("operators") ? document.Texts("operators") : defaults.Operators,
             OwnUsers = document.Has("ownUsers") ? document.Texts("ownUsers") : defaults.OwnUsers,
             OfSite = document.Has("ofSite") ? document.Each("ofSite", static text => text.Length > 1 ? text : null, "a user, or how users begin, with a * at the end") : defaults.OfSite,
             Version = ReadVersion(document) ?? defaults.Version,
-            Lists = ListReader.Read(document, defaults.Lists),
+            Lists = ListReader.Read(document, defaults.Lists, _applications) with { Ids = defaults.Rules.Fields.Ids },
             SiteField = document.Each("siteField", FieldPath.Parse, ResourceReader.AField).FirstOrDefault() ?? defaults.SiteField,
             Governs = document.Has("governs") ? document.Each("governs", SitePath.Parse, "a path such as /apis/{group}, or /apis/example.org/* with all below it") : defaults.Governs,
             OfEverySite = document.Has("ofEverySite")
                 ? document.Each("ofEverySite", SitePath.Parse, "a path such as /apis/{group}, or /openapi/* with all below it") : defaults.OfEverySite,
         };
+        if (!isDefaults && service is { Identity: IdentityRule.FrontProxy, FrontProxy: null })
+            document.Mistake(document.PathOf("identity"), "the application of this profile's name has no front proxy");
         if (!isDefaults)
             service = ReadResources(service, document);
         document.Done();

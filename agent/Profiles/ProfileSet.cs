@@ -16,8 +16,9 @@ public sealed class ProfileSet
 
     /// <summary>Puts profiles together.</summary>
     /// <param name="profiles">The profiles in the order of the settings.</param>
+    /// <param name="fallback">The profile of a service that none of them names, unless one has <c>*</c>.</param>
     /// <param name="mistakes">Services that two of them name, with the profiles' names.</param>
-    public static ProfileSet Combine(IEnumerable<Profile> profiles, out ImmutableArray<string> mistakes)
+    public static ProfileSet Combine(IEnumerable<Profile> profiles, ServiceProfile fallback, out ImmutableArray<string> mistakes)
     {
         var services = new Dictionary<string, (ServiceProfile Service, string Profile)>();
         var twice = ImmutableArray.CreateBuilder<string>();
@@ -31,7 +32,7 @@ public sealed class ProfileSet
         }
 
         mistakes = twice.ToImmutable();
-        var other = services.Remove(Profile.AnyService, out var any) ? any.Service : BuiltInProfiles.Find("rest")!.Services[Profile.AnyService];
+        var other = services.Remove(Profile.AnyService, out var any) ? any.Service : fallback;
         return new ProfileSet(services.ToFrozenDictionary(pair => pair.Key, pair => pair.Value.Service), other);
     }
 

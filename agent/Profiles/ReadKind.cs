@@ -45,16 +45,11 @@ public static class Reading
         };
     }
 
-    /// <summary>Whether a target names a version that several sites had together: what is one site now was several when the client last asked.</summary>
-    public static bool NamesSeveral(this ServiceProfile service, ReadOnlySpan<byte> target)
-    {
-        if (service.Lists.Events != EventForm.Kubernetes || target.IndexOf("resourceVersion=1"u8) is not (>= 0 and var at)) return false;
-        var value = target[(at + "resourceVersion="u8.Length)..];
-        var digits = value.IndexOfAnyExceptInRange((byte)'0', (byte)'9');
-
-        // That of one has 64 bits.
-        return (digits < 0 ? value.Length : digits) > 20;
-    }
+    /// <summary>
+    /// Whether a target names a joint version: the scope had several sites when the client last asked, even if it has one now.
+    /// </summary>
+    public static bool NamesSeveral(this ServiceProfile service, ReadOnlySpan<byte> target) =>
+        service.Lists.Events?.NamesJointVersion(target) == true;
 
     /// <summary>Whether a target looks for resources by what tells them apart, such as their name, in a collection.</summary>
     public static bool LooksUp(this ServiceProfile service, ReadOnlySpan<byte> target)

@@ -1,5 +1,7 @@
 using System.Collections.Frozen;
 using System.Collections.Immutable;
+using Cheops.Agent.Applications;
+using Cheops.Agent.Translation.Json;
 
 namespace Cheops.Agent.Profiles;
 
@@ -8,6 +10,9 @@ public sealed record ResourceProfile
 {
     /// <summary>Its name in the profile, such as <c>images</c>.</summary>
     public required string Name { get; init; }
+
+    /// <summary>The rules of its service.</summary>
+    public required ApplicationRules Rules { get; init; }
 
     /// <summary>The name under which its operations are recorded: that of a kind which agents with an older profile know too; empty for its own.</summary>
     public string RecordedAs { get; init; } = "";
@@ -27,7 +32,9 @@ public sealed record ResourceProfile
     /// <summary>Whether the same resource may be at several paths.</summary>
     public bool HasSeveralPaths => !Interchangeable.IsEmpty || !AlsoAt.IsEmpty;
 
-    /// <summary>Where the answer to a create has the id; null for the conventions (<c>Location</c>, <c>id</c>, <c>uuid</c>, <c>metadata.name</c>).</summary>
+    /// <summary>
+    /// The field with the id in the response to a create; null for <c>Location</c>, else <see cref="FieldConventions.Ids"/>.
+    /// </summary>
     public FieldPath? Id { get; init; }
 
     /// <summary>Who chooses the id.</summary>
@@ -52,8 +59,8 @@ public sealed record ResourceProfile
     public bool HasUniqueNames { get; init; }
 
     /// <summary>
-    /// Fields that together tell a resource from another one of its name, and never change; empty for the conventions
-    /// (<see cref="Translation.Sameness"/>).
+    /// Fields that together distinguish a resource from another of its name, and never change; empty for
+    /// <see cref="FieldConventions.Identities"/>.
     /// </summary>
     public ImmutableArray<FieldPath> Sameness { get; init; } = [];
 
@@ -96,7 +103,7 @@ public sealed record ResourceProfile
     /// <summary>What its service makes in other services, for their own site alone, to answer requests.</summary>
     public ImmutableArray<MadeKind> Makes { get; init; } = [];
 
-    /// <summary>Where it names its owners as Kubernetes does, by what tells them apart at one site; null for nowhere.</summary>
+    /// <summary>The field with its owners (<see cref="IOwnerRules"/>); null for none.</summary>
     public FieldPath? Owners { get; init; }
 
     /// <summary>Marks by which a create says that what it makes belongs to its site: it is not replicated.</summary>

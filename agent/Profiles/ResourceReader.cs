@@ -1,5 +1,6 @@
 using System.Collections.Frozen;
 using System.Collections.Immutable;
+using Cheops.Agent.Translation.Json;
 
 namespace Cheops.Agent.Profiles;
 
@@ -29,7 +30,8 @@ internal sealed class ResourceReader
         _service = service;
         _mistakes = mistakes;
         var any = PathTemplate.Parse("/any", out _)!;
-        _defaults = new ResourceProfile { Name = "defaults", Collection = any, Item = any, Identity = service.Identity };
+        _defaults =
+            new ResourceProfile { Name = "defaults", Collection = any, Item = any, Identity = service.Identity, Rules = service.Rules };
         if (defaults is null)
             return;
         _defaults = ReadMembers(_defaults, defaults);

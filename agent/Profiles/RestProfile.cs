@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Cheops.Agent.Translation.Json;
 
 namespace Cheops.Agent.Profiles;
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
+using Cheops.Agent.Translation.Json;
 
 namespace Cheops.Agent.Profiles;
 

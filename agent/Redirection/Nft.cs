@@ -1,6 +1,6 @@
 using System.ComponentModel;
 using System.Diagnostics;
-using Cheops.Agent.Hosting;
+using Cheops.Agent.Support;
 
 namespace Cheops.Agent.Redirection;
 

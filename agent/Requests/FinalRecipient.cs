@@ -12,8 +12,7 @@ namespace Cheops.Agent.Requests;
 internal static class FinalRecipient
 {
     // What tells of a user is not sent back (RFC 9110 9.3.8): a page's script could read it there.
-    private static readonly ulong Secrets =
-        KnownField.Authorization.Bit() | KnownField.ProxyAuthorization.Bit() | KnownField.Cookie.Bit() | KnownField.XAuthToken.Bit() | KnownField.XRemote.Bit();
+    private static readonly ulong Secrets = KnownFields.Credentials | KnownFields.AssertedUser | KnownField.ProxyAuthorization.Bit();
 
     // An agent passes every method on but CONNECT: these are the ones with a meaning of their own.
     private static readonly FieldLines Methods = new FieldLines().Add("Allow"u8, "GET, HEAD, POST, PUT, DELETE, PATCH, OPTIONS, TRACE");

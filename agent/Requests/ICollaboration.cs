@@ -19,7 +19,7 @@ internal sealed record Collaborations
 
     /// <summary>
     /// Here, without a scope. Each of these answers the request or hands it to the next: 1. <c>Spread/ShownHereRequests</c>,
-    /// 2. <c>Spread/DividedLists</c>, 3. <c>Replication/CollectionRequests</c>, 4. <c>Replication/ElsewhereRequests</c>,
+    /// 2. <c>Spread/DividedLists</c>, 3. <c>Replication/Writes/CollectionRequests</c>, 4. <c>Replication/Reads/RemoteReplicantRequests</c>,
     /// 5. <see cref="Requests.OneSite"/>. Null at an agent that does not replicate.
     /// </summary>
     public ICollaboration? Elsewhere { get; init; }
@@ -36,7 +36,7 @@ internal sealed record Collaborations
     /// <summary>Several as one place, <c>%</c>, and whatever else names several where something is read: <c>Spread/SpreadRequests</c>.</summary>
     public required ICollaboration Spread { get; init; }
 
-    /// <summary>What is deleted here of a collection that is deleted at several sites: <c>Replication/CollectionRequests</c>. Null at an agent that does not replicate.</summary>
+    /// <summary>What is deleted here of a collection that is deleted at several sites: <c>Replication/Writes/CollectionRequests</c>. Null at an agent that does not replicate.</summary>
     public ICollaboration? Deletions { get; init; }
 
     /// <summary>Carries a request out as its plan says.</summary>

@@ -1,9 +1,9 @@
 using System.Runtime.CompilerServices;
-using System.Text;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Planning;
+using Cheops.Agent.Profiles;
 using Cheops.Agent.Transport;
 
 namespace Cheops.Agent.Requests;
@@ -15,15 +15,16 @@ internal sealed class OneSite(Places places, TokenUsers tokens) : ICollaboration
     public ValueTask RunAsync(PlannedRequest request, Plan plan)
     {
         var (at, isLocal) = (SitePlan)plan;
-        return AnswerAsync(places.TryAsync(request, at), isLocal ? null : request.Exchange, request.User is not null, at);
+        return AnswerAsync(
+            places.TryAsync(request, at), isLocal ? null : request.Exchange, request.Profile, request.User is not null, at);
     }
 
     // Apart: while it waits it keeps nothing of the request, which the call has.
     [AsyncMethodBuilder(typeof(ReusedMethodBuilder))]
-    private async ValueTask AnswerAsync(ValueTask<Call> trying, Exchange? ofOther, bool isKnown, string at)
+    private async ValueTask AnswerAsync(ValueTask<Call> trying, Exchange? ofOther, ServiceProfile profile, bool isKnown, string at)
     {
         var call = await trying;
-        if (ofOther is null || call.Outcome.Status != 401 || !(isKnown || await IsTakenHereAsync(ofOther)))
+        if (ofOther is null || call.Outcome.Status != 401 || !(isKnown || await IsAcceptedHereAsync(ofOther, profile)))
         {
             await call.AnswerClientAsync();
             return;
@@ -34,5 +35,6 @@ internal sealed class OneSite(Places places, TokenUsers tokens) : ICollaboration
         await ofOther.RespondAsync(RequestProblems.UserNotTaken(at, isKnown));
     }
 
-    private Task<bool> IsTakenHereAsync(Exchange exchange) => tokens.IsTakenAsync(Encoding.ASCII.GetString(new HeadFields(exchange.Request).Find("X-Auth-Token")), CancellationToken.None);
+    private Task<bool> IsAcceptedHereAsync(Exchange exchange, ServiceProfile profile) =>
+        tokens.IsAcceptedAsync(profile.Rules.Identity, exchange.Request, CancellationToken.None);
 }

@@ -2,6 +2,7 @@ using Cheops.Agent.Calls;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Support;
 
 namespace Cheops.Agent.Requests;
 
@@ -65,7 +66,7 @@ internal sealed class RequestHandler(RequestSteps steps) : IExchangeHandler
 
     private async ValueTask HandleNamedAsync(Exchange exchange, ServiceProfile profile, FoundScope found)
     {
-        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        await Scheduling.Yield();
         if (await steps.Replicants.IsKnownAsync(exchange, exchange.Origin.Service)) await PlanAsync(exchange, profile, found, mayNameReplicant: true);
     }
 

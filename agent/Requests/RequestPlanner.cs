@@ -3,6 +3,7 @@ using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Translation.Changes;
 using Cheops.Proto.Http;
 using Cheops.Proto.Operations;
 using Cheops.Proto.Problems;
@@ -154,7 +155,7 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
     /// <summary>Whether a client of this site asks what a change would make of a resource, without making it.</summary>
     public static bool IsTrialOfChange(Exchange exchange, ServiceProfile profile) =>
         exchange is { Request.Method: HttpMethod.Put or HttpMethod.Patch, Origin.Link: null } && profile.Paths.Match(exchange.Path).Resource is { } resource
-        && Translation.RequestMarks.AnyIn(resource, System.Text.Encoding.ASCII.GetString(TargetParts.QueryOf(exchange.Target)));
+        && RequestMarks.AnyIn(resource, System.Text.Encoding.ASCII.GetString(TargetParts.QueryOf(exchange.Target)));
 
     /// <summary>The sites that a plan to replicate comes to, in ordinal order.</summary>
     public ImmutableArray<string> SitesOf(AllPlan plan) => ReplicaSites.Of(plan, mesh.Sites);

@@ -5,6 +5,7 @@ using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Support;
 using Cheops.Agent.Workflows;
 using Cheops.Proto.Problems;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
@@ -98,10 +99,10 @@ internal sealed class SiteRequests(
     {
         var isRead = RequestPlanner.IsRead(exchange.Request);
         if (!(isRead || exchange.Request.Method is HttpMethod.Put or HttpMethod.Patch or HttpMethod.Delete) || !replicants.Index.MayName(service, exchange.Path)) return;
-        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        await Scheduling.Yield();
         if (replicants.Index.Find(service, exchange.Path) is not { } replicant) return;
         if (isRead) replicants.Tell(exchange, replicant);
-        else if (replicant.Sites.Length > 1) exchange.ResponseEdits.Added.Add("Warning"u8, WarningField.Of(site, $"{replicant.MetaId} is at {string.Join(" & ", replicant.Sites)}, and this request is for {site} alone: name all of them in the scope, or the sites differ"));
+        else if (replicant.Sites.Length > 1) exchange.ResponseEdits.Added.Add("Warning"u8, WarningHeader.Of(site, $"{replicant.MetaId} is at {string.Join(" & ", replicant.Sites)}, and this request is for {site} alone: name all of them in the scope, or the sites differ"));
     }
 
     private (Workflow? Workflow, Problem? Problem) Adopt(Exchange exchange, InboundStream link, ServiceProfile profile)
@@ -117,7 +118,7 @@ internal sealed class SiteRequests(
     // 4. A scope that gives the service no location names no sites to replicate at: then the path names a replicant of this site.
     private async ValueTask ReplicateAsync(PlannedRequest request)
     {
-        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        await Scheduling.Yield();
         var exchange = request.Exchange;
         var planned = Plan(request);
         var (plan, replicant, problem) = planned;

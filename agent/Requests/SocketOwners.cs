@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
+using Cheops.Agent.Support;
 
 namespace Cheops.Agent.Requests;
 

@@ -2,9 +2,9 @@ using System.Text;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Interception;
-using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Support;
 using Cheops.Proto.Http;
 using Cheops.Proto.Problems;
 
@@ -23,14 +23,14 @@ internal sealed class UserFinder(string site, TokenUsers tokens)
     public async ValueTask<(UserIdentity? User, Problem? Problem)> FindAsync(Exchange exchange, ServiceProfile profile, Plan plan)
     {
         if (OfCertificate(exchange, profile) is { } user) return (user, null);
-        if (profile.Identity != IdentityRule.FrontProxy) return default;
+        if (profile.FrontProxy is not { } proxy) return default;
 
         // A bearer token is good at the site that issued it. Here the service itself looks at it; elsewhere the agent
         // must know whose it is.
         if (plan is SitePlan { IsLocal: true } || BearerOf(exchange.Request) is not { } token) return default;
         try
         {
-            var named = await tokens.FindAsync(exchange.Origin.Service, token, CancellationToken.None);
+            var named = await tokens.FindAsync(proxy, exchange.Origin.Service, token, CancellationToken.None);
             return named is not null
                 ? (named, null)
                 : (null, RequestProblems.IdentityUnknown($"{site} does not know the bearer token; nothing was sent to another site"));

@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using System.Net;
 using Cheops.Agent.Membership.State;
-using Cheops.Agent.Mesh.Relaying;
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Transport;
 using Cheops.Proto;
 using Microsoft.Extensions.Logging;
 
@@ -92,6 +93,9 @@ public sealed record ServiceSettings
 /// <param name="Port">Its port.</param>
 public sealed record UpstreamAddress(bool Tls, string Host, int Port)
 {
+    /// <summary>The scheme, host and port of an HTTP or HTTPS URL.</summary>
+    public static UpstreamAddress Of(Uri url) => new(url.Scheme == "https", url.Host.Trim('[', ']'), url.Port);
+
     /// <summary>As a URL.</summary>
     public override string ToString() => $"{(Tls ? "https" : "http")}://{HostPort.Print(Host, Port)}";
 }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Cheops.Agent.Translation.Text;
 using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Settings;

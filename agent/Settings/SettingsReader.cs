@@ -2,9 +2,11 @@ using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Net;
-using Cheops.Agent.Membership;
+using Cheops.Agent.Hosting;
 using Cheops.Agent.Membership.State;
-using Cheops.Agent.Mesh.Relaying;
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Translation.Text;
+using Cheops.Agent.Transport;
 using Cheops.Proto;
 using Cheops.Proto.Scopes;
 using Microsoft.Extensions.Logging;
@@ -390,7 +392,7 @@ public sealed class SettingsReader
     {
         // It is a secret: a wrong one is never shown.
         if (OptionalText(Variables.Join) is not { } text) return null;
-        if ((JoinLine.TryRead(text, out var line) ?? (site.Length == 0 ? null : Joining.Mistake(site, line!))) is not { } mistake) return line;
+        if ((JoinLine.TryRead(text, out var line) ?? (site.Length == 0 ? null : line!.MistakeFor(site))) is not { } mistake) return line;
         Mistake(Variables.Join, mistake);
         return null;
     }

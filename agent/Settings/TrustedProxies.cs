@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
+using Cheops.Agent.Translation.Text;
+using Cheops.Agent.Transport;
 
 namespace Cheops.Agent.Settings;
 

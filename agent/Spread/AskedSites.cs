@@ -120,8 +120,8 @@ internal sealed class AskedSites(ImmutableArray<AskedSite> sites, ImmutableArray
     /// <param name="from">From what.</param>
     public IEnumerable<string> Warnings(string here, string from)
     {
-        foreach (var missing in Missing.Take(ToldMax)) yield return WarningField.Of(here, $"{missing.Site} is missing from this {from}: {WhyMissing(missing)}");
-        if (Missing.Skip(ToldMax).Count() is > 0 and var more) yield return WarningField.Of(here, $"{more} more sites are missing from this {from}");
+        foreach (var missing in Missing.Take(ToldMax)) yield return WarningHeader.Of(here, $"{missing.Site} is missing from this {from}: {WhyMissing(missing)}");
+        if (Missing.Skip(ToldMax).Count() is > 0 and var more) yield return WarningHeader.Of(here, $"{more} more sites are missing from this {from}");
     }
 
     /// <summary>Why a site is missing, and since when, for a person.</summary>

@@ -1,5 +1,6 @@
 using System.Text;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Bodies;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Spread.Merging;
 using Cheops.Proto.Http;

@@ -5,6 +5,7 @@ using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Requests;
+using Cheops.Agent.Spread.Fetching;
 using Cheops.Agent.Spread.Merging;
 using Cheops.Proto.Http;
 using Cheops.Proto.Scopes;
@@ -51,7 +52,7 @@ internal sealed class DividedLists(string site, Places places, IMesh mesh, IRepl
         request = request with { User = user };
         if (new ListQuery(Encoding.UTF8.GetString(exchange.Target), request.Profile.Lists).IsWatch)
         {
-            if (request.Profile.Lists.Events == EventForm.None || !await _watches.TryAsync(request)) await next.RunAsync(request, plan);
+            if (request.Profile.Lists.Events is null || !await _watches.TryAsync(request)) await next.RunAsync(request, plan);
             return;
         }
 
@@ -70,7 +71,7 @@ internal sealed class DividedLists(string site, Places places, IMesh mesh, IRepl
             var list = OneList.Open(request, site, asked.Call, null, whole);
             await list.Body.BeginAsync();
             foreach (var warning in whole?.Warnings(site) ?? []) exchange.ResponseEdits.Added.Add("Warning"u8, warning);
-            await exchange.RespondAsync(200, new FieldLines().AddEncoded(KeptAnswer.FieldsOf(asked.Call.Answer).Span), list.Body);
+            await exchange.RespondAsync(200, new FieldLines().AddEncoded(BufferedResponse.HeadersOf(asked.Call.Answer).Span), list.Body);
         }
         catch (IOException) when (!exchange.AnswerStarted)
         {

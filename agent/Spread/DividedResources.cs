@@ -2,7 +2,8 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Planning;
-using Cheops.Agent.Translation;
+using Cheops.Agent.Translation.Json;
+using Cheops.Agent.Translation.Shares;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Proto.Scopes;
@@ -63,10 +64,11 @@ internal static class DividedResources
             var found = answer is null ? null : await ReadAsync(answer.Call);
             if (found is not null) Sums.Add(sum, found, resource, lists.Table);
             else Sums.AddMissing(sum, division, other, resource, lists.Table);
-            if (found is not null || division.Totals.Any(total => division.ShareOf(other, total.Name) > 0)) Completion.Add(sum, found);
+            if (found is not null || division.Totals.Any(total => division.ShareOf(other, total.Name) > 0))
+                resource.Rules.Status?.AddShare(sum, found);
         }
 
-        if (replicants.IsUnderWay(request.Service, path)) Completion.Hold(sum);
+        if (replicants.IsUnderWay(request.Service, path)) resource.Rules.Status?.HoldUnfinished(sum);
 
         return Encoding.UTF8.GetBytes(sum.ToJsonString());
     }

@@ -1,10 +1,11 @@
 using System.Buffers;
 using System.Collections.Immutable;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Bodies;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
-using Cheops.Agent.Translation;
+using Cheops.Agent.Translation.Shares;
 using Cheops.Proto;
 using Cheops.Store.Bodies;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
@@ -21,7 +22,7 @@ namespace Cheops.Agent.Spread;
 /// <param name="replicants">Knows what is divided.</param>
 internal sealed class DividedTrials(string site, Places places, IBodyStore bodies, IReplicantIndex replicants)
 {
-    private static readonly CallLimits Limits = new(Bounds.SummedAnswerSizeMax, Bounds.AnswerTimeMaxMs);
+    private static readonly CallLimits Limits = new(Bounds.SummedAnswerSizeMax, Bounds.ResponseTimeMaxMs);
 
     /// <summary>Answers the request, unless this site has no share of what it names.</summary>
     /// <param name="request">The dry run.</param>
@@ -47,7 +48,7 @@ internal sealed class DividedTrials(string site, Places places, IBodyStore bodie
             return true;
         }
 
-        KeptAnswer answer;
+        BufferedResponse answer;
         try
         {
             answer = await call.KeepAnswerAsync(Limits);

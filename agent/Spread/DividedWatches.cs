@@ -1,10 +1,12 @@
 using System.Globalization;
 using System.Text;
+using Cheops.Agent.Applications;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Spread.Watching;
-using Cheops.Agent.Translation;
+using Cheops.Agent.Support;
+using Cheops.Agent.Translation.Resources;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Spread;
@@ -25,9 +27,9 @@ internal sealed class DividedWatches(string site, Places places, IMesh mesh, IRe
         var exchange = request.Exchange;
         var query = new WatchQuery(Encoding.UTF8.GetString(exchange.Target), request.Profile.Lists);
         var from = default(SiteVersion);
-        if (!query.BeginsWithState && query.Version is not ("" or "0"))
+        if (query.Options is { BeginsWithState: false, Version: { IsSpecific: true, Text: var text } })
         {
-            if (!long.TryParse(query.Version, NumberStyles.None, CultureInfo.InvariantCulture, out var version)) return false;
+            if (!long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var version)) return false;
             from = new SiteVersion(Shown.All, version);
         }
 
@@ -40,25 +42,25 @@ internal sealed class DividedWatches(string site, Places places, IMesh mesh, IRe
         }
 
         // The index may read the disk: not on a thread that serves sockets.
-        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        await Scheduling.Yield();
         string[] others = [.. replicants.SitesWithShares(request.Service).Intersect(mesh.Sites.Select(static one => one.Name)).Where(one => one != site).Take(Bounds.JointVersionSitesMax)];
-        var writer = new EventWriter(null, questions.Table is { } table ? table with { SiteColumn = "" } : null);
+        var writer = query.Format.CreateWriter(null, questions.Table is { } table ? table with { SiteColumn = "" } : null);
         var merger = new WatchMerger(
             new WatchRules
             {
                 Sites = [site],
-                Telling = query.BeginsWithState ? [site] : [],
+                Telling = query.Options.BeginsWithState ? [site] : [],
                 Answering = [site],
                 From = JointVersion.None.With(site, from),
-                WantsBookmarks = query.WantsBookmarks,
-                TellsState = query.TellsState,
+                WantsBookmarks = query.Options.WantsBookmarks,
+                TellsState = query.Options.MarksStateEnd,
                 VersionsOf = site,
             },
             writer);
         var shared = new SharedElements(replicants, request, () => [site]);
         var whole = new WholeEvents(places, request, mesh, replicants, shared, questions, writer, sites => sites.Contains(site) ? site : null);
         using var stream = new WatchStream(merger, SeeAsync, exchange.Deadlines);
-        await stream.AnswerAsync(exchange, query.TimeMaxMs, () => [
+        await stream.AnswerAsync(exchange, query.Options.TimeMaxMs, () => [
             new SiteWatch(site, from, questions, stream).RunAsync(own.Call),
             .. others.Select(one => new SiteWatch(one, default(SiteVersion), questions, stream).RunAsync(null)),
             whole.FinishAsync(stream),
@@ -69,7 +71,7 @@ internal sealed class DividedWatches(string site, Places places, IMesh mesh, IRe
         async ValueTask<SeenNews> SeeAsync(SiteNews news)
         {
             var seen = await whole.SeeAsync(news);
-            if (news.Site == site) return seen ?? new SeenNews(news, news.Event is { Type: not KubernetesEvents.Bookmark } ? site : null);
+            if (news.Site == site) return seen ?? new SeenNews(news, news.Event is { Kind: not WatchEventKind.Bookmark } ? site : null);
 
             // Of the others counts what this site has a share of.
             return new SeenNews(new SiteNews(news.Site, NewsKind.Answers), null) { Then = seen?.Then };

@@ -5,8 +5,9 @@ using Cheops.Agent.Calls;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Spread.Fetching;
 using Cheops.Agent.Spread.Merging;
-using Cheops.Agent.Translation;
+using Cheops.Agent.Translation.Resources;
 using Cheops.Proto;
 using Cheops.Proto.Http;
 
@@ -32,7 +33,7 @@ internal sealed class JoinedLists(string site, Places places, IReplicantIndex re
             return true;
         }
 
-        if (query.IsExact && query.From.Length == 0 && !TryPlaces(sites, query.Version, out begun))
+        if (query.Version.IsExact && query.From.Length == 0 && !TryPlaces(sites, query.Version.Text, out begun))
         {
             await exchange.RespondAsync(SpreadProblems.TooOld("the version that the request names is not of these sites"));
             return true;
@@ -58,7 +59,8 @@ internal sealed class JoinedLists(string site, Places places, IReplicantIndex re
         }
 
         if (await asked.TryRefuseAsync(site, sites)) return true;
-        if (lists.Events != EventForm.None && asked.All.FirstOrDefault(one => one is { IsLate: false, Call: { HasAnswer: true, Outcome.Status: 410 } }) is { } expired)
+        if (lists.Events is not null
+            && asked.All.FirstOrDefault(one => one is { IsLate: false, Call: { HasAnswer: true, Outcome.Status: 410 } }) is { } expired)
         {
             // Its list does not go on where it was left: clients begin anew.
             asked.Release();
@@ -77,7 +79,7 @@ internal sealed class JoinedLists(string site, Places places, IReplicantIndex re
 
         // 2. What was begun and is away now would be missing from the middle. Who names a version has seen a list, and would take what is missing for deleted.
         var lost = page.Asked.Where(place => place.HasBegun || place.Version.Length > 0).Select(place => place.Site).Intersect(asked.Missing.Select(one => one.Site)).Any();
-        if (asked.Missing.Any() && (lost || query.Version is not ("" or "0") || PartialLists.AreRefused(exchange.Request)))
+        if (asked.Missing.Any() && (lost || query.Version.IsSpecific || PartialLists.AreRefused(exchange.Request)))
         {
             var problem = SpreadProblems.NotWhole(asked.WhoIsMissing(), sites.Trail.ToString());
             asked.Release();
@@ -128,7 +130,7 @@ internal sealed class JoinedLists(string site, Places places, IReplicantIndex re
             [.. have.Where(one => one.Site != site && one.Call.Answer.TryGet(Encoding.ASCII.GetBytes(SharedLists.FieldName), out _)).Select(one => one.Site)],
             sites.Shown);
         ImmutableArray<SiteList> read = [.. have.Select(one => new SiteList(page.Asked.First(place => place.Site == one.Site), ahead.TryGetValue(one.Site, out var begun) ? begun : new TimedBody(one.Call), lists, resource, mayBeCut: query.Limit is not null))];
-        if (sites.Shown?.Away is { } away && query.Version.Length == 0 && !Continuation.IsOne(query.From))
+        if (sites.Shown?.Away is { } away && query.Version.Text.Length == 0 && !Continuation.IsOne(query.From))
             read = [.. read, .. await away.ListsOfAsync(request, asked, read[0], (of, answer) => new SiteList(new ListPlace(of), answer, lists, resource, mayBeCut: false))];
         await using var whole = WholeElements.For(places, request, sites.Known, replicants, shared, asked);
         var merger = new ListMerger(
@@ -198,7 +200,7 @@ internal sealed class JoinedLists(string site, Places places, IReplicantIndex re
     private static FieldLines FieldsOf(ResponseHead head)
     {
         var fields = new FieldLines();
-        foreach (var line in Encoding.Latin1.GetString(KeptAnswer.FieldsOf(head).Span).Split("\r\n", StringSplitOptions.RemoveEmptyEntries))
+        foreach (var line in Encoding.Latin1.GetString(BufferedResponse.HeadersOf(head).Span).Split("\r\n", StringSplitOptions.RemoveEmptyEntries))
         {
             var name = line[..line.IndexOf(':', StringComparison.Ordinal)].ToLowerInvariant();
             if (name is not ("link" or "etag" or "last-modified" or "content-md5" or "digest" or "content-digest" or "accept-ranges" or "x-total-count" or "content-encoding"))
@@ -237,6 +239,6 @@ internal sealed class JoinedLists(string site, Places places, IReplicantIndex re
         var (host, port) = (Told("X-Forwarded-Host"), Told("X-Forwarded-Port"));
         return $"{Told("X-Forwarded-Proto")}://{host}{(port.Length > 0 && !host.Contains(':', StringComparison.Ordinal) ? $":{port}" : "")}{Told("X-Forwarded-Prefix")}{target}";
 
-        string Told(string name) => FieldText.ValueOf(address.Written, name).Split(',')[0].Trim();
+        string Told(string name) => HeaderLines.ValueOf(address.Written, name).Split(',')[0].Trim();
     }
 }

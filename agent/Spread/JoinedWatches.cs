@@ -1,10 +1,11 @@
 using System.Collections.Immutable;
 using System.Text;
+using Cheops.Agent.Applications;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Spread.Watching;
-using Cheops.Agent.Translation;
+using Cheops.Agent.Translation.Resources;
 using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Spread;
@@ -40,7 +41,8 @@ internal sealed class JoinedWatches(string site, Places places, IMesh mesh, IRep
         if (await asked.TryRefuseAsync(site, sites)) return true;
 
         // 2. Who has seen a version takes what is not told with all that is there for deleted.
-        if (asked.Missing.Any() && (PartialLists.AreRefused(exchange.Request) || (query is { TellsState: true, Version: not ("" or "0") })))
+        if (asked.Missing.Any()
+            && (PartialLists.AreRefused(exchange.Request) || query.Options is { MarksStateEnd: true, Version.IsSpecific: true }))
         {
             var problem = SpreadProblems.NotWhole(asked.WhoIsMissing(), sites.Trail.ToString());
             asked.Release();
@@ -75,17 +77,17 @@ internal sealed class JoinedWatches(string site, Places places, IMesh mesh, IRep
     private async ValueTask AnswerAsync(PlannedRequest request, WatchQuery query, WatchQuestions questions, Dictionary<string, SiteVersion?> from, AskedSites asked, ShownHere? others)
     {
         var exchange = request.Exchange;
-        var writer = new EventWriter(request.Profile.SiteField, questions.Table);
+        var writer = query.Format.CreateWriter(request.Profile.SiteField, questions.Table);
         var merger = new WatchMerger(
             new WatchRules
             {
                 Sites = from.Keys,
-                Telling = query.BeginsWithState ? [.. asked.All.Where(one => one.Has).Select(one => one.Site)] : [],
+                Telling = query.Options.BeginsWithState ? [.. asked.All.Where(one => one.Has).Select(one => one.Site)] : [],
                 Answering = [.. asked.All.Where(one => !one.IsMissing).Select(one => one.Site)],
                 From = query.From ?? from.Keys.Aggregate(JointVersion.None, (version, name) => version.With(name, default)),
                 HasOtherSites = query.From?.IsOf(from.Keys) == false,
-                WantsBookmarks = query.WantsBookmarks,
-                TellsState = query.TellsState,
+                WantsBookmarks = query.Options.WantsBookmarks,
+                TellsState = query.Options.MarksStateEnd,
             },
             writer);
 
@@ -98,7 +100,13 @@ internal sealed class JoinedWatches(string site, Places places, IMesh mesh, IRep
         var isOfAll = request.Workflow?.Scope.ToString().Contains(SiteLocation.EverywhereName, StringComparison.Ordinal) == true;
         var before = SitesWith(request.Service);
         await stream.AnswerAsync(
-            exchange, query.TimeMaxMs, () => [.. asked.All.Select(FollowAsync), whole.FinishAsync(stream), stream.EndWhenAsync(() => exchange.IsDraining() || (isOfAll && !SitesWith(request.Service).SetEquals(before)))]);
+            exchange, query.Options.TimeMaxMs,
+            () =>
+            [
+                .. asked.All.Select(FollowAsync),
+                whole.FinishAsync(stream),
+                stream.EndWhenAsync(() => exchange.IsDraining() || (isOfAll && !SitesWith(request.Service).SetEquals(before))),
+            ]);
 
         Task FollowAsync(AskedSite one)
         {
@@ -111,9 +119,9 @@ internal sealed class JoinedWatches(string site, Places places, IMesh mesh, IRep
 
         async ValueTask<SeenNews> SeeAsync(SiteNews news)
         {
-            if (news.Event is not { Type: not KubernetesEvents.Bookmark } change) return new SeenNews(news, null);
+            if (news.Event is not { Kind: not WatchEventKind.Bookmark } change) return new SeenNews(news, null);
             var listed = whole.Listed(news.Site, change);
-            if (change.Type == KubernetesEvents.Deleted && await shared.IsElsewhereAsync(listed)) return new SeenNews(news, null);
+            if (change.Kind == WatchEventKind.Deleted && await shared.IsElsewhereAsync(listed)) return new SeenNews(news, null);
 
             // Of what is not seen here, this site may have a share.
             if (!await shared.IsSeenAsync(listed) && !(await shared.DividedAsync(listed) is var (_, division) && division.Sites.Contains(site))) return new SeenNews(news, null);

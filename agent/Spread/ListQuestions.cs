@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Interception;
+using Cheops.Agent.Spread.Fetching;
 using Cheops.Agent.Spread.Merging;
 
 namespace Cheops.Agent.Spread;

@@ -1,10 +1,13 @@
 using System.Buffers;
 using System.Collections.Immutable;
 using System.Text;
+using Cheops.Agent.Applications;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Bodies;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
-using Cheops.Agent.Translation;
+using Cheops.Agent.Translation.Changes;
+using Cheops.Agent.Translation.Ids;
 using Cheops.Proto;
 using Cheops.Proto.Http;
 using Cheops.Store.Bodies;
@@ -48,9 +51,10 @@ internal sealed class NewInPlace(string site, Places places, IBodyStore bodies)
         }
 
         // 2.
-        foreach (var owner in resource.Owners is { } field ? OwnerReferences.In(field, body.Span) : [])
+        var references = new RequestReferences(request.Profile, resource, path, Encoding.ASCII.GetString(exchange.Target), body);
+        foreach (var owner in references.Owners())
         {
-            if (await FindOwnerAsync(request, others, owner) is not { } at || at == site) continue;
+            if (await FindOwnerAsync(request, others, references, owner) is not { } at || at == site) continue;
             exchange.ResponseEdits.Added.Add("Cheops-Plan"u8, at);
             await (await places.TryAsync(request, at)).AnswerClientAsync();
             return true;
@@ -82,14 +86,13 @@ internal sealed class NewInPlace(string site, Places places, IBodyStore bodies)
         return (named.ByProfile, body.WrittenCount <= Bounds.BodyMemorySizeMax ? body.WrittenMemory : default);
     }
 
-    private async ValueTask<string?> FindOwnerAsync(PlannedRequest request, SitesAsked others, OwnerReference owner)
+    private async ValueTask<string?> FindOwnerAsync(
+        PlannedRequest request, SitesAsked others, RequestReferences references, OwnerReference owner)
     {
-        if (owner.Uid.Length == 0) return null;
-        var match = request.Profile.Paths.Match(request.Exchange.Path);
-        var (prefix, inside) = (Encoding.ASCII.GetString(match.Prefix), Encoding.ASCII.GetString(match.Variable("namespace")));
-        foreach (var path in owner.PathsIn(inside))
+        if (owner.Identity.Length == 0) return null;
+        foreach (var path in references.PathsOf(owner))
         {
-            if (await FindAsync(request, [site, .. others.Names], others, prefix + path, owner.Uid) is { } at) return at;
+            if (await FindAsync(request, [site, .. others.Names], others, path, owner.Identity) is { } at) return at;
         }
 
         return null;

@@ -1,15 +1,18 @@
+using System.Collections.Immutable;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Requests;
-using Cheops.Agent.Spread.Known;
 
 namespace Cheops.Agent.Spread;
+
+/// <summary>Creates a resource at the first of the sites, makes it known at the others, and responds to the client.</summary>
+internal delegate ValueTask MakeAtFirst(PlannedRequest request, ImmutableArray<string> sites);
 
 /// <summary>Makes what none of the sites has yet: divided between them where a number divides it, else at the first part of the scope.</summary>
 /// <param name="site">This site.</param>
 /// <param name="replicated">Makes what several sites have; null at an agent that does not replicate.</param>
 /// <param name="atFirst">Makes what one site has.</param>
-internal sealed class NewResources(string site, ICollaboration? replicated, MadeAtFirst atFirst)
+internal sealed class NewResources(string site, ICollaboration? replicated, MakeAtFirst atFirst)
 {
     /// <summary>Answers the request.</summary>
     /// <param name="request">The request.</param>
@@ -26,9 +29,9 @@ internal sealed class NewResources(string site, ICollaboration? replicated, Made
                 : replicated.RunAsync(request, Composition.Divided(plan));
         }
 
-        if (Composition.Undivided(plan) is not AllPlan replicas) return atFirst.RunAsync(request, sites);
+        if (Composition.Undivided(plan) is not AllPlan replicas) return atFirst(request, sites);
         if (exchange.Origin.Link is null && sites.RemoveRange(Composition.SitesOf(replicas)) is { IsEmpty: false } others)
-            exchange.ResponseEdits.Added.Add("Warning"u8, WarningField.Of(site, $"this is for {replicas} alone: requests at {string.Join(" and ", others)} need the scope to find it"));
+            exchange.ResponseEdits.Added.Add("Warning"u8, WarningHeader.Of(site, $"this is for {replicas} alone: requests at {string.Join(" and ", others)} need the scope to find it"));
         return replicated!.RunAsync(request, replicas);
     }
 }

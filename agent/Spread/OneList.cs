@@ -1,5 +1,5 @@
 using Cheops.Agent.Calls;
-using Cheops.Agent.Profiles;
+using Cheops.Agent.Spread.Fetching;
 using Cheops.Agent.Spread.Merging;
 
 namespace Cheops.Agent.Spread;
@@ -17,7 +17,7 @@ internal sealed record OneList(ListMerger Merger, MergedBody Body)
     /// <param name="whole">Gives elements as they are shown; null to show them as they are.</param>
     public static OneList Open(in PlannedRequest request, string site, Call call, SitesOfAsync? sitesOf, WholeElements? whole = null)
     {
-        var lists = request.Profile.Lists with { Next = null, Sort = null, OfOneSite = [], Counts = [], Events = EventForm.None };
+        var lists = request.Profile.Lists with { Next = null, Sort = null, OfOneSite = [], Counts = [], Events = null };
         if (lists.Table is { } table) lists = lists with { Table = table with { SiteColumn = "" } };
         var merger = new ListMerger(
             [new SiteList(new ListPlace(site), new TimedBody(call), lists, request.Profile.Paths.Match(request.Exchange.Path).Resource, mayBeCut: false)],

@@ -1,8 +1,10 @@
 using System.Text;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Bodies;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Requests;
+using Cheops.Agent.Spread.Fetching;
 using Cheops.Proto.Http;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
@@ -58,7 +60,7 @@ internal sealed class ResourceOfSites(string site, Places places, IReplicantInde
                 return true;
             }
 
-            exchange.ResponseEdits.Added.Add("Warning"u8, WarningField.Of(chosen.Site, $"this is {chosen.Site}'s; there is another one of that name at {others}"));
+            exchange.ResponseEdits.Added.Add("Warning"u8, WarningHeader.Of(chosen.Site, $"this is {chosen.Site}'s; there is another one of that name at {others}"));
         }
 
         if (chosen is null && asked.Missing.Any())
@@ -72,7 +74,7 @@ internal sealed class ResourceOfSites(string site, Places places, IReplicantInde
                 return true;
             }
 
-            exchange.ResponseEdits.Added.Add("Warning"u8, WarningField.Of(site, $"it may be at a site that is missing: {asked.WhoIsMissing()}"));
+            exchange.ResponseEdits.Added.Add("Warning"u8, WarningHeader.Of(site, $"it may be at a site that is missing: {asked.WhoIsMissing()}"));
         }
 
         if (chosen is null && mayBeMade)

@@ -32,7 +32,7 @@ internal sealed class Searches(Places places)
             var list = OneList.Open(request, site.Site, site.Call, sitesOf: null);
             await list.Body.BeginAsync();
             if (list.Merger.IsEmpty) return false;
-            await exchange.RespondAsync(200, new FieldLines().AddEncoded(KeptAnswer.FieldsOf(site.Call.Answer).Span), list.Body);
+            await exchange.RespondAsync(200, new FieldLines().AddEncoded(BufferedResponse.HeadersOf(site.Call.Answer).Span), list.Body);
             return true;
         }
         catch (IOException) when (!exchange.AnswerStarted)

@@ -4,7 +4,8 @@ using Cheops.Agent.Calls;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Spread.Merging;
-using Cheops.Agent.Translation;
+using Cheops.Agent.Support;
+using Cheops.Agent.Translation.Text;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Spread;
@@ -51,7 +52,7 @@ internal sealed class SharedElements(
         if (replicants is EmptyReplicantIndex || PathOf(list) is not { } item || !replicants.MayName(request.Service, item)) return null;
 
         // The index may read the disk: not on a thread that serves sockets.
-        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        await Scheduling.Yield();
         return replicants.Find(request.Service, item);
     }
 

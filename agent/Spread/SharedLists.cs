@@ -33,7 +33,7 @@ internal sealed class SharedLists(string site, Places places, IMesh mesh, IRepli
             await using var whole = WholeElements.For(places, request, mesh.Sites, replicants, shared);
             var list = OneList.Open(request, site, asked.Call, shared.SitesOfAsync, whole);
             await list.Body.BeginAsync();
-            var fields = new FieldLines().AddEncoded(KeptAnswer.FieldsOf(asked.Call.Answer).Span).Add(Encoding.ASCII.GetBytes(FieldName), "?1");
+            var fields = new FieldLines().AddEncoded(BufferedResponse.HeadersOf(asked.Call.Answer).Span).Add(Encoding.ASCII.GetBytes(FieldName), "?1");
             await exchange.RespondAsync(200, fields, list.Body);
         }
         catch (IOException) when (!exchange.AnswerStarted)

@@ -1,11 +1,14 @@
 using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Bodies;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Requests;
+using Cheops.Agent.Spread.Fetching;
 using Cheops.Agent.Spread.Merging;
+using Cheops.Agent.Support;
 using Cheops.Proto.Scopes;
 using Cheops.Store.Bodies;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
@@ -55,7 +58,7 @@ internal sealed class ShownHereRequests(
     private async ValueTask FindAsync(PlannedRequest request, Plan plan)
     {
         // What is shown may be read from the disk: not on a thread that serves sockets.
-        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        await Scheduling.Yield();
 
         // What changes something may name the version that a joined watch has told.
         if (!RequestPlanner.IsRead(request.Exchange.Request)) request = request with { Edit = OwnVersionsBody.EditFor(site, request.Profile) };
@@ -130,7 +133,7 @@ internal sealed class ShownHereRequests(
         {
             if (exchange.Request.IsUpgrade || !AcceptedTypes.MayBeJson(exchange.Request)) return false;
             if (!new ListQuery(Encoding.UTF8.GetString(exchange.Target), request.Profile.Lists).IsWatch) return await _lists.TryAsync(request, all);
-            return request.Profile.Lists.Events != EventForm.None && await _watches.TryAsync(request, all);
+            return request.Profile.Lists.Events is not null && await _watches.TryAsync(request, all);
         }
 
         // 4. Here it is done as if there were no others.

@@ -1,8 +1,11 @@
 using System.Globalization;
+using Cheops.Agent.Applications;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Interception;
+using Cheops.Agent.Spread.Fetching;
 using Cheops.Agent.Spread.Watching;
-using Cheops.Agent.Translation;
+using Cheops.Agent.Support;
+using Cheops.Agent.Translation.Resources;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Spread;
@@ -47,7 +50,7 @@ internal sealed class SiteWatch(string site, SiteVersion? from, WatchQuestions q
                 if (came == Came.Failure) await stream.TellAsync(new SiteNews(site, NewsKind.Silent));
                 else pause = Bounds.WatchPauseMinMs;
                 await stream.PauseAsync(came == Came.Nothing ? Bounds.WatchPauseMaxMs : pause);
-                pause = Math.Min(2 * pause, Bounds.WatchPauseMaxMs);
+                pause = new Backoff(Bounds.WatchPauseMinMs, Bounds.WatchPauseMaxMs).After(pause);
                 came = await FollowAsync(null);
             }
         }
@@ -101,13 +104,13 @@ internal sealed class SiteWatch(string site, SiteVersion? from, WatchQuestions q
         var list = questions.Open(site, _call!);
         await list.PeekAsync();
         var frame = list.Reader.Frame;
-        var type = KubernetesEvents.KindOf(frame);
         while (!questions.IsFromNow)
         {
             if (list.HasElement)
             {
                 _at = new SiteVersion(Shown.Part, 0);
-                await stream.TellAsync(new SiteNews(site, NewsKind.Element) { Event = KubernetesEvents.OfElement(list.Element.Span, frame, list.IsTable ? questions.Table : null) });
+                var added = questions.Format.OfElement(list.Element.Span, frame, list.IsTable ? questions.Table : null);
+                await stream.TellAsync(new SiteNews(site, NewsKind.Element) { Event = added });
                 list.Shown();
             }
             else if (!list.Place.IsDone)
@@ -133,7 +136,7 @@ internal sealed class SiteWatch(string site, SiteVersion? from, WatchQuestions q
         }
 
         _at = new SiteVersion(Shown.All, version);
-        await stream.TellAsync(new SiteNews(site, NewsKind.StateEnd) { Version = version, Type = type });
+        await stream.TellAsync(new SiteNews(site, NewsKind.StateEnd) { Version = version, Frame = frame });
         Release();
         await AskAsync(questions.For(_at));
         return await ReadAsync();
@@ -152,8 +155,9 @@ internal sealed class SiteWatch(string site, SiteVersion? from, WatchQuestions q
             if (piece.IsEmpty) return Came.All;
             for (var at = 0; events.TryNext(piece.Span, ref at);)
             {
-                if (KubernetesEvents.Read(events.Event.ToArray()) is not { } change) return Came.Failure;
-                if (change.Type == KubernetesEvents.Error) return KubernetesEvents.IsTooOld(change) ? Forgotten() : Came.Failure;
+                if (questions.Format.Read(events.Event.ToArray()) is not { } change) return Came.Failure;
+                if (change.Kind == WatchEventKind.Expired) return Forgotten();
+                if (change.Kind == WatchEventKind.Error) return Came.Failure;
                 if (change.Version is { } version) _at = new SiteVersion(Shown.All, version);
                 await stream.TellAsync(new SiteNews(site, NewsKind.Change) { Event = change });
             }

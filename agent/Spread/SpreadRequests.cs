@@ -5,7 +5,6 @@ using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Requests;
-using Cheops.Agent.Spread.Known;
 using Cheops.Store.Bodies;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
@@ -22,15 +21,17 @@ namespace Cheops.Agent.Spread;
 /// <param name="bodies">Keeps bodies that several sites get.</param>
 /// <param name="replicated">Makes what is divided between sites; null at an agent that does not replicate.</param>
 /// <param name="collections">Deletes a collection here, with the replicants in it; null at an agent that does not replicate.</param>
-/// <param name="known">What sites know of each other; null at an agent that does not keep it.</param>
-internal sealed class SpreadRequests(string site, Places places, IMesh mesh, IReplicantIndex replicants, IBodyStore bodies, ICollaboration? replicated, ICollaboration? collections, KnownParts? known) : ICollaboration
+/// <param name="makeAtFirst">Creates a resource at the first of several sites.</param>
+internal sealed class SpreadRequests(
+    string site, Places places, IMesh mesh, IReplicantIndex replicants, IBodyStore bodies, ICollaboration? replicated,
+    ICollaboration? collections, MakeAtFirst makeAtFirst) : ICollaboration
 {
     private readonly JoinedLists _lists = new(site, places, replicants);
     private readonly JoinedWatches _watches = new(site, places, mesh, replicants);
     private readonly Searches _searches = new(places);
     private readonly SharedLists _shared = new(site, places, mesh, replicants);
     private readonly CollectionDeletions _deletions = new(site, places, bodies);
-    private readonly NewResources _new = new(site, replicated, new MadeAtFirst(site, places, mesh, known));
+    private readonly NewResources _new = new(site, replicated, makeAtFirst);
     private readonly ResourceOfSites _resources = new(site, places, replicants);
     private readonly DividedTrials _trials = new(site, places, bodies, replicants);
 
@@ -77,7 +78,7 @@ internal sealed class SpreadRequests(string site, Places places, IMesh mesh, IRe
         var isWatch = false;
         if (isList && new Merging.ListQuery(Encoding.UTF8.GetString(exchange.Target), request.Profile.Lists).IsWatch)
         {
-            if (request.Profile.Lists.Events == EventForm.None || exchange.Request.IsUpgrade)
+            if (request.Profile.Lists.Events is null || exchange.Request.IsUpgrade)
             {
                 await exchange.RespondAsync(SpreadProblems.NoWatch(string.Join(", ", Composition.SitesOf(alternatives[0])), exchange.Request.IsUpgrade ? "changes of several sites are told without an upgrade alone" : "the profile does not say how changes are told ('events')"));
                 return;

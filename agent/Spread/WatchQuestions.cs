@@ -1,9 +1,11 @@
 using System.Text;
+using Cheops.Agent.Applications;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Spread.Fetching;
 using Cheops.Agent.Spread.Merging;
 using Cheops.Agent.Spread.Watching;
-using Cheops.Agent.Translation;
+using Cheops.Agent.Translation.Resources;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Spread;
@@ -17,7 +19,10 @@ internal sealed class WatchQuestions(Places places, PlannedRequest request, Watc
     private readonly string _types = AcceptedTypes.JsonOf(AcceptedTypes.Of(request.Exchange.Request));
 
     /// <summary>Whether the client wants to be told nothing of what is there, but only what changes from now on.</summary>
-    public bool IsFromNow { get; } = query.From is null && !query.BeginsWithState;
+    public bool IsFromNow { get; } = query.From is null && !query.Options.BeginsWithState;
+
+    /// <summary>The service's watch format.</summary>
+    public IWatchFormat Format => query.Format;
 
     /// <summary>How tables look; null when there are none.</summary>
     public ListTable? Table => request.Profile.Lists.Table;
@@ -43,5 +48,6 @@ internal sealed class WatchQuestions(Places places, PlannedRequest request, Watc
     /// <summary>Opens an answer with what is there.</summary>
     public SiteList Open(string site, Call call) => new(new ListPlace(site), new TimedBody(call), request.Profile.Lists, Resource, mayBeCut: false);
 
-    private Question State(string from, int limit) => new(Encoding.ASCII.GetBytes(query.StateTarget(from, limit))) { Accept = WatchQuery.TypesOfLists(_types) };
+    private Question State(string from, int limit) =>
+        new(Encoding.ASCII.GetBytes(query.StateTarget(from, limit))) { Accept = Format.ListMediaTypes(_types) };
 }

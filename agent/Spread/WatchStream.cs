@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Threading.Channels;
 using Cheops.Agent.Interception;
+using Cheops.Agent.Spread.Fetching;
 using Cheops.Agent.Spread.Watching;
 using Cheops.Agent.Transport;
 using Cheops.Proto;

@@ -3,6 +3,7 @@ using System.Text;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
+using Cheops.Agent.Spread.Fetching;
 using Cheops.Agent.Spread.Merging;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
@@ -83,7 +84,7 @@ internal sealed class WholeElements : IAsyncDisposable
     /// <param name="here">Who says it.</param>
     public string[] Warnings(string here)
     {
-        lock (_asking) return [.. _missing.Select(one => WarningField.Of(here, $"{one.Key} is missing from the sums of this list: {one.Value}"))];
+        lock (_asking) return [.. _missing.Select(one => WarningHeader.Of(here, $"{one.Key} is missing from the sums of this list: {one.Value}"))];
     }
 
     /// <summary>Awaits whoever was asked in vain, since the client went away: until then the request is in use.</summary>

@@ -1,7 +1,9 @@
 using System.Text;
+using Cheops.Agent.Applications;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
+using Cheops.Agent.Spread.Fetching;
 using Cheops.Agent.Spread.Watching;
 using Cheops.Proto;
 
@@ -20,7 +22,8 @@ namespace Cheops.Agent.Spread;
 /// <param name="writer">Knows what is a table.</param>
 /// <param name="showing">Says which of the sites that have shares shows the whole; null for none.</param>
 internal sealed class WholeEvents(
-    Places places, PlannedRequest request, IMesh mesh, IReplicantIndex replicants, SharedElements shared, WatchQuestions questions, EventWriter writer, Func<IEnumerable<string>, string?> showing)
+    Places places, PlannedRequest request, IMesh mesh, IReplicantIndex replicants, SharedElements shared, WatchQuestions questions,
+    IEventWriter writer, Func<IEnumerable<string>, string?> showing)
 {
     private static readonly CallLimits Limits = new(Bounds.SummedAnswerSizeMax, Bounds.ListHeadsTimeMaxMs);
 
@@ -32,12 +35,13 @@ internal sealed class WholeEvents(
     public bool AsksMembers { get; init; }
 
     /// <summary>A change as an element of the list that is watched.</summary>
-    public ListedEvent Listed(string site, SiteEvent change) => new(site, change, writer.IsTable(change) ? questions.Table : null, questions.Resource);
+    public ListedEvent Listed(string site, WatchEvent change) =>
+        new(site, change, writer.IsTable(change), questions.Resource, request.Profile.Lists);
 
     /// <summary>How a client sees news of something divided; null when it is not.</summary>
     public async ValueTask<SeenNews?> SeeAsync(SiteNews news)
     {
-        if (news.Event is not { Type: not KubernetesEvents.Bookmark } change) return null;
+        if (news.Event is not { Kind: not WatchEventKind.Bookmark } change) return null;
         var listed = Listed(news.Site, change);
 
         // The first one may be made while the watch lasts.
@@ -52,12 +56,13 @@ internal sealed class WholeEvents(
             return by == news.Site ? new SeenNews(news with { Event = told }, NamesOf(division.Sites)) : After(news, by, told, division.Sites);
         }
 
-        if (!AsksMembers || change.Type == KubernetesEvents.Deleted || await OfMembersAsync(listed) is not var (item, members) || showing(members) is not { } one) return null;
+        if (!AsksMembers || change.Kind == WatchEventKind.Deleted) return null;
+        if (await OfMembersAsync(listed) is not var (item, members) || showing(members) is not { } one) return null;
         return After(news, one, await AskAsync(request with { Replicate = true }, one, item), members);
     }
 
     // What is new at one site, shown by another.
-    private static SeenNews After(SiteNews news, string by, SiteEvent? told, IEnumerable<string> sites) =>
+    private static SeenNews After(SiteNews news, string by, WatchEvent? told, IEnumerable<string> sites) =>
         new(news, null) { Then = told is null ? null : new SeenNews(new SiteNews(by, NewsKind.Share) { Event = told }, NamesOf(sites)) };
 
     private static string NamesOf(IEnumerable<string> sites) => string.Join(',', sites.Order(StringComparer.Ordinal));
@@ -131,12 +136,12 @@ internal sealed class WholeEvents(
     }
 
     // What changes next is told with it, if it cannot be had now.
-    private async Task<SiteEvent?> AskAsync(PlannedRequest asking, string at, byte[] path)
+    private async Task<WatchEvent?> AskAsync(PlannedRequest asking, string at, byte[] path)
     {
         var asked = new AskedSite(at, await places.AskAsync(asking, at, new Question(path) { Accept = AcceptedTypes.JsonOf(AcceptedTypes.Of(request.Exchange.Request)), TimeMaxMs = Bounds.ListHeadsTimeMaxMs }));
         try
         {
-            return asked.Has ? new SiteEvent(KubernetesEvents.Modified, (await asked.Call.KeepAnswerAsync(Limits)).Body) : null;
+            return asked.Has ? questions.Format.OfResource((await asked.Call.KeepAnswerAsync(Limits)).Body) : null;
         }
         catch (IOException)
         {

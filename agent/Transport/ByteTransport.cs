@@ -1,5 +1,5 @@
 using System.Net;
-using Cheops.Agent.Mesh;
+using Cheops.Agent.Support;
 
 namespace Cheops.Agent.Transport;
 

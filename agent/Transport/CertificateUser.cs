@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Formats.Asn1;
 using System.Security.Cryptography.X509Certificates;
-using Cheops.Agent.Mesh;
+using Cheops.Agent.Support;
 
 namespace Cheops.Agent.Transport;
 

@@ -1,6 +1,6 @@
 using System.IO.Pipelines;
 using System.Net;
-using Cheops.Agent.Mesh;
+using Cheops.Agent.Support;
 
 namespace Cheops.Agent.Transport;
 

@@ -6,13 +6,17 @@ using System.Threading.Tasks.Sources;
 
 namespace Cheops.Agent.Transport;
 
-/// <summary>Bytes over a TCP socket on a reactor. The framework's <see cref="Socket"/> owns the descriptor; reading and writing go straight to the system.</summary>
+/// <summary>
+/// Bytes over a TCP socket on a reactor. The framework's <see cref="Socket"/> owns the descriptor; reading and writing go straight to the
+/// system.
+/// </summary>
 /// <remarks>
 /// Edge-triggered: an event says that something has changed, once. Each direction therefore remembers whether it may be
 /// ready. The mark is taken away before the system is asked, so that an event that comes meanwhile is never lost; a read
-/// that did not fill its buffer has emptied the socket, which saves the call that would say so.
+/// that did not fill its buffer has emptied the socket, which saves the call that would say so. The type is long because reading,
+/// writing and splicing share these marks, and a part of its own would be one more object for each connection.
 /// </remarks>
-internal sealed partial class ReactorSocket : ByteTransport, IValueTaskSource<int>, IValueTaskSource
+internal sealed class ReactorSocket : ByteTransport, IValueTaskSource<int>, IValueTaskSource
 {
     private const int NotReady = 0, Ready = 1, Waiting = 2;
 
@@ -65,7 +69,8 @@ internal sealed partial class ReactorSocket : ByteTransport, IValueTaskSource<in
         {
             SocketCalls.NeverBlock(socket);
             dialed = new ReactorSocket(socket, address, isConnected: SocketCalls.Connect(socket, address));
-            await using (cancellation.UnsafeRegister(static dialed => ((ReactorSocket)dialed!).Abort(), dialed)) await dialed.WritableAsync();
+            await using (cancellation.UnsafeRegister(static dialed => ((ReactorSocket)dialed!).Abort(), dialed))
+                await dialed.WritableAsync();
             var error = (SocketError)(int)socket.GetSocketOption(SocketOptionLevel.Socket, SocketOptionName.Error)!;
             return error == SocketError.Success ? dialed : throw new SocketException((int)error);
         }
@@ -73,7 +78,8 @@ internal sealed partial class ReactorSocket : ByteTransport, IValueTaskSource<in
         {
             dialed?.Dispose();
             socket.Dispose();
-            if (cancellation.IsCancellationRequested) throw new OperationCanceledException("the connection was not made in time", e, cancellation);
+            if (cancellation.IsCancellationRequested)
+                throw new OperationCanceledException("the connection was not made in time", e, cancellation);
             throw;
         }
     }
@@ -96,7 +102,8 @@ internal sealed partial class ReactorSocket : ByteTransport, IValueTaskSource<in
     {
         const uint broken = Native.Error | Native.HangUp;
         if ((events & (Native.HangUpOfPeer | broken)) != 0) _hungUp = true;
-        if ((events & (Native.In | Native.HangUpOfPeer | broken)) != 0 && Interlocked.Exchange(ref _readable, Ready) == Waiting) FinishReceive();
+        if ((events & (Native.In | Native.HangUpOfPeer | broken)) != 0 && Interlocked.Exchange(ref _readable, Ready) == Waiting)
+            FinishReceive();
         if ((events & (Native.Out | broken)) != 0 && Interlocked.Exchange(ref _writable, Ready) == Waiting) _sending.SetResult(true);
     }
 
@@ -288,7 +295,8 @@ internal sealed partial class ReactorSocket : ByteTransport, IValueTaskSource<in
 
     ValueTaskSourceStatus IValueTaskSource<int>.GetStatus(short token) => _receiving.GetStatus(token);
 
-    void IValueTaskSource<int>.OnCompleted(Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
+    void IValueTaskSource<int>.OnCompleted(
+        Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
         _receiving.OnCompleted(continuation, state, token, flags);
 
     void IValueTaskSource.GetResult(short token) => _sending.GetResult(token);
@@ -297,4 +305,63 @@ internal sealed partial class ReactorSocket : ByteTransport, IValueTaskSource<in
 
     void IValueTaskSource.OnCompleted(Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
         _sending.OnCompleted(continuation, state, token, flags);
+
+    // ---- bytes that pass within the system, without being read here -------------------------------------------------
+
+    /// <summary>Moves what has arrived into a pipe.</summary>
+    /// <param name="pipe">The pipe, empty.</param>
+    /// <param name="sizeMax">Most bytes.</param>
+    /// <param name="size">How many were moved; 0 at the peer's orderly end.</param>
+    /// <returns>False when nothing is there now.</returns>
+    /// <exception cref="IOException">The transport was reset or aborted.</exception>
+    /// <exception cref="NotSupportedException">The system does not do this, or does not let this process: nothing was moved.</exception>
+    public bool TryPassTo(SystemPipe pipe, int sizeMax, out int size)
+    {
+        size = 0;
+        while (Volatile.Read(ref _aborted) == 0)
+        {
+            if (Volatile.Read(ref _readable) != Ready) return false;
+            if (_ended) return true;
+            Volatile.Write(ref _readable, NotReady);
+            size = SocketCalls.Splice(_handle, pipe.In, sizeMax, out var code);
+            if (code == Native.TryAgain) continue;
+
+            // The pipe may have been full before the socket was empty: only the next attempt tells.
+            Volatile.Write(ref _readable, Ready);
+            if (code == Native.Interrupted) continue;
+            if (code is Native.NotPermitted or Native.NotValid or Native.NotKnown)
+                throw new NotSupportedException("the system does not pass bytes between sockets");
+            if (code != 0) throw Failed(code);
+            _ended = size == 0;
+            return true;
+        }
+
+        throw Aborted();
+    }
+
+    /// <summary>Sends some of what is in a pipe.</summary>
+    /// <param name="pipe">The pipe.</param>
+    /// <param name="size">How many bytes are in it.</param>
+    /// <returns>How many were sent.</returns>
+    /// <exception cref="IOException">The transport was reset or aborted.</exception>
+    [AsyncMethodBuilder(typeof(ReusedMethodBuilder<>))]
+    public async ValueTask<int> SendFromAsync(SystemPipe pipe, int size)
+    {
+        while (Volatile.Read(ref _aborted) == 0)
+        {
+            Volatile.Write(ref _writable, NotReady);
+            var sent = SocketCalls.Splice(pipe.Out, _handle, size, out var code);
+            if (code == Native.TryAgain)
+            {
+                await WritableAsync();
+                continue;
+            }
+
+            Volatile.Write(ref _writable, Ready);
+            if (code is not (0 or Native.Interrupted)) throw Failed(code);
+            if (sent > 0) return sent;
+        }
+
+        throw Aborted();
+    }
 }

@@ -3,7 +3,7 @@ using System.Net.Security;
 using System.Runtime.CompilerServices;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
-using Cheops.Agent.Mesh;
+using Cheops.Agent.Support;
 
 namespace Cheops.Agent.Transport;
 

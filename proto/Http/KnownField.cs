@@ -80,6 +80,16 @@ public enum KnownField : byte
 /// <summary>Resolves names to <see cref="KnownField"/>, ignoring case.</summary>
 public static class KnownFields
 {
+    /// <summary>The headers with a user's credentials.</summary>
+    public const ulong Credentials =
+        (1UL << (int)KnownField.Authorization) | (1UL << (int)KnownField.Cookie) | (1UL << (int)KnownField.XAuthToken);
+
+    /// <summary>The headers by which a front proxy asserts a user.</summary>
+    public const ulong AssertedUser = 1UL << (int)KnownField.XRemote;
+
+    /// <summary>The headers with the id of one request.</summary>
+    public const ulong RequestIds = (1UL << (int)KnownField.XRequestId) | (1UL << (int)KnownField.XOpenStackRequestId);
+
     /// <summary>The bit of <paramref name="field"/> in a mask.</summary>
     public static ulong Bit(this KnownField field) => 1UL << (int)field;
 

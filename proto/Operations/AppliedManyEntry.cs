@@ -14,7 +14,7 @@ public sealed record AppliedManyEntry(string Site, ImmutableArray<(OperationId I
     private protected override byte Tag => 16;
 
     /// <inheritdoc/>
-    public override byte Needs => Applied.Any(static one => one.Answer.Sameness.Length > 0) ? (byte)2 : (byte)1;
+    public override byte Needs => Applied.Any(static one => one.Answer.Identity.Length > 0) ? (byte)2 : (byte)1;
 
     private protected override void Write(EntryWriter writer)
     {
@@ -22,7 +22,7 @@ public sealed record AppliedManyEntry(string Site, ImmutableArray<(OperationId I
         foreach (var (id, answer) in Applied)
         {
             writer.Id(id).Small(answer.Status).Text(answer.LocalId);
-            if (writer.Version >= 2) writer.Text(answer.Sameness);
+            if (writer.Version >= 2) writer.Text(answer.Identity);
         }
     }
 
@@ -31,7 +31,7 @@ public sealed record AppliedManyEntry(string Site, ImmutableArray<(OperationId I
         var site = reader.Text(Bounds.SiteNameLengthMax);
         var applied = new (OperationId, ServiceResult)[reader.Count(Bounds.AppliedManyMax)];
         for (var i = 0; i < applied.Length; i++)
-            applied[i] = (reader.Id(), new ServiceResult(reader.Small(), reader.Text(Bounds.LocalIdSizeMax), "") { Sameness = reader.Version >= 2 ? reader.Text(Bounds.SamenessSizeMax) : "" });
+            applied[i] = (reader.Id(), new ServiceResult(reader.Small(), reader.Text(Bounds.LocalIdSizeMax), "") { Identity = reader.Version >= 2 ? reader.Text(Bounds.IdentitySizeMax) : "" });
         return new AppliedManyEntry(site, ImmutableCollectionsMarshal.AsImmutableArray(applied));
     }
 

@@ -72,7 +72,7 @@ public abstract record GroupEntry
             8 => new MovedEntry(reader.Id(), ReplicantKey.Read(ref reader), reader.Number()),
             9 => new RemovedEntry(reader.Text(Bounds.SiteNameLengthMax)),
             10 => new FreedEntry(reader.Id(), ReplicantKey.Read(ref reader)),
-            11 => TakenInEntry.Read(ref reader),
+            11 => AdoptedEntry.Read(ref reader),
             16 => AppliedManyEntry.Read(ref reader),
             _ => null,
         };
@@ -84,13 +84,13 @@ public abstract record GroupEntry
     private protected static void WriteResult(EntryWriter writer, OperationId id, string site, byte result, ServiceResult answer)
     {
         writer.Id(id).Text(site).Byte(result).Small(answer.Status).Text(answer.LocalId).Text(answer.Excerpt);
-        if (writer.Version >= 2) writer.Text(answer.Sameness);
+        if (writer.Version >= 2) writer.Text(answer.Identity);
     }
 
-    private protected static byte NeededFor(ServiceResult answer) => answer.Sameness.Length > 0 ? (byte)2 : (byte)1;
+    private protected static byte NeededFor(ServiceResult answer) => answer.Identity.Length > 0 ? (byte)2 : (byte)1;
 
     private protected static ServiceResult ReadAnswer(ref EntryReader reader) =>
-        new(reader.Small(), reader.Text(Bounds.LocalIdSizeMax), reader.Text(Bounds.AnswerExcerptSizeMax)) { Sameness = reader.Version >= 2 ? reader.Text(Bounds.SamenessSizeMax) : "" };
+        new(reader.Small(), reader.Text(Bounds.LocalIdSizeMax), reader.Text(Bounds.ResponseExcerptSizeMax)) { Identity = reader.Version >= 2 ? reader.Text(Bounds.IdentitySizeMax) : "" };
 }
 
 /// <summary>What a service instance answered, as far as the group remembers it.</summary>
@@ -105,11 +105,11 @@ public sealed record ServiceResult(int Status, string LocalId, string Excerpt)
     /// </summary>
     public const int NoReplica = 410;
 
-    /// <summary>As <see cref="Sameness"/>: a person has said what the replica is. What tells it from others is read when it is looked at first.</summary>
+    /// <summary>As <see cref="Identity"/>: a person has said what the replica is. What tells it from others is read when it is looked at first.</summary>
     public const string Given = "?";
 
     /// <summary>What tells the replica that a create has made from another thing of its name; empty when nothing was told.</summary>
-    public string Sameness { get; init; } = "";
+    public string Identity { get; init; } = "";
 }
 
 /// <summary>An operation is proposed: from here it has its place among those on its replicant.</summary>

@@ -14,7 +14,7 @@ public sealed record ClosingEntry(Operation Move, ImmutableArray<string> Sites, 
     private protected override byte Tag => 6;
 
     /// <summary>What a removed site carries out, where it deletes its replica.</summary>
-    public Operation Deletion => Move with { Kind = OperationKind.Delete, Repetition = Repetition.Idempotent };
+    public Operation Deletion => Move with { Kind = OperationKind.Delete, RetrySafety = RetrySafety.Idempotent };
 
     private protected override void Write(EntryWriter writer)
     {
@@ -79,7 +79,7 @@ public sealed record OpeningEntry(
         var closedAt = reader.Number();
         var bytes = reader.Bytes(Bounds.GroupEntrySizeMax);
         var record = bytes.IsEmpty ? null : ReplicantRecord.Decode(bytes);
-        var reason = reader.Text(Bounds.AnswerExcerptSizeMax);
+        var reason = reader.Text(Bounds.ResponseExcerptSizeMax);
         var copies = ImmutableArray.CreateBuilder<Operation>();
         for (var left = reader.Count(Bounds.MoveCopiesMax); left > 0; left--)
         {

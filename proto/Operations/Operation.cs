@@ -17,14 +17,14 @@ public enum OperationKind : byte
 }
 
 /// <summary>How an operation in doubt is told to have been executed.</summary>
-public enum Repetition : byte
+public enum RetrySafety : byte
 {
     /// <summary>It need not be told: carrying it out twice is as once.</summary>
     Idempotent = 1,
     /// <summary>By looking for the resource: by its id or its natural key.</summary>
-    Lookup = 2,
+    VerifyByLookup = 2,
     /// <summary>Not at all: a durable mark is made before it is sent, and what the mark leaves open is for a person.</summary>
-    Marked = 3,
+    JournalFirst = 3,
 }
 
 /// <summary>
@@ -48,7 +48,7 @@ public sealed record Operation
     public byte Operator { get; init; }
 
     /// <summary>How it is resolved when in doubt.</summary>
-    public Repetition Repetition { get; init; } = Repetition.Marked;
+    public RetrySafety RetrySafety { get; init; } = RetrySafety.JournalFirst;
 
     /// <summary>The site where the request came in; it decides, if it is of the group.</summary>
     public required string Origin { get; init; }
@@ -66,7 +66,7 @@ public sealed record Operation
     public required string Target { get; init; }
 
     /// <summary>The field lines that go to the service, each with its CR LF; no credential is among them.</summary>
-    public ReadOnlyMemory<byte> Fields { get; init; }
+    public ReadOnlyMemory<byte> Headers { get; init; }
 
     /// <summary>The body; empty when there is none or when <see cref="BodyHash"/> names it.</summary>
     public ReadOnlyMemory<byte> Body { get; init; }
@@ -96,11 +96,11 @@ public sealed record Operation
     /// What of it is larger than an entry may have it, so that other sites would not understand the entry; null when it
     /// fits. What is made of a client's request is asked this before it is proposed.
     /// </summary>
-    public string? Misfit() =>
+    public string? ExceededLimit() =>
         TooLong(Replicant.MetaId, Bounds.LocalIdSizeMax) ? $"the id in its path has more than {Bounds.LocalIdSizeMax} bytes"
         : TooLong(Method, MethodSizeMax) ? $"its method has more than {MethodSizeMax} bytes"
         : TooLong(Target, Bounds.TargetSizeMax) || TooLong(Replicant.Collection, Bounds.TargetSizeMax) ? $"its target has more than {Bounds.TargetSizeMax} bytes"
-        : Fields.Length > Bounds.HeadSizeMax ? $"its fields have more than {Bounds.HeadSizeMax} bytes"
+        : Headers.Length > Bounds.HeadSizeMax ? $"its fields have more than {Bounds.HeadSizeMax} bytes"
         : Body.Length > Bounds.BodyMemorySizeMax ? $"its body, with ids translated, has more than {Bounds.BodyMemorySizeMax} bytes"
         : TooLong(User, Bounds.UserNameLengthMax) || UserGroups.Any(static group => TooLong(group, Bounds.UserNameLengthMax)) ? $"its user's name, or one of the user's groups, has more than {Bounds.UserNameLengthMax} bytes"
         : UserGroups.Length > Bounds.UserGroupCountMax ? $"its user is in more than {Bounds.UserGroupCountMax} groups"
@@ -110,16 +110,16 @@ public sealed record Operation
 
     // Told without writing the entry: a text has at most three bytes a character.
     private long SizeAtMost =>
-        1024 + Fields.Length + Body.Length + Credentials.Sum(static one => Bounds.SiteNameLengthMax + 8L + one.Sealed.Length)
+        1024 + Headers.Length + Body.Length + Credentials.Sum(static one => Bounds.SiteNameLengthMax + 8L + one.Sealed.Length)
         + (3L * (Target.Length + Replicant.Collection.Length + Replicant.MetaId.Length + Resource.Length + User.Length + UserGroups.Sum(static group => group.Length + 4L)));
 
     private static bool TooLong(string text, int sizeMax) => text.Length > sizeMax || Encoding.UTF8.GetByteCount(text) > sizeMax;
 
     internal void Write(EntryWriter writer)
     {
-        writer.Id(Id).Byte((byte)Kind).Byte(Operator).Byte((byte)Repetition).Byte(HasBody ? (byte)1 : (byte)0).Number(AtUnixMs).Text(Origin);
+        writer.Id(Id).Byte((byte)Kind).Byte(Operator).Byte((byte)RetrySafety).Byte(HasBody ? (byte)1 : (byte)0).Number(AtUnixMs).Text(Origin);
         Replicant.Write(writer);
-        writer.Text(Resource).Text(Method).Text(Target).Bytes(Fields.Span).Bytes(Body.Span).Bytes(BodyHash.Span).Number(BodySize);
+        writer.Text(Resource).Text(Method).Text(Target).Bytes(Headers.Span).Bytes(Body.Span).Bytes(BodyHash.Span).Number(BodySize);
         writer.Text(User).Texts(UserGroups);
         writer.Small(Credentials.Length);
         foreach (var (site, @sealed) in Credentials) writer.Text(site).Bytes(@sealed.Span);
@@ -130,14 +130,14 @@ public sealed record Operation
         var id = reader.Id();
         var kind = (OperationKind)reader.Byte();
         var op = reader.Byte();
-        var repetition = (Repetition)reader.Byte();
+        var repetition = (RetrySafety)reader.Byte();
         var hasBody = reader.Byte() != 0;
         return new Operation
         {
             Id = id,
             Kind = kind,
             Operator = op,
-            Repetition = repetition,
+            RetrySafety = repetition,
             HasBody = hasBody,
             AtUnixMs = reader.Number(),
             Origin = reader.Text(Bounds.SiteNameLengthMax),
@@ -145,7 +145,7 @@ public sealed record Operation
             Resource = reader.Text(Bounds.ServiceNameLengthMax * 4),
             Method = reader.Text(MethodSizeMax),
             Target = reader.Text(Bounds.TargetSizeMax),
-            Fields = reader.Bytes(Bounds.HeadSizeMax),
+            Headers = reader.Bytes(Bounds.HeadSizeMax),
             Body = reader.Bytes(Bounds.BodyMemorySizeMax),
             BodyHash = reader.Bytes(32),
             BodySize = reader.Number(),
@@ -164,7 +164,7 @@ public sealed record Operation
     }
 
     internal bool IsValid =>
-        Id.Value != UInt128.Zero && Enum.IsDefined(Kind) && Enum.IsDefined(Repetition) && Operator <= Divided && Origin.Length > 0
+        Id.Value != UInt128.Zero && Enum.IsDefined(Kind) && Enum.IsDefined(RetrySafety) && Operator <= Divided && Origin.Length > 0
         && Replicant.Service.Length > 0 && Replicant.Collection.Length > 0 && Method.Length > 0 && Target.StartsWith('/')
         && BodyHash.Length is 0 or 32 && BodySize >= 0 && (HasBody || (Body.IsEmpty && BodyHash.IsEmpty));
 }

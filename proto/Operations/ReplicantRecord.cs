@@ -51,10 +51,10 @@ public sealed record ReplicantRecord
     public ImmutableSortedDictionary<string, string> LocalIds { get; init; } = ImmutableSortedDictionary<string, string>.Empty;
 
     /// <summary>What tells a site's replica from another thing of its name, by site; a site of which it is not known is not there.</summary>
-    public ImmutableSortedDictionary<string, string> Sameness { get; init; } = ImmutableSortedDictionary<string, string>.Empty;
+    public ImmutableSortedDictionary<string, string> Identities { get; init; } = ImmutableSortedDictionary<string, string>.Empty;
 
     /// <summary>Whether the replica of the site that keeps this record was deleted, and is not gone yet. No other site is told.</summary>
-    public bool IsEnding { get; init; }
+    public bool IsTerminating { get; init; }
 
     /// <summary>
     /// What an earlier replicant of the name has left at the site that keeps this record, where that has still to be deleted; null for
@@ -66,10 +66,10 @@ public sealed record ReplicantRecord
     public string Shares { get; init; } = "";
 
     /// <summary>The lowest version that says all of it: in this one it is written.</summary>
-    public byte Needs => Shares.Length > 0 ? Newest : Sameness.IsEmpty && !IsEnding && Earlier is null ? First : WithoutShares;
+    public byte Needs => Shares.Length > 0 ? Newest : Identities.IsEmpty && !IsTerminating && Earlier is null ? First : WithoutShares;
 
     /// <summary>As another site gets it: without what concerns the site alone that keeps it.</summary>
-    public ReplicantRecord ForOthers => IsEnding || Earlier is not null ? this with { IsEnding = false, Earlier = null } : this;
+    public ReplicantRecord ForOthers => IsTerminating || Earlier is not null ? this with { IsTerminating = false, Earlier = null } : this;
 
     /// <summary>Encodes it.</summary>
     /// <param name="read">The newest version that whoever gets it reads.</param>
@@ -89,10 +89,10 @@ public sealed record ReplicantRecord
 
     private void WithSameness(EntryWriter writer)
     {
-        writer.Small(Sameness.Count);
-        foreach (var (site, sameness) in Sameness) writer.Text(site).Text(sameness);
-        writer.Byte((byte)((IsEnding ? Ending : 0) | (Earlier is null ? 0 : Before)));
-        if (Earlier is { } earlier) writer.Id(earlier.CreatedBy).Text(earlier.LocalId).Text(earlier.Sameness);
+        writer.Small(Identities.Count);
+        foreach (var (site, sameness) in Identities) writer.Text(site).Text(sameness);
+        writer.Byte((byte)((IsTerminating ? Ending : 0) | (Earlier is null ? 0 : Before)));
+        if (Earlier is { } earlier) writer.Id(earlier.CreatedBy).Text(earlier.LocalId).Text(earlier.Identity);
     }
 
     /// <summary>Decodes a record; null when it is malformed.</summary>
@@ -115,9 +115,9 @@ public sealed record ReplicantRecord
         var ids = ImmutableSortedDictionary.CreateBuilder<string, string>(StringComparer.Ordinal);
         for (var i = 0; i < count; i++) ids[reader.Text(Bounds.SiteNameLengthMax)] = reader.Text(Bounds.LocalIdSizeMax);
         var sameness = ImmutableSortedDictionary.CreateBuilder<string, string>(StringComparer.Ordinal);
-        for (var left = version == First ? 0 : reader.Count(Bounds.GroupSitesMax); left > 0; left--) sameness[reader.Text(Bounds.SiteNameLengthMax)] = reader.Text(Bounds.SamenessSizeMax);
+        for (var left = version == First ? 0 : reader.Count(Bounds.GroupSitesMax); left > 0; left--) sameness[reader.Text(Bounds.SiteNameLengthMax)] = reader.Text(Bounds.IdentitySizeMax);
         var flags = version == First ? (byte)0 : reader.Byte();
-        var earlier = (flags & Before) == 0 ? null : new EarlierReplica(reader.Id(), reader.Text(Bounds.LocalIdSizeMax), reader.Text(Bounds.SamenessSizeMax));
+        var earlier = (flags & Before) == 0 ? null : new EarlierReplica(reader.Id(), reader.Text(Bounds.LocalIdSizeMax), reader.Text(Bounds.IdentitySizeMax));
         var shares = version == Newest ? reader.Text(Bounds.SharesSizeMax) : "";
         if (!reader.IsWhole || group.Length != GroupId.Size) return null;
         return new ReplicantRecord
@@ -133,8 +133,8 @@ public sealed record ReplicantRecord
             User = user,
             UserGroups = [.. userGroups],
             LocalIds = ids.ToImmutable(),
-            Sameness = sameness.ToImmutable(),
-            IsEnding = (flags & Ending) != 0,
+            Identities = sameness.ToImmutable(),
+            IsTerminating = (flags & Ending) != 0,
             Earlier = earlier,
             Shares = shares,
         };
@@ -155,5 +155,5 @@ public sealed record ReplicantRecord
 /// <summary>A replica of which its site still has to be rid, while a later replicant has its name.</summary>
 /// <param name="CreatedBy">The operation that made it.</param>
 /// <param name="LocalId">Its id at the site.</param>
-/// <param name="Sameness">What tells it from another thing of its name; empty when that is not known.</param>
-public sealed record EarlierReplica(OperationId CreatedBy, string LocalId, string Sameness);
+/// <param name="Identity">What tells it from another thing of its name; empty when that is not known.</param>
+public sealed record EarlierReplica(OperationId CreatedBy, string LocalId, string Identity);

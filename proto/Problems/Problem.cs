@@ -75,7 +75,6 @@ public sealed record Problem
         _ => "respond",
     };
 
-    /// <summary>The document.</summary>
-    /// <param name="form">The form that the application's clients read.</param>
-    public ReadOnlyMemory<byte> ToJson(ErrorForm form = ErrorForm.Problem) => ProblemDocument.Write(this, form);
+    /// <summary>The document of RFC 9457.</summary>
+    public ReadOnlyMemory<byte> ToJson() => ProblemDocument.Write(json => ProblemDocument.WriteMembers(json, this));
 }

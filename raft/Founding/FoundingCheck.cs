@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Cheops.Proto;
+using Cheops.Proto.Operations;
 
 namespace Cheops.Raft.Founding;
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using System.Threading.Channels;
+using Cheops.Proto.Operations;
 using Cheops.Raft.Consensus;
 using Cheops.Raft.Log;
 using Cheops.Store.Log;

@@ -1,4 +1,5 @@
 using Cheops.Proto;
+using Cheops.Proto.Operations;
 using Cheops.Raft.Log;
 using Cheops.Raft.Protocol;
 using Cheops.Store.Log;

@@ -1,4 +1,5 @@
 using System.Text;
+using Cheops.Proto.Operations;
 using Cheops.Raft.Consensus;
 using Cheops.Raft.Log;
 using Cheops.Raft.Protocol;

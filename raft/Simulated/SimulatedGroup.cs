@@ -1,4 +1,5 @@
 using Cheops.Proto;
+using Cheops.Proto.Operations;
 
 namespace Cheops.Raft.Simulated;
 

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Diagnostics;
 using System.Globalization;
+using Cheops.Proto.Operations;
 using Cheops.Raft;
 
 namespace Cheops.Tests.StoreHost;

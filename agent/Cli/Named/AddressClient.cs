@@ -1,7 +1,7 @@
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using Cheops.Agent.Calls;
-using Cheops.Agent.Settings;
+using Cheops.Agent.Translation.Text;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
 using Cheops.Proto.Http;

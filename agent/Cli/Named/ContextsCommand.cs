@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
-using Cheops.Agent.Settings;
+using Cheops.Agent.Cli.Core;
+using Cheops.Agent.Translation.Text;
 using YamlDotNet.RepresentationModel;
 
 namespace Cheops.Agent.Cli.Named;

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Cheops.Agent.Cli.Core;
 using Cheops.Proto;
 using YamlDotNet.RepresentationModel;
 

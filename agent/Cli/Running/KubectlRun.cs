@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.ComponentModel;
 using System.Diagnostics;
+using Cheops.Agent.Cli.Core;
 
 namespace Cheops.Agent.Cli.Running;
 

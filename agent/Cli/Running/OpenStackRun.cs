@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using Cheops.Agent.Cli.Core;
 
 namespace Cheops.Agent.Cli.Running;
 

@@ -1,7 +1,8 @@
 using System.Buffers;
 using System.Net.Sockets;
 using System.Text;
-using Cheops.Agent.Settings;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Transport;
 using Cheops.Proto;
 using Cheops.Proto.Http;
 

@@ -1,7 +1,8 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Runtime.InteropServices;
-using Cheops.Agent.Hosting;
+using Cheops.Agent.Cli.Core;
+using Cheops.Agent.Support;
 
 namespace Cheops.Agent.Cli.Running;
 
@@ -41,17 +42,17 @@ internal static class ProxyRun
 
         public PassedSignals(int process)
         {
-            var hasTerminal = Native.IsTerminal(0) == 1;
-            Pass(PosixSignal.SIGTERM, process, Native.SignalTerminate);
-            Pass(PosixSignal.SIGHUP, process, Native.SignalHangUp);
-            Pass(PosixSignal.SIGINT, process, hasTerminal ? 0 : Native.SignalInterrupt);
-            Pass(PosixSignal.SIGQUIT, process, hasTerminal ? 0 : Native.SignalQuit);
+            var hasTerminal = Posix.IsTerminal(0) == 1;
+            Pass(PosixSignal.SIGTERM, process, Posix.SignalTerminate);
+            Pass(PosixSignal.SIGHUP, process, Posix.SignalHangUp);
+            Pass(PosixSignal.SIGINT, process, hasTerminal ? 0 : Posix.SignalInterrupt);
+            Pass(PosixSignal.SIGQUIT, process, hasTerminal ? 0 : Posix.SignalQuit);
         }
 
         private void Pass(PosixSignal signal, int process, int number) => _registrations.Add(PosixSignalRegistration.Create(signal, context =>
         {
             context.Cancel = true;
-            if (number != 0) _ = Native.Kill(process, number);
+            if (number != 0) _ = Posix.Kill(process, number);
         }));
 
         public void Dispose() => _registrations.ForEach(registration => registration.Dispose());

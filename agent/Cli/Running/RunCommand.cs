@@ -1,4 +1,6 @@
 using System.Collections.Immutable;
+using Cheops.Agent.Cli.Core;
+using Cheops.Agent.Support;
 using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Cli.Running;
@@ -59,7 +61,7 @@ internal static class RunCommand
         // What is written until now must not come after, or never.
         invocation.Out.Flush();
         invocation.Error.Flush();
-        return NotStarted(invocation, line[0], Hosting.Native.Execute(line[0], line, environment));
+        return NotStarted(invocation, line[0], Posix.Execute(line[0], line, environment));
     }
 
     internal static int NotStarted(Invocation invocation, string program, int error)

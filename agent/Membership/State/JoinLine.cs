@@ -1,7 +1,7 @@
 using System.Buffers.Text;
 using System.Collections.Immutable;
 using System.Security.Cryptography;
-using Cheops.Agent.Settings;
+using Cheops.Agent.Transport;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Proto.Scopes;
@@ -48,6 +48,12 @@ internal sealed record JoinLine
 
     /// <summary>The sites at which it is good, the first one first.</summary>
     public IEnumerable<JoinLine> All => Else is null ? [this] : Else.All.Prepend(this);
+
+    /// <summary>Why a site of this name cannot join with the line; null when it can.</summary>
+    public string? MistakeFor(string site) => site == Site
+        ? null
+        : $"the invitation is for {Site}, and this site is called {site} (CHEOPS_SITE): "
+            + $"ask {Inviter} for another one (cheops invite {site}), or call this site {Site}";
 
     /// <summary>Never the line itself, so that it gets into no log.</summary>
     public override string ToString() => $"an invitation for {Site} from {Inviter}";

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Collections.Immutable;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using Cheops.Agent.Settings;
+using Cheops.Agent.Transport;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Proto.Scopes;

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using Cheops.Agent.Mesh.Node;
 
 namespace Cheops.Agent.Mesh.Nats;
 

@@ -4,7 +4,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
-using Cheops.Agent.Hosting;
+using Cheops.Agent.Support;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Mesh.Nats;

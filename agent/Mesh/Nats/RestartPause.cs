@@ -1,3 +1,4 @@
+using Cheops.Agent.Support;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Mesh.Nats;
@@ -5,15 +6,15 @@ namespace Cheops.Agent.Mesh.Nats;
 /// <summary>How long is waited before nats-server is started again: twice as long each time, and little again once it has run for long.</summary>
 internal sealed class RestartPause
 {
-    private int _nextMs = Bounds.NatsRestartPauseMinMs;
+    private static readonly Backoff Pauses = new(Bounds.NatsRestartPauseMinMs, Bounds.NatsRestartPauseMaxMs);
+
+    private int _lastMs;
 
     /// <summary>The pause in milliseconds.</summary>
     /// <param name="ran">How long the server has run, or was tried to be started.</param>
     public int AfterMs(TimeSpan ran)
     {
-        if (ran > TimeSpan.FromMilliseconds(Bounds.NatsRestartPauseMaxMs)) _nextMs = Bounds.NatsRestartPauseMinMs;
-        var pauseMs = _nextMs;
-        _nextMs = Math.Min(pauseMs * 2, Bounds.NatsRestartPauseMaxMs);
-        return pauseMs;
+        if (ran > TimeSpan.FromMilliseconds(Bounds.NatsRestartPauseMaxMs)) _lastMs = 0;
+        return _lastMs = Pauses.After(_lastMs);
     }
 }

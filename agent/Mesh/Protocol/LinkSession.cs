@@ -1,3 +1,5 @@
+using System.Buffers;
+using System.Buffers.Binary;
 using System.Collections.Immutable;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
@@ -11,11 +13,10 @@ namespace Cheops.Agent.Mesh.Protocol;
 /// </summary>
 /// <remarks>
 /// LAYOUT.md in proto/Links describes the frames. Everything here is guarded by <see cref="Gate"/>; nothing is awaited
-/// and nobody else is called in it. This file: state and epochs; <c>LinkSession.Sending.cs</c>: what goes;
-/// <c>LinkSession.Receiving.cs</c>: what arrives. The type is long because each frame that goes or comes, and each heartbeat, may end the
+/// and nobody else is called in it. The type is long because each frame that goes or comes, and each heartbeat, may end the
 /// epoch, and with it all that is counted here.
 /// </remarks>
-internal sealed partial class LinkSession
+internal sealed class LinkSession
 {
     // What tokens of undeliverable messages mean, when they are no stream's number.
     private const ulong HeartbeatToken = ulong.MaxValue;
@@ -47,7 +48,9 @@ internal sealed partial class LinkSession
     private ImmutableDictionary<string, TimeSpan> _roundTripsFromThere = ImmutableDictionary<string, TimeSpan>.Empty;
     private volatile bool _ended;
 
-    public LinkSession(string self, string peer, uint session, ILinkTransport transport, ILinkOwner owner, WindowBudget budget, TimeProvider time, BeatSchedule beats)
+    public LinkSession(
+        string self, string peer, uint session, ILinkTransport transport, ILinkOwner owner, WindowBudget budget, TimeProvider time,
+        BeatSchedule beats)
     {
         (_self, Peer) = (self, peer);
         _session = session;
@@ -105,7 +108,9 @@ internal sealed partial class LinkSession
             {
                 var isSecond = _liveness.IsTwin(NowUs);
                 return !isSecond && !(PeerStatus.HearsTwo && _liveness.IsUp) ? null
-                    : $"two machines run as {_self}, and {Peer} {(isSecond ? "keeps its link with the other one, which was there first" : "keeps its link with this one")}: end one of them and remove its data (CHEOPS_DATA), or give it a name of its own (CHEOPS_SITE)";
+                    : $"two machines run as {_self}, and {Peer} "
+                        + (isSecond ? "keeps its link with the other one, which was there first" : "keeps its link with this one")
+                        + ": end one of them and remove its data (CHEOPS_DATA), or give it a name of its own (CHEOPS_SITE)";
             }
         }
     }
@@ -162,7 +167,9 @@ internal sealed partial class LinkSession
                 {
                     Name = Peer,
                     State = _liveness.State,
-                    Reason = _liveness.HasTwin(NowUs) ? $"two machines run as {Peer}, and the link stays with the one that was there first: end one of them" : _liveness.Reason,
+                    Reason = _liveness.HasTwin(NowUs)
+                        ? $"two machines run as {Peer}, and the link stays with the one that was there first: end one of them"
+                        : _liveness.Reason,
                     HeardAt = InstantOf(_liveness.HeardUs),
                     RoundTrip = _liveness.RoundTripUs < 0 ? null : TimeSpan.FromMicroseconds(_liveness.RoundTripUs),
                     RoundTripAt = _liveness.RoundTripUs < 0 ? null : InstantOf(_liveness.RoundTripAtUs),
@@ -172,7 +179,7 @@ internal sealed partial class LinkSession
                     Incarnation = PeerStatus.Incarnation,
                     SealingKey = PeerStatus.SealingKey,
                     HoldsReplicants = PeerStatus.HoldsReplicants,
-                    EntriesRead = _liveness.HeardUs < 0 ? (byte)0 : PeerStatus.EntriesRead,
+                    EntryVersion = _liveness.HeardUs < 0 ? (byte)0 : PeerStatus.EntriesRead,
                     Troubles = PeerStatus.Troubles,
                     Relays = PeerStatus.Relays,
                     Through = Through,
@@ -202,7 +209,9 @@ internal sealed partial class LinkSession
         _heard?.TrySetResult();
     }
 
-    /// <summary>Looks whether the peer has fallen silent, and sends a heartbeat when one is due. Called every <see cref="Bounds.LinkTickMs"/>.</summary>
+    /// <summary>
+    /// Looks whether the peer has fallen silent, and sends a heartbeat when one is due. Called every <see cref="Bounds.LinkTickMs"/>.
+    /// </summary>
     /// <param name="isNeeded">Whether something needs the link, beside what is under way on it.</param>
     public void Tick(bool isNeeded)
     {
@@ -216,7 +225,8 @@ internal sealed partial class LinkSession
             _hadTraffic = traffic != _traffic;
             var change = _liveness.Judge(isNeeded || _streams.Count > 0 || (hadTraffic && _hadTraffic), now);
             if (change == LivenessChange.WentDown) Lose(_liveness.Reason);
-            else if (_turns.Window.OldestSentAtUs is { } since && now - since > Bounds.BulkSilenceMaxMs * 1000L) Lose("the bulk lane stands still");
+            else if (_turns.Window.OldestSentAtUs is { } since && now - since > Bounds.BulkSilenceMaxMs * 1000L)
+                Lose("the bulk lane stands still");
             else isLost = false;
             isDue = _liveness.IsDue(now);
         }
@@ -226,8 +236,8 @@ internal sealed partial class LinkSession
     }
 
     /// <summary>
-    /// Before something is sent: where the peer was heard longer ago, since nothing needed the link, it is asked whether it is there. Waits until that
-    /// is known: so what is sent to a site that has died meanwhile surely did not reach it.
+    /// Before something is sent: where the peer was heard longer ago, since nothing needed the link, it is asked whether it is there. Waits
+    /// until that is known: so what is sent to a site that has died meanwhile surely did not reach it.
     /// </summary>
     public async ValueTask ReachAsync()
     {
@@ -244,7 +254,8 @@ internal sealed partial class LinkSession
         lock (Gate)
         {
             var now = NowUs;
-            if (_liveness.IsInDoubt(now)) heard = (_heard ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+            if (_liveness.IsInDoubt(now))
+                heard = (_heard ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
             else if (_liveness.IsUp && !isWanted) return null;
             asks = _liveness.Ask(now);
         }
@@ -323,5 +334,437 @@ internal sealed partial class LinkSession
         _turns = new BulkTurns();
         _acknowledgeUpTo = 0;
         _streams.FailAll($"the link to {Peer} was lost: {why}");
+    }
+
+    // ---- sending: one frame at a time on each lane, numbered in its order -------------------------------------------
+
+    /// <summary>Sends one message to a channel of the peer, which may be lost. Completes when it is on its way.</summary>
+    /// <exception cref="IOException">It was not sent; a <see cref="LinkException"/> says that the site is not up.</exception>
+    public async ValueTask SendMessageAsync(ulong channel, ReadOnlyMemory<byte> message, uint timeToLiveMs)
+    {
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(message.Length, Bounds.FramePayloadSizeMax);
+        ushort epoch;
+        lock (Gate)
+        {
+            if (_liveness.State != SiteState.Draining) ThrowUnlessUp();
+            epoch = _epoch;
+        }
+
+        var buffer = ArrayPool<byte>.Shared.Rent(Frame.HeaderSize + message.Length);
+        try
+        {
+            message.CopyTo(buffer.AsMemory(Frame.HeaderSize));
+            var frame = new Frame { Kind = FrameKind.Message, Stream = channel, Epoch = epoch, TimeToLiveMs = timeToLiveMs };
+            await SendFrameAsync(LinkLane.Control, frame, buffer, message.Length);
+        }
+        finally
+        {
+            ArrayPool<byte>.Shared.Return(buffer);
+        }
+    }
+
+    /// <summary>Takes a turn on the bulk lane; null when it is there at once. Called with the lock held.</summary>
+    internal Task<bool>? TakeBulkTurn(int bytes) => _turns.Take(bytes);
+
+    /// <summary>Gives a turn back that is not used. Called with the lock held.</summary>
+    internal void ReturnBulkTurn(ushort epoch, int bytes)
+    {
+        if (epoch == _epoch) _turns.Return(bytes);
+    }
+
+    internal void SendReset(ulong stream, ushort epoch, LinkError error, string detail)
+    {
+        // A peer that provokes resets faster than they can be sent keeps no promise: its streams go.
+        lock (Gate)
+        {
+            if (epoch != _epoch) return;
+            if (_resetsQueued >= Bounds.LinkResetsQueuedMax)
+            {
+                Lose("too many resets wait to be sent");
+                return;
+            }
+
+            _resetsQueued++;
+        }
+
+        Forget(SendResetAsync(stream, epoch, error, detail));
+    }
+
+    private async ValueTask SendResetAsync(ulong stream, ushort epoch, LinkError error, string detail)
+    {
+        try
+        {
+            var message = ResetReason.ToMessage(error, detail);
+            await SendFrameAsync(
+                LinkLane.Control, new Frame { Kind = FrameKind.Reset, Stream = stream, Epoch = epoch }, message,
+                message.Length - Frame.HeaderSize);
+        }
+        finally
+        {
+            lock (Gate) _resetsQueued--;
+        }
+    }
+
+    // One acknowledgement is under way at a time, and says the latest.
+    private async ValueTask AcknowledgeAsync()
+    {
+        while (true)
+        {
+            Frame frame;
+            lock (Gate)
+            {
+                if (_acknowledgeUpTo == 0)
+                {
+                    _acknowledging = false;
+                    return;
+                }
+
+                frame = new Frame { Kind = FrameKind.BulkAcknowledgement, Offset = _acknowledgeUpTo, Epoch = _epoch };
+                _acknowledgeUpTo = 0;
+            }
+
+            try
+            {
+                await SendFrameAsync(LinkLane.Control, frame);
+            }
+            catch (IOException)
+            {
+                // The next epoch has begun, and with it another count.
+            }
+        }
+    }
+
+    private static async void Forget(ValueTask sending)
+    {
+        try
+        {
+            await sending;
+        }
+        catch (IOException)
+        {
+            // The link is lost, and that is told where it matters.
+        }
+    }
+
+    /// <summary>Sends a frame without a payload.</summary>
+    /// <exception cref="LinkException">The frame was not sent.</exception>
+    internal async ValueTask SendFrameAsync(LinkLane lane, Frame frame)
+    {
+        var message = ArrayPool<byte>.Shared.Rent(Frame.HeaderSize);
+        try
+        {
+            await SendFrameAsync(lane, frame, message, 0);
+        }
+        finally
+        {
+            ArrayPool<byte>.Shared.Return(message);
+        }
+    }
+
+    /// <summary>
+    /// Sends a frame whose payload stands in <paramref name="message"/> behind room for the header. One that opens a stream
+    /// gives it its number.
+    /// </summary>
+    /// <exception cref="LinkException">The frame was not sent.</exception>
+    internal async ValueTask SendFrameAsync(LinkLane lane, Frame frame, byte[] message, int payloadSize, LinkStream? opening = null)
+    {
+        // One at a time on each lane: the sequence must be the order in which they go.
+        var sending = _sending[(int)lane];
+        await sending.WaitAsync();
+        ushort epoch = 0;
+        try
+        {
+            ulong token;
+            lock (Gate)
+            {
+                if (opening is not null) frame = frame with { Stream = Number(opening, frame.Epoch) };
+                Stamp(lane, frame, message, payloadSize);
+                epoch = _epoch;
+                token = opening is not null ? opening.Id : frame.Kind == FrameKind.Heartbeat ? HeartbeatToken : FrameToken;
+            }
+
+            await _transport.SendAsync(lane, message.AsMemory(0, Frame.HeaderSize + payloadSize), token, CancellationToken.None);
+        }
+        catch (IOException e) when (e is not LinkException)
+        {
+            // It has its number already: to the peer it is lost. An opening that did not leave was surely not executed.
+            var error = opening is not null && e is NotSentException ? LinkError.SiteDown : LinkError.LinkLost;
+            var lost = false;
+            lock (Gate)
+            {
+                lost = frame.Kind != FrameKind.Heartbeat && epoch == _epoch;
+                opening?.Fail(error, e.Message);
+                if (lost) Lose(e.Message);
+            }
+
+            if (lost) Changed();
+            throw new LinkException(Peer, error, e.Message);
+        }
+        finally
+        {
+            sending.Release();
+        }
+    }
+
+    private ulong Number(LinkStream opening, ushort epoch)
+    {
+        ThrowUnlessCurrent(epoch);
+        return _streams.Number(opening);
+    }
+
+    private void ThrowUnlessCurrent(ushort epoch)
+    {
+        if (epoch != _epoch) throw new LinkException(Peer, LinkError.LinkLost, $"the link to {Peer} was lost meanwhile");
+    }
+
+    private void Stamp(LinkLane lane, Frame frame, byte[] message, int payloadSize)
+    {
+        var now = NowUs;
+        var isHeartbeat = frame.Kind == FrameKind.Heartbeat;
+        if (!isHeartbeat) ThrowUnlessCurrent(frame.Epoch);
+        var sequence = isHeartbeat ? _sent[(int)lane] : ++_sent[(int)lane];
+        if (lane == LinkLane.Bulk)
+        {
+            _turns.Window.OnSent(sequence, payloadSize, now);
+            _bulkSent += payloadSize;
+        }
+
+        var stamped = frame with
+        {
+            Epoch = _epoch,
+            FromSession = _session,
+            ToSession = isHeartbeat ? frame.ToSession : _liveness.PeerSession,
+            SentAtMs = (uint)(now / 1000),
+            Sequence = sequence,
+        };
+        stamped.Write(message);
+    }
+
+    // ---- receiving: a peer is believed only about its own link, and provokes only bounded responses -----------------
+
+    private void Receive(LinkLane lane, ReadOnlyMemory<byte> message)
+    {
+        if (_ended) return;
+        var status = Frame.Read(message.Span, out var frame, out var payload);
+        if (status == FrameStatus.NewerMajor)
+        {
+            Refuse(message.Span[1]);
+            return;
+        }
+
+        if (status is FrameStatus.Malformed || frame.FromSession == 0) return;
+        if (frame.Kind == FrameKind.Heartbeat)
+        {
+            if (lane == LinkLane.Control) OnHeartbeat(frame, payload);
+            return;
+        }
+
+        OnFrame(lane, frame, payload);
+    }
+
+    private void Refuse(byte major)
+    {
+        lock (Gate)
+        {
+            if (_liveness.State == SiteState.Incompatible) return;
+            _liveness.OnIncompatible(major);
+            Lose("the peer speaks another version");
+        }
+
+        if (!_warnedVersion) _owner.Warn($"{Peer} is refused: {_liveness.Reason}");
+        _warnedVersion = true;
+        Tell();
+    }
+
+    private void OnUndeliverable(ulong token)
+    {
+        var beat = false;
+        lock (Gate)
+        {
+            var wasUp = _liveness.IsUp;
+            if (token == HeartbeatToken)
+            {
+                if (_liveness.OnNobody() != LivenessChange.WentDown) return;
+            }
+            else
+            {
+                // An opening that nobody received: surely nothing was executed. The next heartbeat tells of the site itself.
+                _streams.Find(token)?.Fail(LinkError.SiteDown, $"{Peer} is not there: nobody received the request");
+                beat = wasUp;
+            }
+
+            if (wasUp) Lose("its agent, or the link to it, is not there");
+        }
+
+        if (beat) SendBeat();
+        Tell();
+    }
+
+    private void OnHeartbeat(in Frame frame, ReadOnlySpan<byte> payload)
+    {
+        if (HeartbeatStatus.Decode(payload) is not { } status) return;
+        LivenessChange change;
+        bool answer;
+        WarnOfTwins();
+        lock (Gate)
+        {
+            var now = NowUs;
+            change = _liveness.OnHeartbeat(frame, status, now);
+            if (change == LivenessChange.Ignored) return;
+            PeerStatus = status;
+            _transport.PeerSharesBulk = status.SharesBulk;
+            var epochBefore = _epoch;
+            if (change == LivenessChange.Renewed)
+            {
+                _streams.RenewPeer();
+                BeginEpoch((ushort)(frame.Epoch + 1), "the peer's agent was started anew");
+            }
+            else if (change == LivenessChange.WentDown)
+            {
+                Lose(_liveness.Reason);
+            }
+
+            if (frame.ToSession == _session) FollowEpoch(frame);
+            if (frame.ToSession == _session && frame.Epoch == _epoch && frame.Sequence > _received[(int)LinkLane.Control])
+                Lose("messages were lost");
+            answer = _liveness.ShouldAnswer(change, status.Asks, now) || (_epoch != epochBefore && _epoch != frame.Epoch);
+        }
+
+        if (answer) SendBeat();
+        Tell();
+    }
+
+    // Once, until they are no more.
+    private void WarnOfTwins()
+    {
+        var here = Twin;
+        lock (Gate)
+        {
+            var there = _liveness.HasTwin(NowUs);
+            if (_warnedTwin == (there || here is not null)) return;
+            _warnedTwin = !_warnedTwin;
+            if (there)
+                here ??= $"two machines run as {Peer}, and its link with {_self} stays with the one that was there first: end one of them";
+        }
+
+        if (here is not null) _owner.Warn(here);
+    }
+
+    // Both ends take the later of their epochs.
+    private void FollowEpoch(in Frame frame)
+    {
+        if ((short)(frame.Epoch - _epoch) > 0) BeginEpoch(frame.Epoch, "messages were lost");
+    }
+
+    private void OnFrame(LinkLane lane, in Frame frame, ReadOnlySpan<byte> payload)
+    {
+        var lost = false;
+        var acknowledge = false;
+        (StreamHead Head, LinkStream Stream)? opened = null;
+        (LinkError Error, string Detail)? refusal = null;
+        var message = false;
+        lock (Gate)
+        {
+            if (frame.FromSession != _liveness.PeerSession || frame.ToSession != _session) return;
+            FollowEpoch(frame);
+            if (frame.Epoch != _epoch) return;
+            ref var received = ref _received[(int)lane];
+            if (frame.Sequence <= received) return;
+            lost = frame.Sequence > received + 1;
+            if (lost)
+            {
+                Lose("messages were lost");
+            }
+            else
+            {
+                received = frame.Sequence;
+                if (lane == LinkLane.Bulk) acknowledge = OnBulk(frame.Sequence, payload.Length);
+                var lateMs = _liveness.LatenessMs(frame.SentAtMs, NowUs);
+                if (frame.Kind == FrameKind.Message) message = lateMs <= frame.TimeToLiveMs;
+                else if (frame.Kind == FrameKind.Open) opened = OnOpen(lane, frame, payload, lateMs, out refusal);
+                else refusal = OnStreamFrame(lane, frame, payload);
+            }
+        }
+
+        if (lost) Changed();
+        if (acknowledge) Forget(AcknowledgeAsync());
+        if (refusal is { } no) SendReset(frame.Stream, frame.Epoch, no.Error, no.Detail);
+        if (message) _owner.OnMessage(this, frame.Stream, payload);
+        if (opened is { } open) _owner.OnStream(this, open.Head, new BufferedChannel(open.Stream));
+    }
+
+    private bool OnBulk(ulong sequence, int bytes)
+    {
+        _bulkReceived += bytes;
+        _acknowledgeUpTo = sequence;
+        if (_acknowledging) return false;
+        return _acknowledging = true;
+    }
+
+    private (LinkError, string)? OnStreamFrame(LinkLane lane, in Frame frame, ReadOnlySpan<byte> payload)
+    {
+        if (frame.Kind == FrameKind.BulkAcknowledgement)
+        {
+            _turns.OnAcknowledged(frame.Offset, NowUs);
+            return null;
+        }
+
+        var stream = _streams.Find(frame.Stream);
+        var offset = (long)Math.Min(frame.Offset, long.MaxValue / 2);
+        switch (frame.Kind)
+        {
+            case FrameKind.Credit when stream is not null:
+                stream.OnCredit(offset);
+                return null;
+            case FrameKind.Reset when stream is not null:
+                var (error, detail) = ResetReason.Read(payload);
+                stream.Fail(error, $"{Peer}: {detail}");
+                return null;
+            case FrameKind.Data when stream is not null:
+                return Explain(stream.OnData(lane, offset, payload, frame.Flags.HasFlag(FrameFlags.End)), stream);
+            case FrameKind.Data when payload.Length > 0 && _streams.WasOpened(frame.Stream):
+                return (LinkError.Reset, "no such stream");
+            default:
+                return null;
+        }
+    }
+
+    private (LinkError, string)? Explain(PieceVerdict verdict, LinkStream stream)
+    {
+        switch (verdict)
+        {
+            case PieceVerdict.Breach:
+                stream.Fail(LinkError.Reset, $"{Peer} broke the stream's window or order");
+                return (LinkError.Reset, "a piece broke the stream's window or order");
+            case PieceVerdict.Full:
+                stream.Fail(LinkError.Reset, "this site holds all the bytes it may hold for readers");
+                return (LinkError.Reset, "the site holds all the bytes it may hold for readers");
+            default:
+                return null;
+        }
+    }
+
+    private (StreamHead, LinkStream)? OnOpen(
+        LinkLane lane, in Frame frame, ReadOnlySpan<byte> payload, long lateMs, out (LinkError, string)? refusal)
+    {
+        refusal = null;
+        if (lane != LinkLane.Control || !_streams.TryTake(frame.Stream)) return null;
+        refusal = lateMs > frame.TimeToLiveMs ? (LinkError.Late, $"the request arrived {lateMs} ms late, and was dropped")
+            : _streams.OpenedCount >= Bounds.LinkStreamsMax ? (LinkError.TooManyStreams, $"{Bounds.LinkStreamsMax} streams are open")
+            : Budget.Held > Bounds.LinkReceivedHeldMax / 2 ? (LinkError.TooManyStreams, "too many received bytes wait to be read")
+            : _owner.IsDraining ? (LinkError.Draining, "the site is draining")
+            : null;
+        if (refusal is not null) return null;
+        var length = payload.Length >= 4 ? BinaryPrimitives.ReadInt32LittleEndian(payload) : -1;
+        if (length < 0 || length > payload.Length - 4 || StreamHead.Decode(payload.Slice(4, length)) is not { } head)
+        {
+            refusal = (LinkError.ServiceRefused, "the opening is malformed");
+            return null;
+        }
+
+        var stream = new LinkStream(this, frame.Stream, _epoch, opening: null);
+        _streams.AddOfPeer(stream);
+        refusal = Explain(stream.OnData(lane, 0, payload[(4 + length)..], frame.Flags.HasFlag(FrameFlags.End)), stream);
+        return refusal is null ? (head, stream) : null;
     }
 }

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using Cheops.Agent.Mesh.Protocol;
+using Cheops.Agent.Support;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Mesh.Relaying;
@@ -146,7 +147,7 @@ internal sealed class OccasionalLinks(RelayedLinks relayed, IMesh mesh, Action a
 
     private async Task<string?> MakeAsync(string name, Known known)
     {
-        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        await Scheduling.Yield();
         await _turns.WaitAsync();
         var why = await TryAllAsync(name, known);
         _turns.Release();
@@ -154,7 +155,7 @@ internal sealed class OccasionalLinks(RelayedLinks relayed, IMesh mesh, Action a
         {
             known.Making = null;
             known.AwayMs = why is null ? 0 : Bounds.RelayPauseMaxMs;
-            known.PauseMs = why is null ? Bounds.RelayPauseMinMs : Math.Min(2 * known.PauseMs, Bounds.RelayPauseMaxMs);
+            known.PauseMs = why is null ? Bounds.RelayPauseMinMs : RelayChoice.Pauses.After(known.PauseMs);
             if (why is not null) Put(known, Idle(known, why));
         }
 

@@ -185,7 +185,7 @@ internal sealed class RelayedLinks(RelayedParts parts)
         string[] sites = [.. RelayChoice.Next(peer, mesh.Sites, search.Round)];
         search.LeftMs = sites.Length == 0 ? Bounds.HeartbeatMs : search.PauseMs;
         if (sites.Length == 0) return;
-        search.PauseMs = Math.Min(2 * search.PauseMs, Bounds.RelayPauseMaxMs);
+        search.PauseMs = RelayChoice.Pauses.After(search.PauseMs);
         search.Round++;
         search.IsRunning = true;
         _ = CallAsync(peer, search, sites);

@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Spread.Merging;
+using Cheops.Agent.Translation.Ids;
 using Cheops.Proto;
 using Cheops.Proto.Http;
 
@@ -13,12 +14,10 @@ namespace Cheops.Agent.Spread.Known;
 /// <param name="texts">The resources, each as its service answers when it is asked for it.</param>
 /// <param name="like">The other list, read up to its first element or its end.</param>
 /// <param name="resource">What is known of them; null for conventions.</param>
-/// <param name="table">How a list looks that is a table; null when there is none.</param>
-internal sealed class KnownList(IReadOnlyCollection<ReadOnlyMemory<byte>> texts, SiteList like, ResourceProfile? resource, ListTable? table) : BodySource
+/// <param name="service">The profile of their service.</param>
+internal sealed class KnownList(
+    IReadOnlyCollection<ReadOnlyMemory<byte>> texts, SiteList like, ResourceProfile? resource, ServiceProfile service) : BodySource
 {
-    // As clients know it.
-    private const string Unknown = "<unknown>";
-
     private static readonly JsonDocumentOptions Deep = new() { MaxDepth = Bounds.JsonDepthMax };
 
     private bool _isRead;
@@ -49,9 +48,9 @@ internal sealed class KnownList(IReadOnlyCollection<ReadOnlyMemory<byte>> texts,
         if (element is JsonObject { Count: 1 } wrapped && wrapped.First().Value is JsonObject inner) element = inner.DeepClone();
         if (!like.IsTable) return element;
         using var frame = JsonDocument.Parse(like.Reader.Frame, Deep);
-        var cells = frame.RootElement.GetProperty(table!.Columns).EnumerateArray().Select(column => (JsonNode?)(IsName(column) ? ElementFields.IdOf(text.Span, resource) : Unknown));
+        var (table, id) = (service.Lists.Table!, ElementIds.Of(text.Span, resource, service.Lists));
+        var cells = frame.RootElement.GetProperty(table.Columns).EnumerateArray()
+            .Select(column => (JsonNode?)service.Rules.Status?.PlaceholderCell(column, id));
         return new JsonObject { [table.Cells] = new JsonArray([.. cells]), [table.Resource] = element };
     }
-
-    private static bool IsName(JsonElement column) => column.TryGetProperty("format", out var format) && format.ValueEquals("name"u8);
 }

@@ -3,6 +3,7 @@ using Cheops.Agent.Calls;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Requests;
+using Cheops.Agent.Support;
 using Cheops.Proto;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
@@ -35,7 +36,7 @@ internal sealed class KnownLooks(string site, KnownThings things, KnownReaders r
     public async ValueTask SeeAsync(Places places, PlannedRequest request, int status)
     {
         // What is known is on the disk: not on a thread that serves sockets.
-        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        await Scheduling.Yield();
         var isDeletion = request.Exchange.Request.Method == HttpMethod.Delete;
         if (things.OwnAt(request.Service, request.Exchange.Path) is { } thing) await LookAsync(places, request, thing with { IsEnding = thing.IsEnding || (isDeletion && status < 300) });
         if (!isDeletion) return;

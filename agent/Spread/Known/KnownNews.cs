@@ -3,9 +3,9 @@ using System.Text;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Support;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
-using Cheops.Proto.Http;
 
 namespace Cheops.Agent.Spread.Known;
 
@@ -19,7 +19,7 @@ internal sealed class KnownNews : IAgentService, IDisposable
 
     private readonly IMesh _mesh;
     private readonly KnownThings _things;
-    private readonly Deadlines _deadlines;
+    private readonly AgentClient _client;
     private readonly TimeProvider _time;
     private readonly Lock _gate = new();
     private readonly Dictionary<string, Listener> _listeners = new(StringComparer.Ordinal);
@@ -33,7 +33,8 @@ internal sealed class KnownNews : IAgentService, IDisposable
     /// <param name="time">The clock.</param>
     public KnownNews(IMesh mesh, KnownThings things, Deadlines deadlines, TimeProvider time)
     {
-        (_mesh, _things, _deadlines, _time) = (mesh, things, deadlines, time);
+        (_mesh, _things, _time) = (mesh, things, time);
+        _client = new AgentClient(Name, Limits, mesh, deadlines);
         var period = TimeSpan.FromMilliseconds(Bounds.HeartbeatMs);
         _lookedAt = time.GetTimestamp();
         _timer = time.CreateTimer(static state => ((KnownNews)state!).Tick(), this, period, period);
@@ -131,7 +132,7 @@ internal sealed class KnownNews : IAgentService, IDisposable
 
     private async Task<ReadOnlyMemory<byte>> AskAsync(string to, string path, ReadOnlyMemory<byte> told)
     {
-        var answer = await _mesh.AskAsync(to, Name, new OwnRequest("POST", path, new FieldLines().Add("Host"u8, Name)) { Content = told }, Limits, _deadlines);
+        var answer = await _client.PostAsync(to, path, told);
         return answer.Status == 200 ? answer.Body : throw new IOException($"{to} does not take what it is told");
     }
 
@@ -140,7 +141,7 @@ internal sealed class KnownNews : IAgentService, IDisposable
     /// <inheritdoc/>
     public async ValueTask ServeAsync(Exchange exchange)
     {
-        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        await Scheduling.Yield();
         var from = exchange.Origin.Link!.FromSite;
         var isOfStates = exchange.Path.SequenceEqual("/states"u8);
         ReadOnlyMemory<byte> told;

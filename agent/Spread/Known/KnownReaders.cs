@@ -26,7 +26,8 @@ internal sealed class KnownReaders(TokenUsers tokens)
         if (request.Profile.Identity == IdentityRule.PassCredential) return HasCredential(head) ? Nobody : Anybody;
         try
         {
-            return await tokens.FindProjectAsync(Encoding.ASCII.GetString(new HeadFields(head).Find("X-Auth-Token")), CancellationToken.None) is [{ Length: > 0 } project, ..] ? project : Nobody;
+            var names = await tokens.FindProjectAsync(request.Profile.Rules.Identity, head, CancellationToken.None);
+            return names is [{ Length: > 0 } project, ..] ? project : Nobody;
         }
         catch (IOException)
         {

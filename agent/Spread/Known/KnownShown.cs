@@ -5,6 +5,7 @@ using Cheops.Agent.Calls;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Requests;
+using Cheops.Agent.Spread.Fetching;
 using Cheops.Agent.Spread.Merging;
 using Cheops.Proto.Http;
 
@@ -77,7 +78,7 @@ internal sealed class KnownShown(string site, KnownThings things, KnownReaders r
             return true;
         }
 
-        exchange.ResponseEdits.Added.Add("Warning"u8, WarningField.Of(site, $"this is {away.Site}'s, as it was heard at {TimeOf(away)}. {why}"));
+        exchange.ResponseEdits.Added.Add("Warning"u8, WarningHeader.Of(site, $"this is {away.Site}'s, as it was heard at {TimeOf(away)}. {why}"));
         await exchange.RespondAsync(200, AcceptedTypes.Json, text);
         return true;
     }
@@ -94,8 +95,9 @@ internal sealed class KnownShown(string site, KnownThings things, KnownReaders r
             var readable = away.Where(thing => KnownReaders.May(client, thing.Readers)).OrderBy(static thing => thing.Path, StringComparer.Ordinal).ToArray();
             var texts = readable.Select(things.TextOf).Where(static text => !text.IsEmpty).ToArray();
             if (texts.Length == 0) continue;
-            lists.Add(open(away.Key, new KnownList(texts, like, request.Profile.Paths.Match(request.Exchange.Path).Resource, request.Profile.Lists.Table)));
-            request.Exchange.ResponseEdits.Added.Add("Warning"u8, WarningField.Of(site, $"what this list has of {away.Key} is as it was heard last, at {TimeOf(readable.MinBy(static thing => thing.HeardUnixMs)!)} or later"));
+            lists.Add(open(away.Key, new KnownList(
+                texts, like, request.Profile.Paths.Match(request.Exchange.Path).Resource, request.Profile)));
+            request.Exchange.ResponseEdits.Added.Add("Warning"u8, WarningHeader.Of(site, $"what this list has of {away.Key} is as it was heard last, at {TimeOf(readable.MinBy(static thing => thing.HeardUnixMs)!)} or later"));
         }
 
         return lists.ToImmutable();

@@ -1,10 +1,12 @@
 using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Bodies;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Profiles;
-using Cheops.Agent.Translation;
+using Cheops.Agent.Translation.Changes;
+using Cheops.Agent.Translation.Ids;
 using Cheops.Proto;
 using Cheops.Proto.Http;
 
@@ -20,10 +22,7 @@ namespace Cheops.Agent.Spread.Known;
 /// <param name="known">What sites know of each other; null at an agent that does not keep it.</param>
 internal sealed class MadeAtFirst(string site, Places places, IMesh mesh, KnownParts? known)
 {
-    // The first whose agent joins sites also knows what to tell the others.
-    private const byte TellingEntries = 3;
-
-    private static readonly CallLimits Limits = new(Bounds.SummedAnswerSizeMax, Bounds.AnswerTimeMaxMs);
+    private static readonly CallLimits Limits = new(Bounds.SummedAnswerSizeMax, Bounds.ResponseTimeMaxMs);
 
     /// <summary>Answers the request.</summary>
     /// <param name="request">The request.</param>
@@ -36,7 +35,7 @@ internal sealed class MadeAtFirst(string site, Places places, IMesh mesh, KnownP
         var isOfOther = exchange.Origin.Link is not null;
         var first = isOfOther ? site : sites[0];
         var others = sites.Remove(first);
-        var isTold = first == site ? known is not null : mesh.Sites.Any(one => one.Name == first && one.EntriesRead >= TellingEntries);
+        var isTold = first == site ? known is not null : mesh.Sites.Any(one => one.Name == first && one.Has(PeerFeature.KnownResources));
         var call = await places.TryAsync(request with { Replicate = first != site && isTold, Edit = OwnVersionsBody.EditFor(first, request.Profile) }, first);
         var isMade = call is { HasAnswer: true, Outcome: { Kind: Planning.AttemptKind.Answered, Status: >= 200 and < 300 } };
         if (!isMade || (first != site && isTold))
@@ -53,7 +52,7 @@ internal sealed class MadeAtFirst(string site, Places places, IMesh mesh, KnownP
         }
 
         // 2, 3.
-        KeptAnswer answer;
+        BufferedResponse answer;
         try
         {
             answer = await call.KeepAnswerAsync(Limits);
@@ -69,7 +68,7 @@ internal sealed class MadeAtFirst(string site, Places places, IMesh mesh, KnownP
 
         void Warn(ImmutableArray<string> unknowing)
         {
-            if (!unknowing.IsEmpty) added.Add("Warning"u8, WarningField.Of(site, $"this is at {first} alone, and not known at {string.Join(" and ", unknowing)}"));
+            if (!unknowing.IsEmpty) added.Add("Warning"u8, WarningHeader.Of(site, $"this is at {first} alone, and not known at {string.Join(" and ", unknowing)}"));
         }
     }
 
@@ -78,7 +77,7 @@ internal sealed class MadeAtFirst(string site, Places places, IMesh mesh, KnownP
         && !RequestMarks.AnyIn(resource, Encoding.ASCII.GetString(TargetParts.QueryOf(request.Exchange.Target)));
 
     // Who is away is told later.
-    private async Task<ImmutableArray<string>> TellAsync(PlannedRequest request, KeptAnswer answer, ImmutableArray<string> others)
+    private async Task<ImmutableArray<string>> TellAsync(PlannedRequest request, BufferedResponse answer, ImmutableArray<string> others)
     {
         if (PathOf(request, answer) is not { } path || !await known!.Looks.LookAsync(places, request, new KnownThing(site, request.Service, path) { Others = others })) return others;
         var there = others.Where(other => mesh.Sites.Any(one => one.Name == other && one.State == SiteState.Up)).ToArray();
@@ -86,13 +85,14 @@ internal sealed class MadeAtFirst(string site, Places places, IMesh mesh, KnownP
         return [.. there.Where((_, i) => !isKnown[i])];
     }
 
-    private static string? PathOf(in PlannedRequest request, KeptAnswer answer)
+    private static string? PathOf(in PlannedRequest request, BufferedResponse answer)
     {
         var path = request.Exchange.Path.TrimEnd((byte)'/');
         var match = request.Profile.Paths.Match(path);
         if (match.Kind == PathKind.Item) return Encoding.ASCII.GetString(path);
         var body = new BodyIdReader(match.Resource!);
         body.Feed(answer.Body.Span);
-        return AnswerId.Find(request.Profile, path, Encoding.ASCII.GetBytes(answer.Field("Location")), body) is { Length: > 0 } id ? $"{Encoding.ASCII.GetString(path)}/{Uri.EscapeDataString(id)}" : null;
+        var id = CreatedId.Find(request.Profile, path, Encoding.ASCII.GetBytes(answer.Header("Location")), body);
+        return id is { Length: > 0 } ? $"{Encoding.ASCII.GetString(path)}/{Uri.EscapeDataString(id)}" : null;
     }
 }

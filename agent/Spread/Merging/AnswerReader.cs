@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json;
-using Cheops.Agent.Translation;
+using Cheops.Agent.Translation.Json;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Spread.Merging;

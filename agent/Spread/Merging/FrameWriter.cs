@@ -5,9 +5,9 @@ using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Unicode;
+using Cheops.Agent.Applications;
 using Cheops.Agent.Profiles;
-using Cheops.Agent.Spread.Watching;
-using Cheops.Agent.Translation;
+using Cheops.Agent.Translation.Json;
 
 namespace Cheops.Agent.Spread.Merging;
 
@@ -109,10 +109,10 @@ public sealed class FrameWriter(ListProfile lists, bool followsUrls)
     private List<Edit> Edits(IReadOnlyList<byte[]> frames, string? continuation, string url, string version)
     {
         var edits = lists.OfOneSite.Select(field => new Edit(field.Segments, null)).ToList();
-        if (version.Length > 0)
+        if (version.Length > 0 && lists.Events?.VersionField is { } versionField)
         {
-            edits.RemoveAll(edit => edit.Path.SequenceEqual(KubernetesEvents.Version));
-            edits.Add(new Edit(KubernetesEvents.Version, TextOf(version)));
+            edits.RemoveAll(edit => edit.Path.SequenceEqual(versionField));
+            edits.Add(new Edit(versionField, TextOf(version)));
         }
 
         edits.AddRange(lists.Counts.Select(field => new Edit(field.Segments, Sum(frames, field))));

@@ -3,7 +3,8 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
-using Cheops.Agent.Translation;
+using Cheops.Agent.Translation.Json;
+using Cheops.Agent.Translation.Resources;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Spread.Merging;
@@ -161,14 +162,16 @@ internal sealed class ListMerger(ImmutableArray<SiteList> lists, MergeRules rule
         var next = rules.FollowsUrls ? NextUrl.PlaceIn(frames) : null;
         var places = rules.Done.Concat(lists.Select((list, i) => next is { } at ? NextUrl.After(list.Site, frames[i], at) : list.Place)).Concat(rules.Others).ToArray();
         if (next is null ? rules.Lists.Next is not null && (rules.Others.Length > 0 || lists.Any(IsLeft)) : places.Any(place => !place.IsDone))
-            continuation = Continuation.Write(rules.Lists.Events == EventForm.None ? [.. places.Where(place => place.HasBegun)] : places) ?? throw new IOException("the list goes on at more sites than a continuation can name; ask for fewer sites, or for larger pages");
+            continuation = Continuation.Write(rules.Lists.Events is null ? [.. places.Where(place => place.HasBegun)] : places)
+                ?? throw new IOException(
+                    "the list goes on at more sites than a continuation can name; ask for fewer sites, or for larger pages");
         _frame.End(frames, continuation, continuation is null ? "" : urlOf(continuation), VersionOf(places), output, next);
     }
 
     // Where one of them has none that is a number, the list has none either.
     private string VersionOf(ListPlace[] places)
     {
-        if (rules.Lists.Events == EventForm.None) return "";
+        if (rules.Lists.Events is null) return "";
         var version = rules.LeftOut.Aggregate(JointVersion.None, (version, site) => version.With(site, default));
         foreach (var place in places.Where(place => !rules.LeftOut.Contains(place.Site)))
         {

@@ -2,9 +2,9 @@ using System.Buffers;
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text;
+using Cheops.Agent.Applications;
 using Cheops.Agent.Profiles;
-using Cheops.Agent.Spread.Watching;
-using Cheops.Agent.Translation;
+using Cheops.Agent.Translation.Text;
 
 namespace Cheops.Agent.Spread.Merging;
 
@@ -32,6 +32,7 @@ public sealed class ListQuery
         _path = question < 0 ? target : target[..question];
         var others = ImmutableArray.CreateBuilder<(string, string)>();
         var sorting = new List<(string Name, string Value)>();
+        var decoded = new List<(string Name, string Value)>();
         foreach (var text in question < 0 ? [] : target[(question + 1)..].Split('&', StringSplitOptions.RemoveEmptyEntries))
         {
             var equals = text.IndexOf('=', StringComparison.Ordinal);
@@ -49,13 +50,13 @@ public sealed class ListQuery
             }
 
             IsWatch |= lists.Watch.Contains(name) && value != "0" && !value.Equals("false", StringComparison.OrdinalIgnoreCase);
-            if (lists.Events != EventForm.None && name == KubernetesEvents.VersionParameter) Version = value;
-            IsExact |= lists.Events != EventForm.None && name == KubernetesEvents.MatchParameter && value == KubernetesEvents.Exact;
+            decoded.Add((name, value));
             if (lists.Sort is { } sort && (name == sort.Key || name == sort.Direction || name == sort.Both)) sorting.Add((name, value));
             if (!lists.Without.Contains(name)) others.Add((name, text));
         }
 
         _others = others.DrainToImmutable();
+        Version = lists.Events?.VersionIn(decoded) ?? RequestedVersion.None;
         Sort = lists.Sort is null ? [] : KeysOf(lists.Sort, sorting);
     }
 
@@ -71,11 +72,8 @@ public sealed class ListQuery
     /// <summary>Whether changes are asked for, and no list.</summary>
     public bool IsWatch { get; }
 
-    /// <summary>The version that the list is to have reached; empty and <c>0</c> for any.</summary>
-    public string Version { get; } = "";
-
-    /// <summary>Whether the list is to be as it was at <see cref="Version"/>.</summary>
-    public bool IsExact { get; }
+    /// <summary>The version that the list must have reached, or have exactly.</summary>
+    public RequestedVersion Version { get; }
 
     /// <summary>By what the elements are sorted, the first key first; empty when that is not known.</summary>
     public ImmutableArray<SortKey> Sort { get; }
@@ -91,7 +89,7 @@ public sealed class ListQuery
         var parameters = _others.Select(one => one.Text);
         if (limit is { } most) parameters = parameters.Append(string.Create(CultureInfo.InvariantCulture, $"{_limitName}={most}"));
         if (from.Length > 0) parameters = parameters.Append($"{_lists.Next!.Parameter}={Encode(from)}");
-        else if (version.Length > 0) parameters = parameters.Append($"{KubernetesEvents.VersionParameter}={version}&{KubernetesEvents.MatchParameter}={KubernetesEvents.Exact}");
+        else if (version.Length > 0 && _lists.Events is { } format) parameters = parameters.Append(format.ExactQuery(version));
         return Join(_path, parameters);
     }
 

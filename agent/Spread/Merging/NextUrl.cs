@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using Cheops.Agent.Translation.Json;
 
 namespace Cheops.Agent.Spread.Merging;
 

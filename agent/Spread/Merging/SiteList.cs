@@ -2,7 +2,8 @@ using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
-using Cheops.Agent.Spread.Watching;
+using Cheops.Agent.Translation.Ids;
+using Cheops.Agent.Translation.Json;
 
 namespace Cheops.Agent.Spread.Merging;
 
@@ -81,7 +82,8 @@ internal sealed class SiteList : IListed
         ElementFields.Read(Element.Span, IsTable ? [.. _prefix, .. field] : field.AsSpan(), out isNumber);
 
     /// <inheritdoc/>
-    public string? Id() => IsTable ? _resource?.Id is { } id ? Value(id.Segments, out _) : null : ElementFields.IdOf(Element.Span, _resource);
+    public string? Id() =>
+        IsTable ? _resource?.Id is { } id ? Value(id.Segments, out _) : null : ElementIds.Of(Element.Span, _resource, _lists);
 
     /// <summary>Finds the element that comes next, if it is not there yet; at the end of the page, none.</summary>
     /// <exception cref="IOException">The answer broke off, or is no list.</exception>
@@ -163,7 +165,8 @@ internal sealed class SiteList : IListed
     private void NoteVersion()
     {
         _hasVersion = true;
-        if (_lists.Events != EventForm.None && Place.Version.Length == 0) Place = Place with { Version = ElementFields.Read(Reader.Frame, KubernetesEvents.Version.AsSpan(), out _) ?? "" };
+        if (_lists.Events is { } format && Place.Version.Length == 0)
+            Place = Place with { Version = ElementFields.Read(Reader.Frame, format.VersionField.AsSpan(), out _) ?? "" };
     }
 
     private void End()

@@ -1,5 +1,5 @@
 using System.Buffers;
-using Cheops.Agent.Translation;
+using Cheops.Agent.Translation.Json;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Spread.Watching;

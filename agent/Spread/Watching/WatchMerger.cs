@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Globalization;
-using Cheops.Agent.Translation;
+using Cheops.Agent.Applications;
+using Cheops.Agent.Translation.Resources;
 
 namespace Cheops.Agent.Spread.Watching;
 
@@ -29,13 +30,13 @@ internal enum NewsKind
 internal sealed record SiteNews(string Site, NewsKind Kind)
 {
     /// <summary>The change, or the element as one.</summary>
-    public SiteEvent? Event { get; init; }
+    public WatchEvent? Event { get; init; }
 
     /// <summary>The version up to which all has been told.</summary>
     public long Version { get; init; }
 
-    /// <summary>The kind of what is watched, and its API's version.</summary>
-    public (string Kind, string ApiVersion) Type { get; init; }
+    /// <summary>The site's list without its elements, which shows the watched kind.</summary>
+    public ReadOnlyMemory<byte> Frame { get; init; }
 }
 
 /// <summary>How a watch is to be made.</summary>
@@ -74,7 +75,7 @@ internal sealed record WatchRules
 /// anew, since a site has forgotten what has changed or the scope has other sites, is told so only while all sites answer: until then its list could not
 /// be whole, and it goes on with what there is.
 /// </remarks>
-internal sealed class WatchMerger(WatchRules rules, EventWriter writer)
+internal sealed class WatchMerger(WatchRules rules, IEventWriter writer)
 {
     private readonly HashSet<string> _answering = [.. rules.Answering];
     private readonly HashSet<string> _telling = [.. rules.Telling];
@@ -120,11 +121,11 @@ internal sealed class WatchMerger(WatchRules rules, EventWriter writer)
             case NewsKind.StateEnd:
                 Note(news.Site, news.Version);
                 _telling.Remove(news.Site);
-                TellVersion(news.Type, output);
+                TellVersion(news.Frame.Span, output);
                 break;
-            case NewsKind.Change when news.Event!.Type == KubernetesEvents.Bookmark:
+            case NewsKind.Change when news.Event!.Kind == WatchEventKind.Bookmark:
                 Note(news.Site, news.Event.Version);
-                TellVersion(KubernetesEvents.KindOf(news.Event.Resource.Span), output);
+                TellVersion(news.Event.Resource.Span, output);
                 break;
             case NewsKind.Change:
                 Note(news.Site, news.Event!.Version);
@@ -137,7 +138,9 @@ internal sealed class WatchMerger(WatchRules rules, EventWriter writer)
         IsOver = true;
 
         // Who is told this while it asks for all that is there would ask for it without its version, and then not get all.
-        if (!_tellsState) KubernetesEvents.WriteTooOld(rules.HasOtherSites ? "the scope has other sites than this version" : $"too old for {string.Join(", ", _forgot.Order(StringComparer.Ordinal))}", output);
+        if (_tellsState) return;
+        var forgot = string.Join(", ", _forgot.Order(StringComparer.Ordinal));
+        writer.WriteExpired(rules.HasOtherSites ? "the scope has other sites than this version" : $"too old for {forgot}", output);
     }
 
     // Up to null: the client has a part, after which it cannot go on.
@@ -154,10 +157,10 @@ internal sealed class WatchMerger(WatchRules rules, EventWriter writer)
 
     private string TextOf(JointVersion version) => rules.VersionsOf is { } one ? version.Of(one)!.Value.Number.ToString(CultureInfo.InvariantCulture) : version.ToString();
 
-    private void TellVersion((string Kind, string ApiVersion) type, IBufferWriter<byte> output)
+    private void TellVersion(ReadOnlySpan<byte> sample, IBufferWriter<byte> output)
     {
         if (!rules.WantsBookmarks || (_tellsState && _telling.Count > 0)) return;
-        KubernetesEvents.WriteBookmark(type, TextOf(Version), endsState: _tellsState, output);
+        writer.WriteBookmark(sample, TextOf(Version), endsState: _tellsState, output);
         _tellsState = false;
     }
 }

@@ -1,81 +1,49 @@
-using System.Globalization;
+using Cheops.Agent.Applications;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Spread.Merging;
-using Cheops.Agent.Translation;
+using Cheops.Agent.Translation.Resources;
 
 namespace Cheops.Agent.Spread.Watching;
 
-/// <summary>What a request for changes asks for, and what each site is asked for it. In the form of Kubernetes.</summary>
+/// <summary>A client's watch request, and the requests that each site gets for it.</summary>
 public sealed class WatchQuery
 {
-    private const string BookmarksParameter = "allowWatchBookmarks";
-    private const string StateParameter = "sendInitialEvents";
-    private const string TimeParameter = "timeoutSeconds";
-
     private readonly ListQuery _list;
     private readonly string _watch;
 
-    /// <summary>Reads a target.</summary>
-    /// <param name="target">The target, without a scope's prefix.</param>
-    /// <param name="lists">What is known of the service's lists.</param>
+    /// <summary>Reads a target without a scope's prefix. The service's lists must have a watch format.</summary>
     public WatchQuery(string target, ListProfile lists)
     {
         var question = target.IndexOf('?', StringComparison.Ordinal);
-        var others = new List<string>();
-        bool? state = null;
-        foreach (var parameter in question < 0 ? [] : target[(question + 1)..].Split('&', StringSplitOptions.RemoveEmptyEntries))
-        {
-            var (name, value) = parameter.IndexOf('=', StringComparison.Ordinal) is >= 0 and var equals ? (parameter[..equals], parameter[(equals + 1)..]) : (parameter, "");
-            if (name == BookmarksParameter) WantsBookmarks = IsTrue(value);
-            else if (name == StateParameter) state = IsTrue(value);
-            else if (name == TimeParameter) TimeMaxMs = int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var seconds) && seconds > 0 ? (int)Math.Min(1000L * seconds, int.MaxValue) : null;
-            else if (name == KubernetesEvents.VersionParameter) Version = value;
-            else if (!lists.Watch.Contains(name) && name != lists.Next?.Parameter) others.Add(parameter);
-        }
-
+        Format = lists.Events ?? throw new ArgumentException("has no watch format", nameof(lists));
+        Options = Format.ReadOptions(question < 0 ? [] : target[(question + 1)..].Split('&', StringSplitOptions.RemoveEmptyEntries));
+        var others = Options.OtherParameters.Where(
+            parameter => parameter.Split('=')[0] is var name && !lists.Watch.Contains(name) && name != lists.Next?.Parameter);
         _watch = lists.Watch[0];
         _list = new ListQuery($"{(question < 0 ? target : target[..question])}?{string.Join('&', others)}", lists);
-        BeginsWithState = state ?? Version is "" or "0";
-        TellsState = state == true && WantsBookmarks;
-        From = BeginsWithState || Version is "" or "0" ? null : JointVersion.Read(Version) ?? JointVersion.None;
+        From = Options is { BeginsWithState: false, Version: { IsSpecific: true, Text: var version } }
+            ? JointVersion.Read(version) ?? JointVersion.None
+            : null;
     }
 
-    /// <summary>The version that the client names; empty and <c>0</c> for any.</summary>
-    public string Version { get; } = "";
+    /// <summary>The service's watch format.</summary>
+    public IWatchFormat Format { get; }
 
-    /// <summary>After what changes are to be told; null when there is nothing yet that they could follow. One that stands for no site is of another scope.</summary>
+    /// <summary>The client's options.</summary>
+    public WatchOptions Options { get; }
+
+    /// <summary>
+    /// The version after which the client wants changes; null when it has seen none yet. A version of no site comes from another scope.
+    /// </summary>
     public JointVersion? From { get; }
 
-    /// <summary>Whether what is there is to be told first.</summary>
-    public bool BeginsWithState { get; }
-
-    /// <summary>Whether the client is told when all of that was told: it takes what it has of other things for gone.</summary>
-    public bool TellsState { get; }
-
-    /// <summary>Whether the client wants to be told new versions without a change.</summary>
-    public bool WantsBookmarks { get; }
-
-    /// <summary>How long the watch is to last, in milliseconds; null for as long as the client stays.</summary>
-    public int? TimeMaxMs { get; }
-
-    /// <summary>What a site is asked for a page of what is there.</summary>
-    /// <param name="from">What to go on after; empty for the beginning.</param>
-    /// <param name="limit">The most elements.</param>
+    /// <summary>The target for a page of a site's state, after <paramref name="from"/>; that is empty for the first page.</summary>
     public string StateTarget(string from, int limit) => _list.TargetFor(from, limit);
 
-    /// <summary>What a site is asked for what has changed after one of its versions.</summary>
+    /// <summary>The target for a site's changes after one of its versions.</summary>
     public string ChangesTarget(long version)
     {
         var target = _list.TargetFor("", null);
-        return string.Create(
-            CultureInfo.InvariantCulture,
-            $"{target}{(target.Contains('?', StringComparison.Ordinal) ? '&' : '?')}{_watch}=true&{BookmarksParameter}=true&{KubernetesEvents.VersionParameter}={version}");
+        return $"{target}{(target.Contains('?', StringComparison.Ordinal) ? '&' : '?')}{_watch}=true&{Format.ChangesQuery(version)}";
     }
-
-    /// <summary>The media types of lists whose elements come in those that a client accepts of single resources.</summary>
-    public static string TypesOfLists(string accepted) =>
-        string.Join(',', accepted.Split(',').Select(type => string.Join(';', type.Split(';').Select(
-            parameter => parameter.Trim().StartsWith("as=", StringComparison.Ordinal) && !parameter.Trim().EndsWith("Table", StringComparison.Ordinal) && !parameter.Trim().EndsWith("List", StringComparison.Ordinal) ? $"{parameter.Trim()}List" : parameter))));
-
-    private static bool IsTrue(string value) => value != "0" && !value.Equals("false", StringComparison.OrdinalIgnoreCase);
 }

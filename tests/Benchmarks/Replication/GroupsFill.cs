@@ -3,7 +3,7 @@ using System.Collections.Immutable;
 using System.Diagnostics;
 using System.Globalization;
 using System.Numerics;
-using Cheops.Agent.Hosting;
+using Cheops.Agent.Support;
 using Cheops.Proto.Operations;
 using Cheops.Raft;
 using Cheops.Store.Log;

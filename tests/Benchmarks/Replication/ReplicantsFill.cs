@@ -1,8 +1,10 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Cheops.Agent.Hosting;
-using Cheops.Agent.Profiles;
-using Cheops.Agent.Replication;
+using Cheops.Agent.Replication.Consensus.Groups;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Support;
 using Cheops.Proto.Operations;
 using Cheops.Store.Table;
 
@@ -22,7 +24,7 @@ internal static class ReplicantsFill
         using var data = DataDirectory.Open(directory);
         await using var table = FasterReplicantTable.Open(data.PathOf("table"));
         var group = GroupId.Of(Sites);
-        var replicants = new ResourceIndex(Sites[0], ProfileSet.Combine([], out _), table, _ => [.. Sites]);
+        var replicants = new ResourceIndex(Sites[0], ProfileLoader.Combine([], out _), table, new IdleGroups());
         for (var i = 0; i < count; i++) replicants.Import(Record(group, i, idsOfService));
         await table.CheckpointAsync(CheckpointMark.Write([(group, 1)]));
         var nanoseconds = LookUp(replicants, count);
@@ -59,5 +61,14 @@ internal static class ReplicantsFill
 
         rounds.Sort();
         return found < paths.Length ? rounds[rounds.Count / 2] : throw new InvalidOperationException("resources that are not replicated are found");
+    }
+
+    private sealed class IdleGroups : IGroupProgress
+    {
+        public ImmutableArray<string> SitesOf(GroupId id) => [.. Sites];
+
+        public bool IsAwaitedHere(ReplicantRecord record) => true;
+
+        public bool IsChanging(ReplicantRecord record) => false;
     }
 }

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
 using BenchmarkDotNet.Attributes;
+using Cheops.Agent.Hosting;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
@@ -31,7 +32,7 @@ public class ScopeBenchmarks
     public ScopeBenchmarks()
     {
         _scope = Parse()!;
-        var profiles = ProfileSet.Combine([BuiltInProfiles.Find("openstack")!], out _);
+        var profiles = ProfileLoader.Combine([BuiltInProfiles.Find("openstack")!], out _);
         _workflows = new WorkflowTable(TimeProvider.System, () => new WorkflowId(new UInt128(7, ++_lastId)), profiles);
         var fields = ImmutableArray<OutgoingField>.Empty;
         for (var i = 0; i < 1000; i++)

@@ -2,8 +2,10 @@ using System.Buffers;
 using System.Globalization;
 using System.Text;
 using BenchmarkDotNet.Attributes;
+using Cheops.Agent.Hosting;
 using Cheops.Agent.Profiles;
-using Cheops.Agent.Translation;
+using Cheops.Agent.Translation.Ids;
+using Cheops.Agent.Translation.Text;
 
 namespace Cheops.Tests.Benchmarks.Translation;
 

@@ -48,7 +48,7 @@ internal sealed class RecordTarget : IFuzzTarget
         Equal(Convert.ToHexString(written.Span), Convert.ToHexString(again!.Encode().Span), "an entry written again");
         if (entry is not ProposedEntry { Operation: var operation }) return HashCode.Combine(entry.GetType().Name);
         Demand(operation.Target.Length <= Bounds.TargetSizeMax && operation.Origin.Length <= Bounds.SiteNameLengthMax && operation.UserGroups.Length <= Bounds.UserGroupCountMax, "an operation past its bounds");
-        return HashCode.Combine(operation.Kind, operation.Repetition, operation.HasBody, operation.BodyHash.Length, operation.UserGroups.Length, operation.Credentials.Length);
+        return HashCode.Combine(operation.Kind, operation.RetrySafety, operation.HasBody, operation.BodyHash.Length, operation.UserGroups.Length, operation.Credentials.Length);
     }
 
     private static int CheckReplicant(ReadOnlyMemory<byte> bytes)

@@ -1,5 +1,6 @@
-using Cheops.Agent.Replication;
-using Cheops.Agent.Replication.State;
+using Cheops.Agent.Replication.Consensus.Groups;
+using Cheops.Agent.Replication.Consensus.State;
+using Cheops.Agent.Replication.Execution;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 using static Cheops.Tests.Fuzz.FuzzException;
@@ -64,11 +65,11 @@ internal sealed class SnapshotTarget : IFuzzTarget
 
     private static ReadOnlyMemory<byte> Write(SnapshotPiece piece) => piece switch
     {
-        SnapshotPiece.Made made => SnapshotPiece.Of(made.Replicant),
-        SnapshotPiece.Marked marked => SnapshotPiece.Of(marked.Moves),
+        SnapshotPiece.Created made => SnapshotPiece.Of(made.Replicant),
+        SnapshotPiece.MoveMarks marked => SnapshotPiece.Of(marked.Moves),
         SnapshotPiece.Removed removed => SnapshotPiece.Of(removed.Site, removed.Index),
-        SnapshotPiece.Leaving leaving => SnapshotPiece.Of(leaving.Closing, leaving.Index),
-        SnapshotPiece.Open open => SnapshotPiece.Of(open.Operation, open.State.Export()),
+        SnapshotPiece.OpenMove leaving => SnapshotPiece.Of(leaving.Closing, leaving.Index),
+        SnapshotPiece.OpenOperation open => SnapshotPiece.Of(open.Operation, open.State.Export()),
         _ => throw new FuzzException("a piece of a kind that is not known"),
     };
 
@@ -77,20 +78,21 @@ internal sealed class SnapshotTarget : IFuzzTarget
         var group = new GroupState("Site3", RecordSamples.Sites);
         switch (piece)
         {
-            case SnapshotPiece.Marked marked:
+            case SnapshotPiece.MoveMarks marked:
                 group.Import(marked.Moves);
                 return marked.Moves.Marks.Length;
             case SnapshotPiece.Removed removed:
                 group.ImportRemoved(removed.Site, removed.Index);
                 return group.Removed.Count;
-            case SnapshotPiece.Leaving leaving:
+            case SnapshotPiece.OpenMove leaving:
                 group.Import(leaving.Index, leaving.Closing);
                 return group.Moving.Count();
-            case SnapshotPiece.Open { State: var state }:
+            case SnapshotPiece.OpenOperation { State: var state }:
                 group.Import(state);
                 Demand(!group.TryFind(state.Id, out _) == (state.IsFinished && !state.IsDiverged), "an operation is taken in unless it is over");
-                Demand(state.Describe().Length > 0, "where it stands can be told");
-                return HashCode.Combine(state.Decision, state.IsFinished, state.IsDiverged, state.IsTakenOver, group.AllHere().Count());
+                Demand(state.View.Describe().Length > 0, "where it stands can be told");
+                return HashCode.Combine(
+                    state.Decision, state.IsFinished, state.IsDiverged, state.View.IsTakenOver, group.AllHere().Count());
             default:
                 return 0;
         }

@@ -1,4 +1,5 @@
 using System.Text;
+using Cheops.Agent.Hosting;
 using Cheops.Agent.Profiles;
 
 namespace Cheops.Tests.Fuzz.Scopes;
@@ -32,7 +33,7 @@ public sealed class ProfileTarget : IFuzzTarget
 
     public int Run(byte[] input)
     {
-        var read = ProfileReader.TryRead(input, out var profile, out var mistakes);
+        var read = ProfileLoader.TryRead(input, out var profile, out var mistakes);
         FuzzException.Demand(read == (profile is not null) && read == mistakes.IsEmpty, "neither a profile nor mistakes");
         FuzzException.Demand(mistakes.All(mistake => mistake.Path.StartsWith('$') && mistake.Message.Length > 0), "a mistake without a path");
         foreach (var service in profile?.Services.Values ?? [])
@@ -51,7 +52,7 @@ public sealed class ProfileTarget : IFuzzTarget
     {
         try
         {
-            return ProfileInference.Infer(input, "fuzz", "fuzz", out _).Length > 0;
+            return ProfileInference.Infer(KnownApplications.Catalog, input, "fuzz", "fuzz", out _).Length > 0;
         }
         catch (FormatException)
         {

@@ -1,4 +1,5 @@
 using System.Text;
+using Cheops.Agent.Hosting;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Workflows;
 using Cheops.Proto.Scopes;
@@ -11,7 +12,7 @@ namespace Cheops.Tests.Fuzz.Scopes;
 /// </summary>
 public sealed class WorkflowTarget : IFuzzTarget
 {
-    private static readonly ProfileSet Profiles = ProfileSet.Combine([BuiltInProfiles.Find("openstack")!], out _);
+    private static readonly ProfileSet Profiles = ProfileLoader.Combine([BuiltInProfiles.Find("openstack")!], out _);
     private static readonly Scope Scope = ScopeParser.TryParse("glance: Site2", out var scope, out _) ? scope : throw new InvalidOperationException();
 
     public string Name => "workflow";

@@ -1,6 +1,7 @@
 using System.Text;
+using Cheops.Agent.Hosting;
 using Cheops.Agent.Profiles;
-using Cheops.Agent.Translation;
+using Cheops.Agent.Translation.Ids;
 
 namespace Cheops.Tests.Fuzz.Translation;
 
@@ -26,7 +27,7 @@ internal sealed class FuzzIds : IIdMap
         return true;
     }
 
-    private static ServiceProfile Read() => ProfileReader.TryRead(
+    private static ServiceProfile Read() => ProfileLoader.TryRead(
         """
         {"profile": "fuzz", "services": {"s": {"resources": {
           "images": {"collection": "/v2/images", "id": "image.id", "references": {"image.tags[]": {"resource": "tags", "dependency": "reliance"}}},

@@ -2,7 +2,8 @@ using System.Buffers;
 using System.Text;
 using System.Text.Json;
 using Cheops.Agent.Profiles;
-using Cheops.Agent.Translation;
+using Cheops.Agent.Translation.Ids;
+using Cheops.Agent.Translation.Json;
 using Cheops.Proto;
 
 namespace Cheops.Tests.Fuzz.Translation;

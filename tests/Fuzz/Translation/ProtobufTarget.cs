@@ -1,5 +1,5 @@
 using System.Text;
-using Cheops.Agent.Translation;
+using Cheops.Agent.Applications.Kubernetes;
 using Cheops.Proto;
 
 namespace Cheops.Tests.Fuzz.Translation;

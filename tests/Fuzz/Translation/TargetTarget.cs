@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Text;
-using Cheops.Agent.Translation;
+using Cheops.Agent.Translation.Ids;
+using Cheops.Agent.Translation.Text;
 
 namespace Cheops.Tests.Fuzz.Translation;
 

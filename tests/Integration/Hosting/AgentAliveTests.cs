@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Settings;
+using Cheops.Agent.Support;
 using Cheops.Agent.Transport;
 using Microsoft.Extensions.Logging.Abstractions;
 

@@ -1,6 +1,6 @@
 using System.Net.Sockets;
 using System.Text;
-using Cheops.Agent.Hosting;
+using Cheops.Agent.Hosting.Lifecycle;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Cheops.Tests.Integration.Hosting;

@@ -2,7 +2,6 @@ using System.Collections.Frozen;
 using System.Collections.Immutable;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Hosting;
-using Cheops.Agent.Profiles;
 using Cheops.Agent.Transport;
 using Cheops.Tests.Integration.Support;
 

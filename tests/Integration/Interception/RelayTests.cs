@@ -3,12 +3,12 @@ using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using Cheops.Agent.Applications;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
-using Cheops.Agent.Profiles;
 using Cheops.Agent.Transport;
 using Cheops.Agent.Workflows;
 using Cheops.Store.Bodies;
@@ -42,7 +42,7 @@ public sealed class RelayTests : IAsyncLifetime, IDisposable, IRequestLog, IMesh
             async (_, cancellation) => new BufferedChannel(await TcpDialer.ConnectAsync("127.0.0.1", _service.Port, cancellation)),
             _deadlines,
             TimeProvider.System);
-        var profiles = ProfileSet.Combine([], out _);
+        var profiles = ProfileLoader.Combine([], out _);
         var handler = RequestComposition.Compose(new RequestParts
         {
             Site = "Here",
@@ -228,7 +228,8 @@ public sealed class RelayTests : IAsyncLifetime, IDisposable, IRequestLog, IMesh
 
     Channel IMesh.OpenStream(string site, StreamOpening opening) => throw new NotSupportedException();
 
-    Task<ServiceAnswer> IServiceClient.CallAsync(ServiceRequest request, CancellationToken cancellation) => throw new NotSupportedException();
+    Task<ServiceResponse> IServiceClient.CallAsync(ServiceRequest request, CancellationToken cancellation) =>
+        throw new NotSupportedException();
 
     public Task InitializeAsync() => Task.CompletedTask;
 

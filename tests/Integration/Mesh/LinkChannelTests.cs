@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Net;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Mesh.Nats;
+using Cheops.Agent.Mesh.Node;
 using Cheops.Agent.Transport;
 using Cheops.Tests.Integration.Transport;
 

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Mesh.Nats;
+using Cheops.Agent.Mesh.Node;
 using Cheops.Agent.Mesh.Protocol;
 using Cheops.Proto;
 using Cheops.Proto.Links;

@@ -1,4 +1,5 @@
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Mesh.Node;
 
 namespace Cheops.Tests.Integration.Mesh;
 

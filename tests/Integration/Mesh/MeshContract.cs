@@ -1,5 +1,7 @@
 using System.Buffers;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Mesh.Node;
+using Cheops.Agent.Support;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
 

@@ -6,6 +6,7 @@ using System.Net.Sockets;
 using System.Text;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Mesh.Nats;
+using Cheops.Agent.Mesh.Node;
 using Xunit.Abstractions;
 
 namespace Cheops.Tests.Integration.Mesh;

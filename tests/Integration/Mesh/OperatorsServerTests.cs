@@ -2,9 +2,10 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Net;
 using System.Text.RegularExpressions;
-using Cheops.Agent.Hosting;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Mesh.Nats;
+using Cheops.Agent.Mesh.Node;
+using Cheops.Agent.Support;
 
 namespace Cheops.Tests.Integration.Mesh;
 

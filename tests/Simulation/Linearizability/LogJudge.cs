@@ -1,3 +1,5 @@
+using System.Collections.Immutable;
+
 namespace Cheops.Tests.Simulation.Linearizability;
 
 /// <summary>

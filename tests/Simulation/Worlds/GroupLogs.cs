@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
-using Cheops.Agent.Replication.State;
+using Cheops.Agent.Replication.Consensus.State;
 using Cheops.Proto.Operations;
 using Cheops.Raft.Simulated;
 
@@ -47,7 +47,7 @@ internal sealed class GroupLogs
     public IReadOnlyList<ImmutableArray<string>> AcceptedBy(string operation) => _accepted.TryGetValue(operation, out var groups) ? groups : [];
 
     /// <summary>The name by which a client asked for an operation; null for what no client did.</summary>
-    public static string? NameOf(Operation operation) => Encoding.Latin1.GetString(operation.Fields.Span).Split("\r\n")
+    public static string? NameOf(Operation operation) => Encoding.Latin1.GetString(operation.Headers.Span).Split("\r\n")
         .FirstOrDefault(line => line.StartsWith("X-Operation: ", StringComparison.OrdinalIgnoreCase))?["X-Operation: ".Length..];
 
     private void Read(GroupLog log)

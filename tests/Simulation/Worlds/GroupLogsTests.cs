@@ -21,7 +21,7 @@ public sealed class GroupLogsTests
         Resource = "numbers",
         Method = "PUT",
         Target = "/v1/numbers/17",
-        Fields = Encoding.Latin1.GetBytes(fields),
+        Headers = Encoding.Latin1.GetBytes(fields),
     };
 
     private static OutcomeEntry Outcome(UInt128 id, Decision decision, string site = "A") => new(new OperationId(id), site, decision, "", Fine);

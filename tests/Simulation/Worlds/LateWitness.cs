@@ -1,3 +1,5 @@
+using Cheops.Tests.Simulation.Checkers;
+
 namespace Cheops.Tests.Simulation.Worlds;
 
 /// <summary>A site is there only from some time on: others have not heard of it before.</summary>

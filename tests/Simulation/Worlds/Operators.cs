@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using Cheops.Agent.Api;
+using Cheops.Agent.Replication.Consensus.Groups;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Tests.Simulation.Worlds;
@@ -110,6 +111,6 @@ internal sealed class Operators(World world, IReadOnlyCollection<Site> sites)
         }
     }
 
-    private static bool Counts(Agent.Replication.GroupRunner runner, string gone) =>
+    private static bool Counts(GroupRunner runner, string gone) =>
         runner.Founding.Voters.Contains(gone) && runner.Group is { } group && !group.Status.Removed.Contains(gone);
 }

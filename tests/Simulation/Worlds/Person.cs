@@ -2,7 +2,9 @@ using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json;
 using Cheops.Agent.Api;
-using Cheops.Agent.Replication.State;
+using Cheops.Agent.Replication.Consensus.Groups;
+using Cheops.Agent.Replication.Consensus.State;
+using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Operations;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
@@ -38,30 +40,30 @@ internal static class Person
         }
     }
 
-    private static (Agent.Replication.GroupRunner Runner, OperationState State)[] OpenAt(Site site) =>
+    private static (GroupRunner Runner, OperationState State)[] OpenAt(Site site) =>
     [
         .. site.Replication!.Groups.SelectMany(runner =>
-            runner.Look(state => state.Open.ToArray()).Select(state => (runner, state))),
+            runner.Read(state => state.Open.ToArray()).Select(state => (runner, state))),
     ];
 
     // What a site refuses, or has something of its own for, is left out there: nobody gives it away.
-    private static async Task ResolveAsync(World world, Depots depots, Site site, Agent.Replication.GroupRunner runner, OperationState state)
+    private static async Task ResolveAsync(World world, Depots depots, Site site, GroupRunner runner, OperationState state)
     {
         var name = GroupLogs.NameOf(await site.Begin(_ => runner.ReadAsync(state).AsTask())) ?? "";
         var (step, isUnwanted) = (state.StepAt(site.Name), depots.IsOfSite(site.Name, state.Key.MetaId) || depots.Judge.Find(name)?.RefusedBy.Contains(site.Name) == true);
         if (step is not (SiteStep.Failed or SiteStep.InDoubt) && !(step == SiteStep.Pending && isUnwanted && (state.Decision is not null || state.Decider == site.Name))) return;
         var how = step == SiteStep.Failed || isUnwanted ? "skip" : depots.Judge.IsDone(site.Name, name) ? "done" : "retry";
-        await ResolveAsync(world, site, state, how, $"{name} on {state.Key.MetaId} {OperationState.NameOf(step)}");
+        await ResolveAsync(world, site, state, how, $"{name} on {state.Key.MetaId} {OperationView.NameOf(step)}");
     }
 
-    private static async Task ResolveAsync(World world, Farms farms, Site site, Agent.Replication.GroupRunner runner, OperationState state)
+    private static async Task ResolveAsync(World world, Farms farms, Site site, GroupRunner runner, OperationState state)
     {
         if (state.StepAt(site.Name) != SiteStep.InDoubt) return;
         var name = GroupLogs.NameOf(await site.Begin(_ => runner.ReadAsync(state).AsTask())) ?? "";
         await ResolveAsync(world, site, state, farms.IsDone(site.Name, name) ? "done" : "retry", $"{name} on {state.Key.MetaId} in doubt");
     }
 
-    private static async Task ResolveAsync(World world, Site site, Agent.Replication.GroupRunner runner, OperationState state)
+    private static async Task ResolveAsync(World world, Site site, GroupRunner runner, OperationState state)
     {
         var operation = await site.Begin(_ => runner.ReadAsync(state).AsTask());
         if (GroupLogs.NameOf(operation) is not { } name)
@@ -95,7 +97,7 @@ internal static class Person
     }
 
     private static string KeyOf(Operation operation) =>
-        Encoding.Latin1.GetString(operation.Fields.Span).Split("\r\n").First(line => line.StartsWith("X-Thing: ", StringComparison.OrdinalIgnoreCase))["X-Thing: ".Length..];
+        Encoding.Latin1.GetString(operation.Headers.Span).Split("\r\n").First(line => line.StartsWith("X-Thing: ", StringComparison.OrdinalIgnoreCase))["X-Thing: ".Length..];
 
     private static string KeyIn(Operation copy)
     {

@@ -1,4 +1,4 @@
-using Cheops.Agent.Replication;
+using Cheops.Agent.Replication.Consensus.Groups;
 using Cheops.Tests.Simulation.Checkers;
 
 namespace Cheops.Tests.Simulation.Worlds;
@@ -19,7 +19,7 @@ internal static class Rest
         var status = runner.Group!.Status;
 
         // A replicant that waits for an earlier group is released with the next tick.
-        return runner.Look(state => new GroupProgress(status.LastIndex, status.AppliedIndex, state.OpenCount, state.Moving.Count() + state.Held.Length));
+        return runner.Read(state => new GroupProgress(status.LastIndex, status.AppliedIndex, state.OpenCount, state.Moving.Count() + state.Held.Length));
     }
 
     /// <summary>Writes into the history what the sites hold, and tells what is wrong beyond what a history shows.</summary>
@@ -46,8 +46,8 @@ internal static class Rest
     private static IEnumerable<string> WhatIsOpen(Site site)
     {
         if (site.Replication is not { } replicator) return [$"{site.Name} is not up"];
-        return replicator.Groups.SelectMany(runner => runner.Look(state =>
-            state.Moving.Select(move => $"{site.Name} (applied {runner.AppliedIndex}): {move.Key} moves from {string.Join(" & ", move.From)} to {string.Join(" & ", move.To)}: {replicator.Mover.ReasonOf(move.Id)}").Concat(state.Open.Select(one => $"{site.Name} (applied {runner.AppliedIndex}): {one.Id} {one.Method} {one.Target}, decision {one.Decision?.ToString() ?? "none"} by {one.Decider}, {one.Describe()}")).ToArray()));
+        return replicator.Groups.SelectMany(runner => runner.Read(state =>
+            state.Moving.Select(move => $"{site.Name} (applied {runner.AppliedIndex}): {move.Key} moves from {string.Join(" & ", move.From)} to {string.Join(" & ", move.To)}: {replicator.Mover.WhyWaiting(runner, move)}").Concat(state.Open.Select(one => $"{site.Name} (applied {runner.AppliedIndex}): {one.Id} {one.View.Method} {one.View.Target}, decision {one.Decision?.ToString() ?? "none"} by {one.Decider}, {one.View.Describe()}")).ToArray()));
     }
 
     // What a site's table says of a replicant.

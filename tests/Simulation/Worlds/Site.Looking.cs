@@ -6,7 +6,6 @@ using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
-using Cheops.Raft;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Tests.Simulation.Worlds;

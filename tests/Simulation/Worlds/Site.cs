@@ -7,8 +7,12 @@ using Cheops.Agent.Hosting;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Mesh.Node;
 using Cheops.Agent.Mesh.Protocol;
 using Cheops.Agent.Replication;
+using Cheops.Agent.Replication.Bodies;
+using Cheops.Agent.Replication.Consensus;
+using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Transport;
 using Cheops.Agent.Workflows;
 using Cheops.Raft;
@@ -169,7 +173,7 @@ internal sealed partial class Site
 
         public SiteReplication? Replication { get; private set; }
 
-        public ReplicationApi? Api { get; private set; }
+        public IApiSection? Api { get; private set; }
 
         // As Hosting/Agent composes it.
         public async Task StartAsync()
@@ -197,7 +201,7 @@ internal sealed partial class Site
             _mesh.SetData("of " + name, seal.PublicKey);
             var services = _world.Services.Select(service => new LocalService(service, profiles.For(service), new UpstreamPool((_, _) => new(Dial()), _deadlines, Clock)))
                 .ToFrozenDictionary(service => service.Name);
-            var contents = new Contents(name, _site._disk.Contents, _mesh, _deadlines, Clock);
+            var contents = new BlobStore(name, _site._disk.Contents, _mesh, _deadlines, Clock);
             Replication = await SiteReplication.OpenAsync(new SiteReplicationParts
             {
                 Site = name,
@@ -205,7 +209,7 @@ internal sealed partial class Site
                 Mesh = _mesh,
                 Table = _site._disk.Table,
                 Journal = _site._disk.Open(),
-                Contents = contents,
+                Blobs = contents,
                 Service = new PooledReplicaService(name, services),
                 Seal = seal,
                 Credentials = _world.Depots is null ? NoServiceCredentials.Instance : new Depots.Credentials(),
@@ -213,8 +217,11 @@ internal sealed partial class Site
                 TakeOverAfter = _world.Scenario.TakeOverAfterMs > 0 ? TimeSpan.FromMilliseconds(_world.Scenario.TakeOverAfterMs) : null,
                 Deadlines = _deadlines,
                 Time = Clock,
-                Chance = bytes => _chance.NextBytes(bytes),
-                OpenHost = machines => new(_siteGroups = new SiteGroups(_world.Life, Join(founding => Life.Make(() => machines(founding))), LogOf)),
+                Random = bytes => _chance.NextBytes(bytes),
+                Protocol = parts => new RaftProtocol(
+                    parts,
+                    machines => new(_siteGroups = new SiteGroups(_world.Life, Join(founding => Life.Make(() => machines(founding))), LogOf)),
+                    static () => []),
                 Warn = Warn,
             });
             var handler = RequestComposition.Compose(new RequestParts
@@ -230,7 +237,7 @@ internal sealed partial class Site
                 Replication = Replication,
             });
             _context = new ServerContext(handler, _deadlines, new InterceptionCounters(), Clock, name, Encoding.ASCII.GetBytes($"Cheops-Site: {name}\r\nVia: 1.1 {name}\r\n"), this);
-            Api = new ReplicationApi(name, Replication, Clock);
+            Api = Replication.Api;
             _mesh.HoldsReplicants = () => Replication.Index.Any;
             _mesh.Start();
         }

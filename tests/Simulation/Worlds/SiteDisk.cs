@@ -1,5 +1,5 @@
 using Cheops.Agent.Identity;
-using Cheops.Agent.Replication;
+using Cheops.Agent.Replication.Execution;
 using Cheops.Proto.Operations;
 using Cheops.Store.Contents;
 using Cheops.Store.Log;

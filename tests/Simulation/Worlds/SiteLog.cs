@@ -1,3 +1,4 @@
+using Cheops.Proto.Operations;
 using Cheops.Raft;
 using Cheops.Tests.Simulation.Linearizability;
 

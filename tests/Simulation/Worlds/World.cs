@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
-using Cheops.Agent.Mesh;
+using Cheops.Agent.Hosting;
+using Cheops.Agent.Mesh.Node;
 using Cheops.Agent.Profiles;
 using Cheops.Raft;
 using Cheops.Raft.Simulated;
@@ -67,7 +68,7 @@ internal sealed partial class World
         // Worlds are short: leaders change as often as in a day of a real one.
         Groups = new SimulatedGroups(Clock, ChanceFor("groups"), faults, new GroupOptions { LeadTimeMin = TimeSpan.FromSeconds(2) });
         string[] profiles = [Profile, .. scenario.Boxes.IsEmpty ? (string[])[] : [Depots.ProfileOf(scenario)], .. scenario.Herds.IsEmpty ? (string[])[] : [Farms.Profile]];
-        Profiles = ProfileSet.Combine([.. profiles.Select(ProfileIn)], out _);
+        Profiles = ProfileLoader.Combine([.. profiles.Select(ProfileIn)], out _);
         Depots = scenario.Boxes.IsEmpty ? null : new Depots(this);
         Farms = scenario.Herds.IsEmpty ? null : new Farms(this);
         Services = [Service, .. Depots is null ? (string[])[] : [Depots.Service], .. Farms is null ? (string[])[] : [Farms.Service]];
@@ -103,7 +104,8 @@ internal sealed partial class World
 
     public Places Places { get; }
 
-    private static Profile ProfileIn(string text) => ProfileReader.TryRead(Encoding.UTF8.GetBytes(text), out var profile, out var mistakes) ? profile! : throw new InvalidOperationException(string.Join("; ", mistakes));
+    private static Profile ProfileIn(string text) => ProfileLoader.TryRead(Encoding.UTF8.GetBytes(text), out var profile, out var mistakes)
+        ? profile! : throw new InvalidOperationException(string.Join("; ", mistakes));
 
     private bool AreQuiet => _clients.AreQuiet && _depotClients is not { AreQuiet: false } && _herders is not { AreQuiet: false };
 

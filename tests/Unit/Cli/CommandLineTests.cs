@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Cli;
+using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Cli.Running;
 using Microsoft.Extensions.Time.Testing;
 

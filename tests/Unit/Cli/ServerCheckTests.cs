@@ -1,9 +1,10 @@
 using System.Net;
 using Cheops.Agent.Cli;
-using Cheops.Agent.Hosting;
+using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Membership;
 using Cheops.Agent.Membership.State;
 using Cheops.Agent.Mesh.Nats;
+using Cheops.Agent.Support;
 using Cheops.Tests.Unit.Membership;
 using Microsoft.Extensions.Time.Testing;
 

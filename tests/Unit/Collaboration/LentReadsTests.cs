@@ -1,4 +1,5 @@
 using System.Text;
+using Cheops.Agent.Hosting;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Workflows;
 using Cheops.Store.Bodies;
@@ -22,7 +23,7 @@ public sealed class LentReadsTests : IAsyncLifetime
 
     private static Profile Shop()
     {
-        Assert.True(ProfileReader.TryRead(Encoding.UTF8.GetBytes(Shops), out var profile, out var mistakes), string.Join('\n', mistakes));
+        Assert.True(ProfileLoader.TryRead(Encoding.UTF8.GetBytes(Shops), out var profile, out var mistakes), string.Join('\n', mistakes));
         return profile;
     }
 

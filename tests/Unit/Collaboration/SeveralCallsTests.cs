@@ -1,8 +1,8 @@
 using System.Text;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Hosting;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Planning;
-using Cheops.Agent.Profiles;
 using static Cheops.Tests.Unit.Collaboration.SimulatedSites;
 
 namespace Cheops.Tests.Unit.Collaboration;
@@ -104,7 +104,12 @@ public sealed class SeveralCallsTests : IAsyncLifetime
     }
 
     private static PlannedRequest RequestOf(Exchange exchange) =>
-        new() { Exchange = exchange, Service = exchange.Origin.Service, Profile = ProfileSet.Combine([], out _).For(exchange.Origin.Service) };
+        new()
+        {
+            Exchange = exchange,
+            Service = exchange.Origin.Service,
+            Profile = ProfileLoader.Combine([], out _).For(exchange.Origin.Service)
+        };
 
     private sealed class AskingAll(Places places, Question question) : IExchangeHandler
     {

@@ -2,6 +2,7 @@ using System.Collections.Frozen;
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text;
+using Cheops.Agent.Applications;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Identity;
@@ -9,6 +10,11 @@ using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication;
+using Cheops.Agent.Replication.Bodies;
+using Cheops.Agent.Replication.Consensus;
+using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Spread.Known;
 using Cheops.Agent.Transport;
 using Cheops.Agent.Workflows;
@@ -122,6 +128,9 @@ internal sealed class SimulatedSites : IAsyncDisposable
     /// <summary>Whether a site hears another one, beside those that are down.</summary>
     public Func<string, string, bool> Hears { get; set; } = static (_, _) => true;
 
+    /// <summary>Makes each site's protocol; null for Raft.</summary>
+    public Func<ProtocolParts, IReplicationProtocol>? Protocol { get; set; }
+
     /// <summary>After how long a silence a site's share of what is divided is taken over, where they replicate from now on.</summary>
     public TimeSpan? TakeOverAfter { get; set; }
 
@@ -133,6 +142,9 @@ internal sealed class SimulatedSites : IAsyncDisposable
 
     /// <summary>Sites whose agents are of the first release.</summary>
     public HashSet<string> Old { get; } = [];
+
+    /// <summary>Whether errors have the format that a service's profile chooses. Otherwise they are all problems.</summary>
+    public bool UsesErrorFormats { get; init; }
 
     public IBodyStore Bodies { get; }
 
@@ -161,7 +173,7 @@ internal sealed class SimulatedSites : IAsyncDisposable
         {
             (_all, Name) = (all, name);
             _deadlines = new Deadlines(all.Time);
-            var profiles = ProfileSet.Combine([BuiltInProfiles.Find("kubernetes")!, all.Profile], out _);
+            var profiles = ProfileLoader.Combine([BuiltInProfiles.Find("kubernetes")!, all.Profile], out _);
             foreach (var service in all.Profile.Services.Keys.Where(static one => one != Profile.AnyService).Union(["shop", "items", "kube"])) _pools[service] = new UpstreamPool((_, _) => new(Connect(service)), _deadlines, all.Time);
             var tokens = new TokenUsers(this, all.Time);
             _parts = new RequestParts
@@ -196,8 +208,11 @@ internal sealed class SimulatedSites : IAsyncDisposable
         /// <summary>Its groups' host; null before there is one.</summary>
         public SimulatedGroupHost? Host { get; private set; }
 
-        /// <summary>Finds what other sites have; null before it replicates.</summary>
-        public Elsewhere? Elsewhere => Replication?.Elsewhere;
+        /// <summary>What its protocol is built on; null before it replicates.</summary>
+        public ProtocolParts? ProtocolParts { get; private set; }
+
+        /// <summary>Removes an invited site from the mesh; false when there is no such site.</summary>
+        public Func<string, bool> RemoveFromMesh { get; set; } = static _ => false;
 
         /// <summary>The keys of sites that are not heard.</summary>
         public SiteKeys SiteKeys { get; } = SiteKeys.InMemory();
@@ -217,7 +232,11 @@ internal sealed class SimulatedSites : IAsyncDisposable
         public async Task ReplicateAsync(SimulatedGroups groups, CredentialSeal seal, Random chance)
         {
             _sealingKey = seal.PublicKey;
-            var contents = new Contents(Name, new MemoryContentStore(_all.Time), this, _deadlines, _all.Time);
+            var contents = new BlobStore(Name, new MemoryContentStore(_all.Time), this, _deadlines, _all.Time);
+            var protocol = _all.Protocol ?? (parts => new RaftProtocol(
+                parts,
+                machines => new(Host = groups.Join(Name, founding => Machines[founding.Id] = machines(founding))),
+                () => _all.Gone(Name)));
             Replication = await SiteReplication.OpenAsync(new SiteReplicationParts
             {
                 Site = Name,
@@ -225,24 +244,27 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 Mesh = this,
                 Table = Table,
                 Journal = new Journal.Recovery().Open(OperationLog, new LogRetention()),
-                Contents = contents,
+                Blobs = contents,
                 Service = new PooledReplicaService(Name, _parts.Services),
                 Seal = seal,
                 SiteKeys = SiteKeys,
                 Credentials = Credentials,
                 Deadlines = _deadlines,
                 Time = _all.Time,
-                Chance = bytes =>
+                Random = bytes =>
                 {
                     lock (chance) chance.NextBytes(bytes);
                 },
-                OpenHost = machines => new(Host = groups.Join(Name, founding => Machines[founding.Id] = machines(founding))),
+                Protocol = parts => protocol(ProtocolParts = parts),
+                RemoveFromMesh = (site, _) => Task.FromResult(RemoveFromMesh(site)),
                 TakeOverAfter = _all.TakeOverAfter,
-                Gone = () => _all.Gone(Name),
                 Warn = Warnings.Enqueue,
             });
-            _handler = RequestComposition.Compose(_parts with { Replication = Replication });
+            ComposeHandler();
         }
+
+        /// <summary>Composes the handler of its requests from its replication as that is now.</summary>
+        public void ComposeHandler() => _handler = RequestComposition.Compose(_parts with { Replication = Replication });
 
         public string Name { get; }
 
@@ -314,7 +336,11 @@ internal sealed class SimulatedSites : IAsyncDisposable
         }
 
         private ServerContext Context() =>
-            new(_handler, _deadlines, new InterceptionCounters(), _all.Time, Name, Encoding.ASCII.GetBytes($"Cheops-Site: {Name}\r\n"), this);
+            new(_handler, _deadlines, new InterceptionCounters(), _all.Time, Name, Encoding.ASCII.GetBytes($"Cheops-Site: {Name}\r\n"),
+                this)
+            {
+                ErrorsOf = service => _all.UsesErrorFormats ? _parts.Profiles.For(service).Errors : ProblemErrors.Instance,
+            };
 
         public ImmutableArray<SiteStatus> Sites =>
         [
@@ -325,7 +351,7 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 State = _all.Down.Contains(site) || !_all.Hears(Name, site) ? SiteState.Down : SiteState.Up,
                 SealingKey = _all.Unheard.Contains(site) || _all.Idle.Contains(site) ? "" : _sealingKey,
                 IsOccasional = _all.Idle.Contains(site),
-                EntriesRead = _all.Old.Contains(site) ? (byte)1 : GroupEntry.Newest,
+                EntryVersion = _all.Old.Contains(site) ? (byte)1 : GroupEntry.Newest,
                 HoldsReplicants = _all._sites[site].Replication?.Index.Any == true,
                 Services = _pools.Keys.ToImmutableDictionary(service => service, _ => ""),
             }),
@@ -359,11 +385,15 @@ internal sealed class SimulatedSites : IAsyncDisposable
             return Between(site, opening, ours);
         }
 
-        public Task<ServiceAnswer> CallAsync(ServiceRequest request, CancellationToken cancellation) =>
-            Task.FromResult(request.Token == "expired" ? new ServiceAnswer(401, default)
-                : request.Token.Length > 0
-                ? new ServiceAnswer(200, Encoding.UTF8.GetBytes("""{"token":{"project":{"id":"7f3a","name":"NAME"}}}""".Replace("NAME", request.Token, StringComparison.Ordinal)))
-                : new ServiceAnswer(201, Encoding.UTF8.GetBytes("""{"status":{"authenticated":true,"user":{"username":"NAME","groups":["devs"]}}}"""
+        private static string TokenOf(ServiceRequest request) => HeaderLines.ValueOf(request.Headers.Span, "X-Auth-Token");
+
+        public Task<ServiceResponse> CallAsync(ServiceRequest request, CancellationToken cancellation) =>
+            Task.FromResult(TokenOf(request) == "expired" ? new ServiceResponse(401, default)
+                : TokenOf(request).Length > 0
+                ? new ServiceResponse(200, Encoding.UTF8.GetBytes(
+                    """{"token":{"project":{"id":"7f3a","name":"NAME"}}}""".Replace("NAME", TokenOf(request), StringComparison.Ordinal)))
+                : new ServiceResponse(
+                    201, Encoding.UTF8.GetBytes("""{"status":{"authenticated":true,"user":{"username":"NAME","groups":["devs"]}}}"""
                     .Replace("NAME", request.Json.Span.IndexOf("kube-system"u8) > 0 ? "system:serviceaccount:kube-system:c" : request.Json.Span.IndexOf("controller"u8) > 0 ? "system:serviceaccount:a:c" : request.Json.Span.IndexOf("autoscaler"u8) > 0 ? "system:serviceaccount:kube-system:horizontal-pod-autoscaler" : "dev", StringComparison.Ordinal))));
 
         public void Failed(Exchange exchange)

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Text;
-using Cheops.Agent.Requests;
+using Cheops.Agent.Support;
 using CsCheck;
 
 namespace Cheops.Tests.Unit.Collaboration;

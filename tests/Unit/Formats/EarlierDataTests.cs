@@ -1,4 +1,4 @@
-using Cheops.Agent.Replication;
+using Cheops.Agent.Replication.Execution;
 using Cheops.Proto.Operations;
 using Cheops.Store.Log;
 using static Cheops.Tests.Unit.Formats.Wire;

@@ -22,7 +22,7 @@ public sealed class EntryFormatTests
     {
         Id = Seven,
         Kind = OperationKind.Update,
-        Repetition = Repetition.Marked,
+        RetrySafety = RetrySafety.JournalFirst,
         HasBody = true,
         AtUnixMs = Time,
         Origin = "Site1",
@@ -30,7 +30,7 @@ public sealed class EntryFormatTests
         Resource = "orders",
         Method = "PATCH",
         Target = "/v1/orders/42?x=1",
-        Fields = Raw("Host: shop\r\n"),
+        Headers = Raw("Host: shop\r\n"),
         Body = Raw("{}"),
         BodySize = 2,
         User = "zoë",
@@ -52,7 +52,7 @@ public sealed class EntryFormatTests
         LocalIds = None.Add("Site1", "101").Add("Site2", "201"),
     };
 
-    private static readonly ReplicantRecord Identified = Plain with { Sameness = None.Add("Site1", "uid") };
+    private static readonly ReplicantRecord Identified = Plain with { Identities = None.Add("Site1", "uid") };
     private static readonly ReplicantRecord Divided = Identified with { Operator = 3, Shares = Shares };
     private static readonly byte[] SamenessBytes = [.. Int(1), .. Text("Site1"), .. Text("uid")];
     private static readonly byte[] Version2 = RecordBytes(2, 0);
@@ -76,7 +76,7 @@ public sealed class EntryFormatTests
         var entry = new OutcomeEntry(Seven, "Site1", Decision.Refused, "42", Created, 9);
         byte[] first = [1, 2, .. Id(7), .. Text("Site1"), 2, .. CreatedBytes, .. Text("42"), .. Long(9)];
         Pin(entry, first);
-        entry = entry with { Answer = Created with { Sameness = "uid" } };
+        entry = entry with { Answer = Created with { Identity = "uid" } };
         Pin(entry, [2, 2, .. Id(7), .. Text("Site1"), 2, .. CreatedBytes, .. Text("uid"), .. Text("42"), .. Long(9)]);
         Assert.Equal(first, entry.Encode(1).ToArray());
     }
@@ -87,7 +87,7 @@ public sealed class EntryFormatTests
         var one = new AppliedEntry(Seven, "Site2", SiteResult.InDoubt, Created);
         byte[] first = [1, 3, .. Id(7), .. Text("Site2"), 4, .. CreatedBytes];
         Pin(one, first);
-        one = one with { Answer = Created with { Sameness = "uid" } };
+        one = one with { Answer = Created with { Identity = "uid" } };
         Pin(one, [2, .. first[1..], .. Text("uid")]);
         Assert.Equal(first, one.Encode(1).ToArray());
 
@@ -95,7 +95,7 @@ public sealed class EntryFormatTests
         byte[] seven = [.. Id(7), .. Int(201), .. Text("101")], eight = [.. Id(8), .. Int(204), .. Text("")];
         first = [1, 16, .. Text("Site2"), .. Int(2), .. seven, .. eight];
         Pin(many, first);
-        many = new AppliedManyEntry("Site2", many.Applied.SetItem(0, (Seven, new(201, "101", "") { Sameness = "uid" })));
+        many = new AppliedManyEntry("Site2", many.Applied.SetItem(0, (Seven, new(201, "101", "") { Identity = "uid" })));
         Pin(many, [2, 16, .. Text("Site2"), .. Int(2), .. seven, .. Text("uid"), .. eight, .. Text("")]);
         Assert.Equal(first, many.Encode(1).ToArray());
     }
@@ -140,9 +140,9 @@ public sealed class EntryFormatTests
     [Fact]
     public void An_adoption_has_version_2_and_a_divided_one_version_3()
     {
-        Pin(new TakenInEntry(Plain, []), [2, 11, .. Bytes(Version2), .. Int(0)]);
-        Pin(new TakenInEntry(Identified, [Change]), [2, 11, .. Bytes(Version3), .. Int(1), .. Bytes(ChangeBytes())]);
-        Pin(new TakenInEntry(Divided, []), [3, 11, .. Bytes(Version4), .. Int(0)]);
+        Pin(new AdoptedEntry(Plain, []), [2, 11, .. Bytes(Version2), .. Int(0)]);
+        Pin(new AdoptedEntry(Identified, [Change]), [2, 11, .. Bytes(Version3), .. Int(1), .. Bytes(ChangeBytes())]);
+        Pin(new AdoptedEntry(Divided, []), [3, 11, .. Bytes(Version4), .. Int(0)]);
     }
 
     [Fact]
@@ -162,7 +162,7 @@ public sealed class EntryFormatTests
         Pin(Plain, Version2);
         Pin(Identified, Version3);
         Pin(Divided, Version4);
-        Pin(Identified with { IsEnding = true }, [.. Version3[..^1], 1]);
+        Pin(Identified with { IsTerminating = true }, [.. Version3[..^1], 1]);
         Pin(
             Identified with { Earlier = new EarlierReplica(new OperationId(2), "100", "old") },
             [.. Version3[..^1], 2, .. Id(2), .. Text("100"), .. Text("old")]);

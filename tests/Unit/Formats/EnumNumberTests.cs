@@ -1,8 +1,8 @@
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Mesh.Protocol;
-using Cheops.Agent.Replication;
-using Cheops.Agent.Replication.State;
-using Cheops.Agent.Translation;
+using Cheops.Agent.Replication.Consensus.Moves;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Resources;
 using Cheops.Proto.Links;
 using Cheops.Proto.Operations;
 using Cheops.Proto.Scopes;
@@ -21,7 +21,7 @@ public sealed class EnumNumberTests
         Pin<OperationKind>(
             ((byte)OperationKind.Create, 1), ((byte)OperationKind.Update, 2), ((byte)OperationKind.Delete, 3),
             ((byte)OperationKind.Move, 4));
-        Pin<Repetition>(((byte)Repetition.Idempotent, 1), ((byte)Repetition.Lookup, 2), ((byte)Repetition.Marked, 3));
+        Pin<RetrySafety>(((byte)RetrySafety.Idempotent, 1), ((byte)RetrySafety.VerifyByLookup, 2), ((byte)RetrySafety.JournalFirst, 3));
         Pin<Decision>(
             ((byte)Decision.Accepted, 1), ((byte)Decision.Refused, 2), ((byte)Decision.NotExecuted, 3), ((byte)Decision.Moved, 4));
         Pin<SiteResult>(
@@ -41,10 +41,12 @@ public sealed class EnumNumberTests
     [Fact]
     public void Enums_of_calls_and_frames_between_agents_keep_their_numbers()
     {
-        Pin<Fate>(((byte)Fate.Unknown, 0), ((byte)Fate.Lives, 1), ((byte)Fate.Leaves, 2), ((byte)Fate.Gone, 3));
-        Pin<LookKind>(
-            ((byte)LookKind.Unknown, 0), ((byte)LookKind.Missing, 1), ((byte)LookKind.Same, 2), ((byte)LookKind.Differs, 3),
-            ((byte)LookKind.Refused, 4));
+        Pin<MoveStatus>(
+            ((byte)MoveStatus.Unknown, 0), ((byte)MoveStatus.Lives, 1), ((byte)MoveStatus.Leaves, 2), ((byte)MoveStatus.Gone, 3));
+        Pin<ReplicaCondition>(
+            ((byte)ReplicaCondition.Unknown, 0), ((byte)ReplicaCondition.Missing, 1), ((byte)ReplicaCondition.Same, 2),
+            ((byte)ReplicaCondition.Differs, 3),
+            ((byte)ReplicaCondition.Refused, 4));
         Pin<LinkError>(
             ((byte)LinkError.UnknownSite, 0), ((byte)LinkError.SiteDown, 1), ((byte)LinkError.Draining, 2),
             ((byte)LinkError.TooManyStreams, 3), ((byte)LinkError.Late, 4), ((byte)LinkError.ServiceRefused, 5), ((byte)LinkError.Reset, 6),

@@ -8,13 +8,12 @@ using Cheops.Agent.Calls;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
-using Cheops.Agent.Replication;
+using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Requests;
 using Cheops.Proto.Http;
 using Cheops.Proto.Operations;
 using Cheops.Proto.Problems;
 using Cheops.Proto.Scopes;
-using Cheops.Raft;
 using Cheops.Store.Contents;
 using Microsoft.Extensions.Logging;
 
@@ -36,9 +35,9 @@ public sealed class PublicNameTests
             Add($"not committed, error {(int)error}", ReplicationProblems.NotReplicated(new(error, "why"), id));
         Add("perhaps committed", ReplicationProblems.NotReplicated(new(GroupError.Unknown, "why", false), id));
         Add("undecided", ReplicationProblems.Undecided(id, "why", 504));
-        Add("refused beforehand", ReplicationProblems.RefusedBefore(new("Site2", 409, "why", true)));
-        Add("not adopted", ReplicationProblems.NotTakenIn("why"));
-        Add("another resource", ReplicationProblems.OtherThing(key, new("Site2", default, Detail: "size"), "command", "at Site1"));
+        Add("refused beforehand", ReplicationProblems.RefusedInPreflight(new("Site2", 409, "why", true)));
+        Add("not adopted", ReplicationProblems.NotAdopted("why"));
+        Add("another resource", ReplicationProblems.NameConflict(key, new("Site2", default, Detail: "size"), "command", "at Site1"));
         Add("not executed", ReplicationProblems.NotExecuted(id, result));
         Add("no replica", ReplicationProblems.NoReplicaHere("why"));
         Add("replica lost", ReplicationProblems.ReplicaLost("why"));
@@ -48,8 +47,8 @@ public sealed class PublicNameTests
         Add("refused elsewhere", ReplicationProblems.DecidedElsewhere(id, Decision.Refused, "Site2", 422, true));
         Add("refused elsewhere with 401", ReplicationProblems.DecidedElsewhere(id, Decision.Refused, "Site2", 401, true));
         Add("not executed elsewhere", ReplicationProblems.DecidedElsewhere(id, Decision.NotExecuted, "Site2", 503, false));
-        Add("body too large", ReplicationProblems.BodyNotContent(new(ContentError.TooLarge, "why")));
-        Add("no room for the body", ReplicationProblems.BodyNotContent(new(ContentError.Full, "why")));
+        Add("body too large", ReplicationProblems.BodyNotStored(new(ContentError.TooLarge, "why")));
+        Add("no room for the body", ReplicationProblems.BodyNotStored(new(ContentError.Full, "why")));
         Add("malformed body", ReplicationProblems.BadBody(new(HttpRefusal.InvalidChunkSize)));
         Add("no such body", ReplicationProblems.NoContent("Site1", "hash"));
         _golden.Check("problems");

@@ -5,7 +5,6 @@ using Cheops.Agent.Api;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
-using Cheops.Agent.Replication;
 using Cheops.Store.Bodies;
 using Cheops.Tests.Unit.Collaboration;
 using Cheops.Tests.Unit.Profiles;
@@ -103,7 +102,7 @@ public abstract class RecordedSites : IAsyncLifetime
     /// <summary>Sends a request to the API, such as <c>GET groups</c>, and lets the other sites follow.</summary>
     private protected async Task<ApiAnswer> ApiAsync(string site, string request, bool mayChange = true)
     {
-        var section = new ReplicationApi(site, Sites[site].Replication!, Sites.Time);
+        var section = Sites[site].Replication!.Api;
         var api = new AgentApi(new FixedStatus(site, Sites[site].Sites), Sites.Time, TimeSpan.FromSeconds(3), section);
         var method = Enum.Parse<HttpMethod>(request.Split(' ')[0], ignoreCase: true);
         var target = Wire.Raw($"/_cheops/v1/{request.Split(' ')[1]}");

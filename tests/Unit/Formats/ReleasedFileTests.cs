@@ -1,9 +1,9 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
-using Cheops.Agent.Hosting;
 using Cheops.Agent.Membership;
 using Cheops.Agent.Membership.State;
 using Cheops.Agent.Spread.Known;
+using Cheops.Agent.Support;
 using Cheops.Agent.Workflows;
 
 namespace Cheops.Tests.Unit.Formats;

@@ -165,24 +165,24 @@ public sealed class ReleasedFrameTests
             MovedEntry it => (8, Row(it.Move.ToString(), Of(it.Key), it.OpenedAt)),
             RemovedEntry it => (9, Row(it.Site)),
             FreedEntry it => (10, Row(it.Move.ToString(), Of(it.Key))),
-            TakenInEntry it => (11, Row(Of(it.Record), it.Copies.Select(Of))),
+            AdoptedEntry it => (11, Row(Of(it.Record), it.Copies.Select(Of))),
             AppliedManyEntry it => (16, Row(
-                it.Site, it.Applied.Select(one => Row(one.Id.ToString(), one.Answer.Status, one.Answer.LocalId, one.Answer.Sameness)))),
+                it.Site, it.Applied.Select(one => Row(one.Id.ToString(), one.Answer.Status, one.Answer.LocalId, one.Answer.Identity)))),
             _ => throw new NotSupportedException($"{entry.GetType().Name} is new: list its fields here and in tests/Releases/frames.py"),
         };
         return new { version = entry.Needs, tag, fields };
     }
 
     private static object?[] Of(Operation it) => Row(
-        it.Id.ToString(), it.Kind, it.Operator, it.Repetition, it.HasBody ? 1 : 0, it.AtUnixMs, it.Origin, Of(it.Replicant), it.Resource,
-        it.Method, it.Target, Digest(it.Fields), Digest(it.Body), Convert.ToHexStringLower(it.BodyHash.Span), it.BodySize, it.User,
+        it.Id.ToString(), it.Kind, it.Operator, it.RetrySafety, it.HasBody ? 1 : 0, it.AtUnixMs, it.Origin, Of(it.Replicant), it.Resource,
+        it.Method, it.Target, Digest(it.Headers), Digest(it.Body), Convert.ToHexStringLower(it.BodyHash.Span), it.BodySize, it.User,
         it.UserGroups, it.Credentials.Select(one => Row(one.Site, Digest(one.Sealed))));
 
     private static object?[]? Of(ReplicantRecord? it) => it is null ? null : Row(
         it.Operator, Of(it.Key), it.Resource, it.Group.ToString(), it.CreatedBy.ToString(), it.CreatedUnixMs, it.Moves, it.Method, it.User,
         it.UserGroups, it.LocalIds.Select(one => Row(one.Key, one.Value)));
 
-    private static object?[] Of(ServiceResult it) => Row(it.Status, it.LocalId, it.Excerpt, it.Sameness);
+    private static object?[] Of(ServiceResult it) => Row(it.Status, it.LocalId, it.Excerpt, it.Identity);
 
     private static object?[] Of(ReplicantKey it) => Row(it.Service, it.Collection, it.MetaId);
 

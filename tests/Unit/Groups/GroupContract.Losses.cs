@@ -1,4 +1,4 @@
-using Cheops.Raft;
+using Cheops.Proto.Operations;
 
 namespace Cheops.Tests.Unit.Groups;
 

@@ -1,5 +1,6 @@
 using System.Text;
 using Cheops.Proto;
+using Cheops.Proto.Operations;
 using Cheops.Raft;
 
 namespace Cheops.Tests.Unit.Groups;

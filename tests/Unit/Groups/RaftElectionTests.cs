@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Cheops.Proto.Operations;
 using Cheops.Raft;
 using Cheops.Raft.Consensus;
 using Cheops.Raft.Groups;

@@ -1,3 +1,4 @@
+using Cheops.Proto.Operations;
 using Cheops.Raft;
 using Cheops.Raft.Protocol;
 

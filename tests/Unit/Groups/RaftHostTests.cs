@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Cheops.Proto;
+using Cheops.Proto.Operations;
 using Cheops.Raft;
 using Cheops.Raft.Protocol;
 using DotNext.Net.Cluster.Consensus.Raft;

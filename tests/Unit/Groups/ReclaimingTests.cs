@@ -1,4 +1,5 @@
 using Cheops.Proto;
+using Cheops.Proto.Operations;
 using Cheops.Raft;
 using Cheops.Store.Log;
 using Cheops.Store.Log.Segments;

@@ -1,4 +1,5 @@
 using System.Text;
+using Cheops.Proto.Operations;
 using Cheops.Raft;
 using Cheops.Raft.Simulated;
 using Cheops.Tests.Unit.Mesh;

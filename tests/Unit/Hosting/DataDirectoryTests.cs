@@ -1,4 +1,4 @@
-using Cheops.Agent.Hosting;
+using Cheops.Agent.Support;
 
 namespace Cheops.Tests.Unit.Hosting;
 

@@ -3,7 +3,9 @@ using Cheops.Agent.Hosting;
 using Cheops.Agent.Membership;
 using Cheops.Agent.Membership.State;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Mesh.Node;
 using Cheops.Agent.Settings;
+using Cheops.Agent.Support;
 using Cheops.Tests.Unit.Membership;
 using Cheops.Tests.Unit.Mesh;
 

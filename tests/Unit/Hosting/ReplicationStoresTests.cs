@@ -1,4 +1,5 @@
 using Cheops.Agent.Hosting;
+using Cheops.Agent.Support;
 using Cheops.Proto.Operations;
 using Cheops.Raft.Log;
 using Cheops.Store.Log;

@@ -1,8 +1,7 @@
 using System.Collections.Immutable;
+using Cheops.Agent.Applications;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Hosting;
-using Cheops.Agent.Identity;
-using Cheops.Agent.Profiles;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
 using Microsoft.Extensions.Time.Testing;
@@ -24,7 +23,7 @@ public sealed class ServiceWatchTests : IServiceClient, IAsyncDisposable
     {
         _deadlines = new Deadlines(_time);
         var pool = new UpstreamPool(ConnectAsync, _deadlines, _time);
-        _service = new LocalService("shop", ProfileSet.Combine([], out _).For("shop"), pool);
+        _service = new LocalService("shop", ProfileLoader.Combine([], out _).For("shop"), pool);
         _watch = new ServiceWatch([_service], _ => ConnectAsync, this, _time, troubles => _published.Writer.TryWrite(troubles));
     }
 
@@ -38,8 +37,8 @@ public sealed class ServiceWatchTests : IServiceClient, IAsyncDisposable
     private ValueTask<Channel> ConnectAsync(bool asFrontProxy, CancellationToken cancellation) =>
         _refuses ? throw new IOException("the connection was refused") : new(MemoryTransport.Pair().Client);
 
-    public Task<ServiceAnswer> CallAsync(ServiceRequest request, CancellationToken cancellation) =>
-        _hangs ? new TaskCompletionSource<ServiceAnswer>().Task : Task.FromResult(new ServiceAnswer(404, default));
+    public Task<ServiceResponse> CallAsync(ServiceRequest request, CancellationToken cancellation) =>
+        _hangs ? new TaskCompletionSource<ServiceResponse>().Task : Task.FromResult(new ServiceResponse(404, default));
 
     // Time goes on in small steps until it has told.
     private async Task<string> ToldAsync()

@@ -1,4 +1,4 @@
-using Cheops.Agent.Hosting;
+using Cheops.Agent.Hosting.Lifecycle;
 
 namespace Cheops.Tests.Unit.Hosting;
 

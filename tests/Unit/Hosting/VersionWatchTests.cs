@@ -1,9 +1,8 @@
 using System.Collections.Immutable;
 using System.Text;
 using System.Threading.Channels;
+using Cheops.Agent.Applications;
 using Cheops.Agent.Hosting;
-using Cheops.Agent.Identity;
-using Cheops.Agent.Profiles;
 using Cheops.Proto;
 using Microsoft.Extensions.Time.Testing;
 
@@ -15,22 +14,23 @@ public sealed class VersionWatchTests : IServiceClient, IAsyncDisposable
     private readonly FakeTimeProvider _time = SimulatedTime.NewClock();
     private readonly Channel<ImmutableDictionary<string, string>> _published = Channel.CreateUnbounded<ImmutableDictionary<string, string>>();
     private readonly Channel<ServiceRequest> _asked = Channel.CreateUnbounded<ServiceRequest>();
-    private readonly Dictionary<string, Func<ServiceRequest, ServiceAnswer>> _services = [];
+    private readonly Dictionary<string, Func<ServiceRequest, ServiceResponse>> _services = [];
     private readonly VersionWatch _watch;
 
     public VersionWatchTests()
     {
-        var profiles = ProfileSet.Combine([BuiltInProfiles.Find("openstack")!, BuiltInProfiles.Find("kubernetes")!], out _);
+        var profiles = ProfileLoader.Combine([BuiltInProfiles.Find("openstack")!, BuiltInProfiles.Find("kubernetes")!], out _);
         _watch = new VersionWatch(
             ((string[])["kube", "glance", "shop"]).Select(name => profiles.For(name).Named(name)), this, _time, versions => _published.Writer.TryWrite(versions));
     }
 
     public ValueTask DisposeAsync() => _watch.DisposeAsync();
 
-    public Task<ServiceAnswer> CallAsync(ServiceRequest request, CancellationToken cancellation)
+    public Task<ServiceResponse> CallAsync(ServiceRequest request, CancellationToken cancellation)
     {
         _asked.Writer.TryWrite(request);
-        return _services.TryGetValue(request.Service, out var answer) ? Task.FromResult(answer(request)) : Task.FromException<ServiceAnswer>(new IOException("does not run"));
+        return _services.TryGetValue(request.Service, out var answer)
+            ? Task.FromResult(answer(request)) : Task.FromException<ServiceResponse>(new IOException("does not run"));
     }
 
     [Fact]
@@ -71,7 +71,7 @@ public sealed class VersionWatchTests : IServiceClient, IAsyncDisposable
         await AskedAsync("kube", "kube", "glance");
     }
 
-    private static ServiceAnswer Answer(int status, string json) => new(status, Encoding.UTF8.GetBytes(json));
+    private static ServiceResponse Answer(int status, string json) => new(status, Encoding.UTF8.GetBytes(json));
 
     private async Task<string> PublishedAsync()
     {

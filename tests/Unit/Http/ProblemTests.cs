@@ -1,4 +1,7 @@
 using System.Text.Json;
+using Cheops.Agent.Applications.Kubernetes;
+using Cheops.Agent.Applications.OpenStack;
+using Cheops.Agent.Hosting;
 using Cheops.Proto.Problems;
 
 namespace Cheops.Tests.Unit.Http;
@@ -72,7 +75,7 @@ public sealed class ProblemTests
     [Fact]
     public void Clients_of_Kubernetes_get_a_Status_that_has_the_members_of_a_problem_too()
     {
-        var json = JsonDocument.Parse(Refused.ToJson(ErrorForm.Kubernetes)).RootElement;
+        var json = JsonDocument.Parse(new StatusErrors().Write(Refused)).RootElement;
         Assert.Equal(("Status", "v1", "Failure", 409), (json.GetProperty("kind").GetString(), json.GetProperty("apiVersion").GetString(), json.GetProperty("status").GetString(), json.GetProperty("code").GetInt32()));
         Assert.Equal("The scope cannot be carried out: no site 'Site9'", json.GetProperty("message").GetString());
         Assert.Equal(("plan", "Site1", "UnknownSite"), (json.GetProperty("stage").GetString(), json.GetProperty("site").GetString(), json.GetProperty("cause").GetString()));
@@ -86,25 +89,28 @@ public sealed class ProblemTests
         string[] known = ["Unauthorized", "Forbidden", "NotFound", "AlreadyExists", "Gone", "Invalid", "ServerTimeout", "Timeout", "TooManyRequests", "BadRequest",
             "MethodNotAllowed", "NotAcceptable", "RequestEntityTooLarge", "UnsupportedMediaType", "InternalError", "Expired", "ServiceUnavailable"];
         for (var status = 400; status < 600; status++)
-            Assert.Contains(JsonDocument.Parse((Refused with { Status = status }).ToJson(ErrorForm.Kubernetes)).RootElement.GetProperty("reason").GetString(), known);
+            Assert.Contains(JsonDocument.Parse(new StatusErrors().Write(Refused with { Status = status }))
+                .RootElement.GetProperty("reason").GetString(), known);
     }
 
     [Fact]
     public void What_is_there_already_is_told_so_to_clients_of_Kubernetes() => Assert.Equal(
-        "AlreadyExists", JsonDocument.Parse((Refused with { AlreadyExists = true }).ToJson(ErrorForm.Kubernetes)).RootElement.GetProperty("reason").GetString());
+        "AlreadyExists", JsonDocument.Parse(new StatusErrors().Write(Refused with { AlreadyExists = true }))
+            .RootElement.GetProperty("reason").GetString());
 
     [Fact]
     public void Clients_of_OpenStack_get_one_member_that_has_all()
     {
-        var document = JsonDocument.Parse(Refused.ToJson(ErrorForm.OpenStack)).RootElement;
+        var document = JsonDocument.Parse(new OpenStackErrors().Write(Refused)).RootElement;
         var error = Assert.Single(document.EnumerateObject()).Value;
         Assert.Equal((409, "The scope cannot be carried out: no site 'Site9'"), (error.GetProperty("code").GetInt32(), error.GetProperty("message").GetString()));
         Assert.Equal(("urn:cheops:problem:scope-not-possible", "UnknownSite", 409), (error.GetProperty("type").GetString(), error.GetProperty("reason").GetString(), error.GetProperty("status").GetInt32()));
     }
 
     [Theory]
-    [InlineData(ErrorForm.Problem, "application/problem+json")]
-    [InlineData(ErrorForm.Kubernetes, "application/json")]
-    [InlineData(ErrorForm.OpenStack, "application/json")]
-    public void Each_form_has_the_media_type_that_its_clients_read(ErrorForm form, string mediaType) => Assert.Equal(mediaType, ProblemDocument.MediaTypeOf(form));
+    [InlineData("problem", "application/problem+json")]
+    [InlineData("kubernetes", "application/json")]
+    [InlineData("openstack", "application/json")]
+    public void Each_form_has_the_media_type_that_its_clients_read(string form, string mediaType) =>
+        Assert.Equal(mediaType, KnownApplications.Catalog.ErrorFormats.Single(one => one.Name == form).Format.MediaType);
 }

@@ -2,6 +2,9 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
+using Cheops.Agent.Applications;
+using Cheops.Agent.Applications.OpenStack;
+using Cheops.Agent.Hosting;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Settings;
 using Cheops.Agent.Transport;
@@ -28,6 +31,7 @@ public sealed class ServiceCredentialsTests : IDisposable
     private readonly FakeTimeProvider _time = new();
     private readonly Deadlines _deadlines;
     private readonly List<Asked> _asked = [];
+    private static readonly ImmutableArray<ICredentialFormat> Formats = KnownApplications.Catalog.CredentialFormats;
     private readonly ServiceCredentials _credentials;
     private int _status = 201;
     private int _tokens;
@@ -35,7 +39,7 @@ public sealed class ServiceCredentialsTests : IDisposable
     public ServiceCredentialsTests()
     {
         _deadlines = new Deadlines(_time);
-        _credentials = new ServiceCredentials(new KeystoneTokens(DialAsync, _deadlines), _time);
+        _credentials = new ServiceCredentials(Formats, DialAsync, _deadlines, _time);
     }
 
     public void Dispose()
@@ -142,7 +146,7 @@ public sealed class ServiceCredentialsTests : IDisposable
     [InlineData("OS_AUTH_URL=http://u:s3cret@h/\nOS_USERNAME=u\nOS_PASSWORD=s3cret\nOS_PROJECT_NAME=p", "OS_AUTH_URL is no URL")]
     public void A_mistake_is_told_without_the_secret(string text, string told)
     {
-        Assert.False(ServiceCredential.TryParse(text, out _, out var mistake));
+        Assert.False(ServiceCredential.TryParse(text, Formats, out _, out var mistake));
         Assert.Contains(told, mistake, StringComparison.Ordinal);
         Assert.DoesNotContain("s3cret", mistake, StringComparison.Ordinal);
     }
@@ -152,19 +156,20 @@ public sealed class ServiceCredentialsTests : IDisposable
     {
         const string script = "#!/usr/bin/env bash\r\nexport OS_AUTH_URL=http://127.0.1.1:5000/v3  # public\r\nif [ -z \"$OS_REGION\" ]; then unset OS_REGION; fi\r\n"
             + "export OS_USERNAME=\"admin\"\r\necho \"Password:\"\r\nexport OS_PASSWORD='a #b'\r\nexport OS_PROJECT_NAME=admin\r\n";
-        Assert.True(ServiceCredential.TryParse(script, out var credential, out var mistake), mistake);
-        Assert.Contains("\"password\":\"a #b\"", Encoding.UTF8.GetString(((KeystoneCredential)credential).Ask("").Span), StringComparison.Ordinal);
+        Assert.True(ServiceCredential.TryParse(script, Formats, out var credential, out var mistake), mistake);
+        var request = Encoding.UTF8.GetString(((KeystoneAccount)credential.Account!).TokenRequest("").Span);
+        Assert.Contains("\"password\":\"a #b\"", request, StringComparison.Ordinal);
     }
 
     [Fact]
     public void A_file_that_others_may_read_is_not_used()
     {
         var path = Write(OpenRc, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead);
-        Assert.Contains("chmod 600", CredentialFile.Read(path, out var none), StringComparison.Ordinal);
+        Assert.Contains("chmod 600", CredentialFile.Read(path, Formats, out var none), StringComparison.Ordinal);
         Assert.Null(none);
         Write(OpenRc);
-        Assert.Equal("", CredentialFile.Read(path, out var credential));
+        Assert.Equal("", CredentialFile.Read(path, Formats, out var credential));
         Assert.Equal("a credential", credential!.ToString());
-        Assert.Contains("does not exist", CredentialFile.Read(path + "x", out _), StringComparison.Ordinal);
+        Assert.Contains("does not exist", CredentialFile.Read(path + "x", Formats, out _), StringComparison.Ordinal);
     }
 }

@@ -1,5 +1,5 @@
-using Cheops.Agent.Hosting;
 using Cheops.Agent.Identity;
+using Cheops.Agent.Support;
 
 namespace Cheops.Tests.Unit.Identity;
 

@@ -1,5 +1,6 @@
 using System.Text;
-using Cheops.Agent.Calls;
+using Cheops.Agent.Applications;
+using Cheops.Agent.Applications.Kubernetes;
 using Cheops.Agent.Identity;
 using Cheops.Proto;
 using Cheops.Proto.Http;
@@ -16,9 +17,9 @@ public sealed class TokenUsersTests
     {
         public List<ServiceRequest> Asked { get; } = [];
 
-        public ServiceAnswer Answer { get; set; } = new(201, Encoding.UTF8.GetBytes(Known));
+        public ServiceResponse Answer { get; set; } = new(201, Encoding.UTF8.GetBytes(Known));
 
-        public Task<ServiceAnswer> CallAsync(ServiceRequest request, CancellationToken cancellation)
+        public Task<ServiceResponse> CallAsync(ServiceRequest request, CancellationToken cancellation)
         {
             Asked.Add(request);
             return Task.FromResult(Answer);
@@ -26,6 +27,7 @@ public sealed class TokenUsersTests
     }
 
     private readonly ApiServer _server = new();
+    private readonly KubernetesFrontProxy _proxy = new();
     private readonly FakeTimeProvider _time = new();
 
     private TokenUsers Users => field ??= new TokenUsers(_server, _time);
@@ -33,7 +35,7 @@ public sealed class TokenUsersTests
     [Fact]
     public async Task A_known_token_is_its_user_with_groups()
     {
-        var user = await Users.FindAsync("kube", "s3cret\"", default);
+        var user = await Users.FindAsync(_proxy, "kube", "s3cret\"", default);
         Assert.Equal("dev", user!.Name);
         Assert.Equal(["devs", "system:authenticated"], user.Groups.ToArray());
         var asked = Assert.Single(_server.Asked);
@@ -47,36 +49,39 @@ public sealed class TokenUsersTests
     public async Task All_that_the_review_tells_goes_along()
     {
         _server.Answer = new(201, """{"status":{"authenticated":true,"user":{"username":"dev","uid":"u-1","extra":{"example.org/scopes":["read","list"]}}}}"""u8.ToArray());
-        var user = await Users.FindAsync("kube", "a", default);
+        var user = await Users.FindAsync(_proxy, "kube", "a", default);
+        var headers = new FieldLines();
+        _proxy.AddUser(headers, user!);
+        _proxy.AddAttributes(headers, user!);
         Assert.Equal(
             "X-Remote-User: dev\r\nX-Remote-Uid: u-1\r\nX-Remote-Extra-example.org%2Fscopes: read\r\nX-Remote-Extra-example.org%2Fscopes: list\r\n",
-            Encoding.ASCII.GetString(UserFields.Add(new FieldLines(), user!).Written));
+            Encoding.ASCII.GetString(headers.Written));
     }
 
     [Fact]
     public async Task Answers_are_believed_for_their_time_and_per_token_and_service()
     {
-        await Users.FindAsync("kube", "a", default);
-        await Users.FindAsync("kube", "a", default);
+        await Users.FindAsync(_proxy, "kube", "a", default);
+        await Users.FindAsync(_proxy, "kube", "a", default);
         Assert.Single(_server.Asked);
-        await Users.FindAsync("kube", "b", default);
-        await Users.FindAsync("other", "a", default);
+        await Users.FindAsync(_proxy, "kube", "b", default);
+        await Users.FindAsync(_proxy, "other", "a", default);
         Assert.Equal(3, _server.Asked.Count);
 
-        _time.Advance(TimeSpan.FromMilliseconds(Bounds.TokenReviewTtlMs));
+        _time.Advance(TimeSpan.FromMilliseconds(Bounds.TokenUserTtlMs));
         _server.Answer = new(201, """{"status":{"authenticated":false}}"""u8.ToArray());
-        Assert.Null(await Users.FindAsync("kube", "a", default));
+        Assert.Null(await Users.FindAsync(_proxy, "kube", "a", default));
         Assert.Equal(4, _server.Asked.Count);
     }
 
     [Fact]
     public async Task What_is_remembered_is_bounded()
     {
-        for (var i = 0; i <= Bounds.TokenReviewCountMax; i++) await Users.FindAsync("kube", $"t{i}", default);
-        await Users.FindAsync("kube", $"t{Bounds.TokenReviewCountMax}", default);
-        Assert.Equal(Bounds.TokenReviewCountMax + 1, _server.Asked.Count);
-        await Users.FindAsync("kube", "t0", default);
-        Assert.Equal(Bounds.TokenReviewCountMax + 2, _server.Asked.Count);
+        for (var i = 0; i <= Bounds.TokenUserCountMax; i++) await Users.FindAsync(_proxy, "kube", $"t{i}", default);
+        await Users.FindAsync(_proxy, "kube", $"t{Bounds.TokenUserCountMax}", default);
+        Assert.Equal(Bounds.TokenUserCountMax + 1, _server.Asked.Count);
+        await Users.FindAsync(_proxy, "kube", "t0", default);
+        Assert.Equal(Bounds.TokenUserCountMax + 2, _server.Asked.Count);
     }
 
     [Theory]
@@ -90,7 +95,7 @@ public sealed class TokenUsersTests
     public async Task An_answer_that_cannot_be_believed_is_an_error(int status, string body, string reason)
     {
         _server.Answer = new(status, Encoding.UTF8.GetBytes(body));
-        var e = await Assert.ThrowsAnyAsync<IOException>(async () => await Users.FindAsync("kube", "a", default));
+        var e = await Assert.ThrowsAnyAsync<IOException>(async () => await Users.FindAsync(_proxy, "kube", "a", default));
         Assert.Contains(reason, e.Message, StringComparison.Ordinal);
     }
 }

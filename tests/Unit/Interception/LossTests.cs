@@ -200,8 +200,8 @@ public sealed class LossTests
         var service = await rig.AcceptAsync();
         await service.ReadHeadAsync();
         var answering = client.ReadHeadAsync();
-        var passed = await rig.PassTimeAsync(service.ReadUntilLostAsync(), 2 * Bounds.AnswerTimeMaxMs);
-        Assert.InRange(passed, Bounds.AnswerTimeMaxMs, 2 * Bounds.AnswerTimeMaxMs);
+        var passed = await rig.PassTimeAsync(service.ReadUntilLostAsync(), 2 * Bounds.ResponseTimeMaxMs);
+        Assert.InRange(passed, Bounds.ResponseTimeMaxMs, 2 * Bounds.ResponseTimeMaxMs);
         Assert.StartsWith("HTTP/1.1 504 ", await answering, StringComparison.Ordinal);
     }
 
@@ -232,7 +232,7 @@ public sealed class LossTests
         await service.SendAsync("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n");
         await client.ReadHeadAsync();
         await client.ExpectAsync("1\r\na\r\n");
-        await rig.PassAsync(2 * Bounds.AnswerTimeMaxMs);
+        await rig.PassAsync(2 * Bounds.ResponseTimeMaxMs);
         await service.SendAsync("1\r\nb\r\n");
         await client.ExpectAsync("1\r\nb\r\n");
     }

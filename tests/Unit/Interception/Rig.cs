@@ -1,12 +1,12 @@
 using System.Collections.Concurrent;
 using System.Collections.Frozen;
 using System.Collections.Immutable;
+using Cheops.Agent.Applications;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
-using Cheops.Agent.Profiles;
 using Cheops.Agent.Transport;
 using Cheops.Agent.Workflows;
 using Cheops.Proto;
@@ -38,7 +38,7 @@ internal sealed class Rig : IRequestLog, IMesh, IServiceClient, IAsyncDisposable
         _capacity = capacity;
         _deadlines = new Deadlines(Time);
         Pool = new UpstreamPool(Dial, _deadlines, Time);
-        var profiles = ProfileSet.Combine([], out _);
+        var profiles = ProfileLoader.Combine([], out _);
         var services = new Dictionary<string, LocalService> { [Service] = new(Service, profiles.For(Service), Pool) { TakesPathScopes = takesPathScopes } }.ToFrozenDictionary();
         handler ??= RequestComposition.Compose(new RequestParts
         {
@@ -181,7 +181,8 @@ internal sealed class Rig : IRequestLog, IMesh, IServiceClient, IAsyncDisposable
 
     Channel IMesh.OpenStream(string site, StreamOpening opening) => throw new NotSupportedException();
 
-    Task<ServiceAnswer> IServiceClient.CallAsync(ServiceRequest request, CancellationToken cancellation) => throw new NotSupportedException();
+    Task<ServiceResponse> IServiceClient.CallAsync(ServiceRequest request, CancellationToken cancellation) =>
+        throw new NotSupportedException();
 
     public async ValueTask DisposeAsync()
     {

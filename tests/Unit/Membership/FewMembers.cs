@@ -2,11 +2,11 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using System.Net;
-using Cheops.Agent.Hosting;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Membership;
 using Cheops.Agent.Membership.State;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Support;
 using Cheops.Agent.Transport;
 using Cheops.Proto.Operations;
 using Microsoft.Extensions.Time.Testing;
@@ -177,7 +177,7 @@ internal sealed class FewMembers : IAsyncDisposable
         }
 
         /// <summary>Tells another member of a site.</summary>
-        public Task<KeptAnswer> TellAsync(string other, SiteEntry news) =>
+        public Task<BufferedResponse> TellAsync(string other, SiteEntry news) =>
             _parts.CallAsync(other, MemberCalls.NewsPath, new Telling { Digest = 0, News = Catalog.Empty.With(news) }.Write(0));
 
         public ImmutableArray<SiteStatus> Sites =>

@@ -60,5 +60,5 @@ public sealed class JoinLineTests
     public void No_text_is_too_strange_for_it() => Gen.OneOf(Gen.String, Gen.String.Select(text => JoinLine.Prefix + text)).Sample(text => Assert.NotNull(Read(text, out _)));
 
     [Fact]
-    public void It_is_for_one_name() => Assert.Contains("is for Site2, and this site is called Site3", Joining.Mistake("Site3", Line), StringComparison.Ordinal);
+    public void It_is_for_one_name() => Assert.Contains("is for Site2, and this site is called Site3", Line.MistakeFor("Site3"), StringComparison.Ordinal);
 }

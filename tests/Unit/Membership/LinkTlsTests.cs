@@ -43,8 +43,8 @@ public sealed class LinkTlsTests : IDisposable
     private static async Task<string> SayAsync(MeshTls calling, MeshTls answering)
     {
         var (near, far) = MemoryTransport.TransportPair();
-        var answer = LinkTls.SecureAsync(far, () => new(LinkIdentity.Of(answering, NameOf(Caller))), calls: false, default).AsTask();
-        using var caller = await LinkTls.SecureAsync(near, () => new(LinkIdentity.Of(calling, NameOf(Called))), calls: true, default);
+        var answer = LinkTls.SecureAsync(far, () => new(LinkTls.IdentityOf(answering, NameOf(Caller))), calls: false, default).AsTask();
+        using var caller = await LinkTls.SecureAsync(near, () => new(LinkTls.IdentityOf(calling, NameOf(Called))), calls: true, default);
         using var called = await answer;
         await called.SendAsync("hello"u8.ToArray());
         var heard = new byte[5];
@@ -67,7 +67,7 @@ public sealed class LinkTlsTests : IDisposable
     public async Task Without_a_certificate_nothing_is_said()
     {
         var (near, far) = MemoryTransport.TransportPair();
-        await Assert.ThrowsAsync<IOException>(() => LinkTls.SecureAsync(near, () => new(LinkIdentity.Of(null, "")), calls: true, default).AsTask());
+        await Assert.ThrowsAsync<IOException>(() => LinkTls.SecureAsync(near, () => new(LinkTls.IdentityOf(null, "")), calls: true, default).AsTask());
         await Assert.ThrowsAsync<IOException>(() => far.ReceiveAsync(new byte[1]).AsTask());
     }
 }

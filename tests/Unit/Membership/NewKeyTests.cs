@@ -21,13 +21,13 @@ public sealed class NewKeyTests
         await sites["Site1"].StartAsync();
         foreach (var wrong in new[] { Known.Entry(0, "Site2"), Successor(three, "Site2"), Successor(two, "Site2", signedAuthority: 1), Successor(two, "Site3") })
         {
-            Assert.Null(sites["Site1"].AnswerSuccession("Site2", wrong.Written));
-            Assert.Null(sites["Site1"].AnswerSucceeded("Site2", wrong.Written));
+            Assert.Null(sites["Site1"].Renewal.HandleSuccession("Site2", wrong.Written));
+            Assert.Null(sites["Site1"].Renewal.HandleSucceeded("Site2", wrong.Written));
             Assert.Empty(one.Learn(Catalog.Empty.With(wrong)).Catalog.Removed);
         }
 
         var right = Successor(two, "Site2");
-        Assert.NotNull(sites["Site1"].AnswerSuccession("Site2", right.Written));
+        Assert.NotNull(sites["Site1"].Renewal.HandleSuccession("Site2", right.Written));
         var known = three.Learn(Catalog.Empty.With(right)).Catalog;
         Assert.Equal(two.Own.Key, Assert.Single(known.Removed).Key);
         Assert.Equal(right.Key, Assert.Single(known.Called("Site2")).Key);

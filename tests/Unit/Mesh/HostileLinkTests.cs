@@ -1,4 +1,5 @@
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Mesh.Node;
 using Cheops.Agent.Mesh.Protocol;
 using Cheops.Proto;
 using Cheops.Proto.Links;

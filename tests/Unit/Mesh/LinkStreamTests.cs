@@ -1,5 +1,6 @@
 using System.Globalization;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Mesh.Node;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
 using CsCheck;

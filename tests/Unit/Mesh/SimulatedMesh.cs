@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Collections.Immutable;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Mesh.Node;
 using Cheops.Agent.Mesh.Relaying;
 using Cheops.Agent.Transport;
 

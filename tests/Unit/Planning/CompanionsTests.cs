@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Cheops.Agent.Hosting;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;

@@ -1,4 +1,5 @@
 using System.Text;
+using Cheops.Agent.Hosting;
 using Cheops.Agent.Profiles;
 
 namespace Cheops.Tests.Unit.Profiles;
@@ -6,12 +7,16 @@ namespace Cheops.Tests.Unit.Profiles;
 public class BuiltInProfileTests
 {
     [Fact]
-    public void Are_correct_and_at_most_a_hundred_lines()
+    public void Are_correct_and_laid_out_in_short_lines()
     {
+        Assert.Equal(["kubernetes", "openstack", "rest"], BuiltInProfiles.Names.ToArray());
         foreach (var name in BuiltInProfiles.Names)
         {
             Assert.Equal(name, BuiltInProfiles.Find(name)?.Name);
-            Assert.InRange(Encoding.UTF8.GetString(BuiltInProfiles.Json(name).Span).Split('\n').Length, 1, 101);
+
+            // JSON cannot break a string, so a line with only one member may be longer.
+            var lines = Encoding.UTF8.GetString(BuiltInProfiles.Json(name).Span).Split('\n');
+            Assert.DoesNotContain(lines, line => line.Length > 140 && line.Count(c => c == '"') > 4);
         }
 
         Assert.Null(BuiltInProfiles.Find("helm"));
@@ -82,13 +87,13 @@ public class BuiltInProfileTests
     public void A_service_in_two_profiles_is_a_mistake()
     {
         var twice = ProfileReaderTests.Read("""{"profile": "mine", "services": {"glance": {}}}""");
-        ProfileSet.Combine([BuiltInProfiles.Find("openstack")!, twice], out var mistakes);
+        ProfileLoader.Combine([BuiltInProfiles.Find("openstack")!, twice], out var mistakes);
         Assert.Equal("the profiles 'openstack' and 'mine' both describe the service 'glance'", mistakes.Single());
     }
 
     private static ProfileSet Known()
     {
-        var set = ProfileSet.Combine([BuiltInProfiles.Find("openstack")!, BuiltInProfiles.Find("kubernetes")!], out var mistakes);
+        var set = ProfileLoader.Combine([BuiltInProfiles.Find("openstack")!, BuiltInProfiles.Find("kubernetes")!], out var mistakes);
         Assert.Empty(mistakes);
         return set;
     }

@@ -1,4 +1,5 @@
 using System.Text;
+using Cheops.Agent.Hosting;
 using Cheops.Agent.Profiles;
 
 namespace Cheops.Tests.Unit.Profiles;
@@ -41,7 +42,7 @@ public sealed class OperationRulesTests
     [InlineData("kube", "PUT", "/version", "", null, false)]
     public void Says_what_a_request_does(string service, string method, string path, string contentType, string? kind, bool idempotent)
     {
-        var profiles = ProfileSet.Combine([BuiltInProfiles.Find("openstack")!, BuiltInProfiles.Find("kubernetes")!], out _);
+        var profiles = ProfileLoader.Combine([BuiltInProfiles.Find("openstack")!, BuiltInProfiles.Find("kubernetes")!], out _);
         var match = profiles.For(service).Paths.Match(Encoding.ASCII.GetBytes(path));
         var operation = OperationRules.Of(match, Encoding.ASCII.GetBytes(method), Encoding.ASCII.GetBytes(contentType), out _);
         Assert.Equal(kind is null ? null : new RequestOperation(kind, idempotent), operation);
@@ -60,7 +61,8 @@ public sealed class OperationRulesTests
     [InlineData("neutron", "POST", "/v2.0/routers", "routers belong to their site")]
     public void Says_why_a_request_is_neither_replicated_nor_carried_out_at_one_site(string service, string method, string path, string? why)
     {
-        var match = ProfileSet.Combine([BuiltInProfiles.Find("openstack")!, BuiltInProfiles.Find("kubernetes")!], out _).For(service).Paths.Match(Encoding.ASCII.GetBytes(path));
+        var match = ProfileLoader.Combine([BuiltInProfiles.Find("openstack")!, BuiltInProfiles.Find("kubernetes")!], out _).For(service)
+            .Paths.Match(Encoding.ASCII.GetBytes(path));
         Assert.Null(OperationRules.Of(match, Encoding.ASCII.GetBytes(method), default, out var refusal));
         if (why is null) Assert.Null(refusal);
         else Assert.Contains(why, refusal, StringComparison.Ordinal);
@@ -82,7 +84,7 @@ public sealed class OperationRulesTests
     [InlineData("shop", "GET", "/v1/items/web", false)]
     public void Says_whether_a_request_is_of_one_resource_that_other_sites_may_have(string service, string method, string path, bool isOfOne)
     {
-        var profiles = ProfileSet.Combine([BuiltInProfiles.Find("openstack")!, BuiltInProfiles.Find("kubernetes")!], out _);
+        var profiles = ProfileLoader.Combine([BuiltInProfiles.Find("openstack")!, BuiltInProfiles.Find("kubernetes")!], out _);
         Assert.Equal(isOfOne, OperationRules.IsOfOneResource(profiles.For(service).Paths.Match(Encoding.ASCII.GetBytes(path)), Encoding.ASCII.GetBytes(method)));
     }
 }

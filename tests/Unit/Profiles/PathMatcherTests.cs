@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.RegularExpressions;
+using Cheops.Agent.Hosting;
 using Cheops.Agent.Profiles;
 using CsCheck;
 

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using Cheops.Agent.Hosting;
 using Cheops.Agent.Profiles;
 using CsCheck;
 
@@ -32,7 +33,8 @@ public sealed class ProfileInferenceTests
     [Fact]
     public void Collections_ids_actions_and_site_specific_fields_are_told_from_the_paths_and_schemas()
     {
-        var resources = Resources(ProfileInference.Infer(Encoding.UTF8.GetBytes(Shop), "my-shop", "shop", out _));
+        var resources = Resources(
+            ProfileInference.Infer(KnownApplications.Catalog, Encoding.UTF8.GetBytes(Shop), "my-shop", "shop", out _));
         Assert.Equal(["archive-orders", "items", "lines", "orders"], resources.EnumerateObject().Select(one => one.Name).Order(StringComparer.Ordinal));
         var byPath = resources.EnumerateObject().ToDictionary(one => one.Value.GetProperty("collection").GetString()!, one => one.Value);
         var orders = byPath["/api/v1/orders"];
@@ -72,7 +74,7 @@ public sealed class ProfileInferenceTests
                     '*/*':
                       schema: { properties: { id: {}, created: { readOnly: true }, "no": {} } }
             """;
-        var json = ProfileInference.Infer(Encoding.UTF8.GetBytes(yaml), "shop", "shop", out var leftOut);
+        var json = ProfileInference.Infer(KnownApplications.Catalog, Encoding.UTF8.GetBytes(yaml), "shop", "shop", out var leftOut);
         Assert.Equal("/health", Assert.Single(leftOut));
         var resources = Resources(json);
         foreach (var name in (string[])["orders", "returns"])
@@ -86,7 +88,8 @@ public sealed class ProfileInferenceTests
     public void Aliases_of_aliases_have_a_bound()
     {
         var yaml = "a0: &a0 [xxxxxxxxxxxxxxxx]\n" + string.Concat(Enumerable.Range(1, 12).Select(i => $"a{i}: &a{i} [{string.Join(',', Enumerable.Repeat($"*a{i - 1}", 10))}]\n"));
-        Assert.Contains("too large", Assert.Throws<FormatException>(() => ProfileInference.Infer(Encoding.UTF8.GetBytes(yaml), "x", "shop", out _)).Message, StringComparison.Ordinal);
+        Assert.Contains("too large", Assert.Throws<FormatException>(() => ProfileInference.Infer(
+            KnownApplications.Catalog, Encoding.UTF8.GetBytes(yaml), "x", "shop", out _)).Message, StringComparison.Ordinal);
     }
 
     private static string Compact(JsonElement element) => JsonSerializer.Serialize(element);
@@ -94,8 +97,8 @@ public sealed class ProfileInferenceTests
     [Fact]
     public void What_is_inferred_is_a_profile()
     {
-        var json = ProfileInference.Infer(Encoding.UTF8.GetBytes(Shop), "my-shop", "shop", out _);
-        Assert.True(ProfileReader.TryRead(Encoding.UTF8.GetBytes(json), out var profile, out _));
+        var json = ProfileInference.Infer(KnownApplications.Catalog, Encoding.UTF8.GetBytes(Shop), "my-shop", "shop", out _);
+        Assert.True(ProfileLoader.TryRead(Encoding.UTF8.GetBytes(json), out var profile, out _));
         Assert.Equal("my-shop", profile.Name);
     }
 
@@ -103,7 +106,8 @@ public sealed class ProfileInferenceTests
     public void Swagger_2_has_its_base_path()
     {
         const string swagger = """{"swagger":"2.0","basePath":"/v2","paths":{"/pets":{"post":{"responses":{"200":{"schema":{"properties":{"pet":{},"uuid":{}}}}}}},"/pets/{pet}":{"get":{}}}}""";
-        var pets = Resources(ProfileInference.Infer(Encoding.UTF8.GetBytes(swagger), "x", "shop", out _)).GetProperty("pets");
+        var pets = Resources(ProfileInference.Infer(KnownApplications.Catalog, Encoding.UTF8.GetBytes(swagger), "x", "shop", out _))
+            .GetProperty("pets");
         Assert.Equal("/v2/pets", pets.GetProperty("collection").GetString());
         Assert.False(pets.TryGetProperty("id", out _));
     }
@@ -119,7 +123,8 @@ public sealed class ProfileInferenceTests
     [InlineData("""{"paths":{}}""", "no collection")]
     [InlineData("""{"paths":{"/a":{"get":{}},"/{x}":{"get":{}}}}""", "no collection")]
     public void What_is_no_description_of_collections_is_refused(string document, string expected) => Assert.Contains(
-        expected, Assert.Throws<FormatException>(() => ProfileInference.Infer(Encoding.UTF8.GetBytes(document), "x", "shop", out _)).Message, StringComparison.Ordinal);
+        expected, Assert.Throws<FormatException>(() => ProfileInference.Infer(
+            KnownApplications.Catalog, Encoding.UTF8.GetBytes(document), "x", "shop", out _)).Message, StringComparison.Ordinal);
 
     [Fact]
     public void Any_damage_gives_a_correct_profile_or_a_reason()
@@ -132,7 +137,8 @@ public sealed class ProfileInferenceTests
                 text = string.Concat(text.AsSpan(0, Math.Min(at, text.Length)), inserted, text.AsSpan(Math.Min(text.Length, at + removed)));
             try
             {
-                return ProfileReader.TryRead(Encoding.UTF8.GetBytes(ProfileInference.Infer(Encoding.UTF8.GetBytes(text), "my-shop", "shop", out _)), out _, out _);
+                return ProfileLoader.TryRead(Encoding.UTF8.GetBytes(ProfileInference.Infer(
+                    KnownApplications.Catalog, Encoding.UTF8.GetBytes(text), "my-shop", "shop", out _)), out _, out _);
             }
             catch (FormatException)
             {

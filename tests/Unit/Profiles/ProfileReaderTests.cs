@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using System.Text;
+using Cheops.Agent.Hosting;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Translation.Json;
 using Cheops.Proto;
 using CsCheck;
 
@@ -163,7 +165,8 @@ public class ProfileReaderTests
     [Fact]
     public void Bytes_that_are_not_UTF8_are_a_mistake()
     {
-        Assert.False(ProfileReader.TryRead(Encoding.Latin1.GetBytes("{\"profile\": \"p\",\n\"services\": {\"é\": {}}}"), out _, out var mistakes));
+        Assert.False(
+            ProfileLoader.TryRead(Encoding.Latin1.GetBytes("{\"profile\": \"p\",\n\"services\": {\"é\": {}}}"), out _, out var mistakes));
         Assert.Equal("$: line 2 is not UTF-8; save the file as UTF-8", mistakes.Single().ToString());
     }
 
@@ -175,21 +178,22 @@ public class ProfileReaderTests
     {
         const string text = "// the shop\r\n{\"profile\": \"shöp-\", /* all */ \"services\": {\"shop\": {},},}";
         var how = Encoding.GetEncoding(encoding);
-        Assert.False(ProfileReader.TryRead((byte[])[.. how.GetPreamble(), .. how.GetBytes(text)], out _, out var mistakes));
+        Assert.False(ProfileLoader.TryRead((byte[])[.. how.GetPreamble(), .. how.GetBytes(text)], out _, out var mistakes));
         Assert.Contains("'shöp-' is not a name", Assert.Single(mistakes).Message, StringComparison.Ordinal);
-        Assert.True(ProfileReader.TryRead((byte[])[.. how.GetPreamble(), .. how.GetBytes(text.Replace('ö', 'o'))], out var profile, out _));
+        Assert.True(ProfileLoader.TryRead((byte[])[.. how.GetPreamble(), .. how.GetBytes(text.Replace('ö', 'o'))], out var profile, out _));
         Assert.Equal("shop-", profile.Name);
     }
 
     [Fact]
     public void Tells_all_mistakes_at_once_and_at_most_so_many()
     {
-        Assert.False(ProfileReader.TryRead("""{"profil": "p", "services": {"s": {"ambiguous": "x", "resources": {"r": {}}}}}"""u8.ToArray(), out _, out var mistakes));
+        Assert.False(ProfileLoader.TryRead(
+            """{"profil": "p", "services": {"s": {"ambiguous": "x", "resources": {"r": {}}}}}"""u8.ToArray(), out _, out var mistakes));
         Assert.Equal(["$", "$.profil", "$.services.s.ambiguous", "$.services.s.resources.r"], mistakes.Select(mistake => mistake.Path).Order(StringComparer.Ordinal));
         var many = $$"""{"profile": "p", "services": { {{string.Join(',', Enumerable.Range(0, 500).Select(i => $"\"-{i}\": {{}}"))}} } }""";
-        Assert.False(ProfileReader.TryRead(Encoding.UTF8.GetBytes(many), out _, out mistakes));
+        Assert.False(ProfileLoader.TryRead(Encoding.UTF8.GetBytes(many), out _, out mistakes));
         Assert.Equal(Bounds.ProfileMistakeCountMax, mistakes.Length);
-        Assert.False(ProfileReader.TryRead(new byte[Bounds.ProfileSizeMax + 1], out _, out mistakes));
+        Assert.False(ProfileLoader.TryRead(new byte[Bounds.ProfileSizeMax + 1], out _, out mistakes));
         Assert.Contains("at most", mistakes.Single().Message, StringComparison.Ordinal);
     }
 
@@ -202,20 +206,20 @@ public class ProfileReaderTests
         {
             at %= document.Length;
             var text = string.Concat(document.AsSpan(0, at), inserted, document.AsSpan(Math.Min(document.Length, at + removed)));
-            var read = ProfileReader.TryRead(Encoding.UTF8.GetBytes(text), out var profile, out var mistakes);
+            var read = ProfileLoader.TryRead(Encoding.UTF8.GetBytes(text), out var profile, out var mistakes);
             return read == (profile is not null) && read == mistakes.IsEmpty && mistakes.All(mistake => mistake.Path.StartsWith('$'));
         });
     }
 
     internal static Profile Read(string json)
     {
-        Assert.True(ProfileReader.TryRead(Encoding.UTF8.GetBytes(json), out var profile, out var mistakes), string.Join("\n", mistakes));
+        Assert.True(ProfileLoader.TryRead(Encoding.UTF8.GetBytes(json), out var profile, out var mistakes), string.Join("\n", mistakes));
         return profile;
     }
 
     private static void AssertMistake(string json, string path, string message)
     {
-        Assert.False(ProfileReader.TryRead(Encoding.UTF8.GetBytes(json), out _, out ImmutableArray<ProfileMistake> mistakes));
+        Assert.False(ProfileLoader.TryRead(Encoding.UTF8.GetBytes(json), out _, out ImmutableArray<ProfileMistake> mistakes));
         Assert.Contains(mistakes, mistake => mistake.Path == path && mistake.Message.Contains(message, StringComparison.Ordinal));
     }
 }

@@ -1,5 +1,6 @@
 using System.Text;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Translation.Json;
 
 namespace Cheops.Tests.Unit.Profiles;
 

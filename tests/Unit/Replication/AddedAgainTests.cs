@@ -1,5 +1,6 @@
-using Cheops.Agent.Replication;
-using Cheops.Agent.Replication.State;
+using Cheops.Agent.Replication.Consensus.Groups;
+using Cheops.Agent.Replication.Consensus.State;
+using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Operations;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
@@ -57,7 +58,7 @@ public sealed class AddedAgainTests : IAsyncLifetime
         await TellAsync("Site4", ("add", "Site2"));
 
         // What it was to delete is still there.
-        await _sites.Sites.UntilAsync("the copy was tried", () => Copies("Site2", SiteStep.Failed, (_, one) => one.AnswerAt("Site2")!.Status).SequenceEqual([409]));
+        await _sites.Sites.UntilAsync("the copy was tried", () => Copies("Site2", SiteStep.Failed, (_, one) => one.ResultAt("Site2")!.Status).SequenceEqual([409]));
         Assert.Equal(["web"], _sites["Site2"].All.Keys);
     }
 
@@ -68,5 +69,5 @@ public sealed class AddedAgainTests : IAsyncLifetime
     }
 
     private T[] Copies<T>(string site, SiteStep step, Func<GroupRunner, OperationState, T> look) => [.. _sites.Sites[site].Replication!.Groups.SelectMany(
-        runner => runner.Look(state => state.Open.Where(one => one.Kind == OperationKind.Create && one.StepAt(site) == step).Select(one => look(runner, one)).ToArray()))];
+        runner => runner.Read(state => state.Open.Where(one => one.Kind == OperationKind.Create && one.StepAt(site) == step).Select(one => look(runner, one)).ToArray()))];
 }

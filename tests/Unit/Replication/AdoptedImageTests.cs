@@ -2,9 +2,9 @@ using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Api;
+using Cheops.Agent.Hosting;
 using Cheops.Agent.Identity;
-using Cheops.Agent.Profiles;
-using Cheops.Agent.Replication;
+using Cheops.Agent.Replication.Admin;
 using Cheops.Store.Bodies;
 using Cheops.Tests.Unit.Collaboration;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
@@ -28,7 +28,7 @@ public sealed class AdoptedImageTests : IAsyncLifetime
 
     public AdoptedImageTests()
     {
-        Assert.True(ProfileReader.TryRead(Encoding.UTF8.GetBytes(Profile), out var profile, out _));
+        Assert.True(ProfileLoader.TryRead(Encoding.UTF8.GetBytes(Profile), out var profile, out _));
         _sites = new SimulatedSites(profile!, new MemoryBodyStore(), "Site1", "Site2");
     }
 
@@ -74,7 +74,7 @@ public sealed class AdoptedImageTests : IAsyncLifetime
         Put("Site1", First, "h1");
         Put("Site2", Second, hash);
         if (hasAnother) Put("Site2", Third, "h1");
-        var api = new ReplicationApi("Site1", _sites["Site1"].Replication!, _sites.Time);
+        var api = _sites["Site1"].Replication!.Api;
         var path = $"{ReplicationPaths.Replicants}/{Uri.EscapeDataString($"/v2/images/{First}")}/sites";
         var answer = await _sites.WithTimeAsync(api.AnswerAsync(new ApiRequest(HttpMethod.Post, path, ImmutableDictionary<string, string>.Empty.Add("add", "Site2"), MayChange: true)).AsTask());
         Assert.True(answer.Status == 200, Encoding.UTF8.GetString(answer.Body.Span));
@@ -87,5 +87,5 @@ public sealed class AdoptedImageTests : IAsyncLifetime
         Assert.Equal(after.Length == 1 ? [] : after[1..], _images["Site2"].Keys.Order(StringComparer.Ordinal));
     }
 
-    private Task QuietAsync() => _sites.UntilAsync("nothing is open", () => _images.Keys.All(site => _sites[site].Replication!.Groups.All(runner => runner.Look(state => state.OpenCount == 0))));
+    private Task QuietAsync() => _sites.UntilAsync("nothing is open", () => _images.Keys.All(site => _sites[site].Replication!.Groups.All(runner => runner.Read(state => state.OpenCount == 0))));
 }

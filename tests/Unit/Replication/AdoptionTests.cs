@@ -89,7 +89,7 @@ public sealed class AdoptionTests : TwoClusters
         var (status, told) = await TellAsync("sites", ("add", "Site2"));
         Assert.True(status == 200, told);
         Assert.Contains($"Site2 may lack what was changed a moment ago: 'cheops replicants repair {Web}' at Site1 brings it there", JsonNode.Parse(told)!["problem"]?.ToString(), StringComparison.Ordinal);
-        await Sites.UntilAsync("nothing is under way", () => Clusters.Keys.All(site => Sites[site].Replication!.Groups.All(runner => runner.Look(state => state.Open.All(one => !one.Sites.Any(one.IsOpenAt))))));
+        await Sites.UntilAsync("nothing is under way", () => Clusters.Keys.All(site => Sites[site].Replication!.Groups.All(runner => runner.Read(state => state.Open.All(one => !one.Sites.Any(one.IsOpenAt))))));
         Assert.Equal(("meanwhile", "one"), Seen);
 
         here.TakesNoChange = Clusters["Site2"].TakesNoChange = false;
@@ -148,7 +148,7 @@ public sealed class AdoptionTests : TwoClusters
         Assert.Equal("201", await StatusAsync("Site1", "POST", Maps, Both + Json, body));
         await QuietAsync();
         Assert.Equal((1, 0), (Clusters["Site1"].Changes, Clusters["Site2"].Changes));
-        Assert.DoesNotContain(Sites["Site1"].Replication!.Groups, runner => runner.Look(state => state.OpenCount > 0));
+        Assert.DoesNotContain(Sites["Site1"].Replication!.Groups, runner => runner.Read(state => state.OpenCount > 0));
     }
 
     [Fact]
@@ -188,7 +188,7 @@ public sealed class AdoptionTests : TwoClusters
         await IsReplicatedAsync();
     }
 
-    private Task RefusedAsync() => Sites.UntilAsync("it is refused", () => Sites["Site1"].Replication!.Groups.Any(runner => runner.Look(state => state.Open.Any(one => one.IsDiverged))));
+    private Task RefusedAsync() => Sites.UntilAsync("it is refused", () => Sites["Site1"].Replication!.Groups.Any(runner => runner.Read(state => state.Open.Any(one => one.IsDiverged))));
 
     [Fact]
     public async Task Commands_that_read_from_slow_services_wait_for_them()

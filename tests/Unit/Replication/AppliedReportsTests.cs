@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Cheops.Agent.Replication;
+using Cheops.Agent.Replication.Consensus.Groups;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 

@@ -1,8 +1,9 @@
 using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Interception;
-using Cheops.Agent.Replication;
-using Cheops.Agent.Replication.State;
+using Cheops.Agent.Replication.Consensus.State;
+using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Instance;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
@@ -23,12 +24,12 @@ public sealed class AtRestTests : IDisposable
 
     public void Dispose() => _bench.Dispose();
 
-    private static ExecutionTask Create(bool mayBeExecuted = false) => ExecutionBench.TaskOf(
+    private static ExecutionJob Create(bool mayBeExecuted = false) => ExecutionBench.TaskOf(
         new Operation
         {
             Id = new OperationId(1),
             Kind = OperationKind.Create,
-            Repetition = Repetition.Lookup,
+            RetrySafety = RetrySafety.VerifyByLookup,
             Origin = "Site2",
             Replicant = new ReplicantKey("shop", "/v1/machines", "1099511627777"),
             Resource = "machines",
@@ -36,7 +37,7 @@ public sealed class AtRestTests : IDisposable
             Target = "/v1/machines",
             HasBody = true,
             Body = """{"name":"a"}"""u8.ToArray(),
-            Fields = "Content-Type: application/json\r\n"u8.ToArray(),
+            Headers = "Content-Type: application/json\r\n"u8.ToArray(),
         },
         decides: false, mayBeExecuted);
 
@@ -44,26 +45,26 @@ public sealed class AtRestTests : IDisposable
     public async Task Has_carried_it_out_when_the_service_is_done()
     {
         var (task, waits) = (Create(), "");
-        task = task with { Waits = why => waits = why };
+        _bench.OnWaiting = why => waits = why;
         var course = _bench.Begin(task);
-        Assert.Null((await _bench.Execution.TryAsync(task, course, CancellationToken.None)).Verdict);
+        Assert.Null((await _bench.TryAsync(task, course)).Outcome);
         Assert.Contains("MAKING", waits, StringComparison.Ordinal);
-        Assert.Null((await _bench.Execution.TryAsync(task, course, CancellationToken.None)).Verdict);
+        Assert.Null((await _bench.TryAsync(task, course)).Outcome);
         _shop.Status = "READY";
-        var done = (await _bench.Execution.TryAsync(task, course, CancellationToken.None)).Verdict!;
-        Assert.Equal((VerdictKind.Done, "1003", 1), (done.Kind, done.Result.LocalId, _shop.Made));
+        var done = (await _bench.TryAsync(task, course)).Outcome!;
+        Assert.Equal((OutcomeKind.Done, "1003", 1), (done.Kind, done.Result.LocalId, _shop.Made));
     }
 
     [Fact]
     public async Task Knows_what_was_accepted_before_the_agent_ended()
     {
-        await _bench.Execution.TryAsync(Create(), _bench.Begin(Create()), CancellationToken.None);
+        await _bench.TryAsync(Create(), _bench.Begin(Create()));
         var again = Create(mayBeExecuted: true);
         var course = _bench.Begin(again);
-        Assert.Null((await _bench.Execution.TryAsync(again, course, CancellationToken.None)).Verdict);
+        Assert.Null((await _bench.TryAsync(again, course)).Outcome);
         _shop.Status = "READY";
-        var done = (await _bench.Execution.TryAsync(again, course, CancellationToken.None)).Verdict!;
-        Assert.Equal((VerdictKind.Done, "1003", 1), (done.Kind, done.Result.LocalId, _shop.Made));
+        var done = (await _bench.TryAsync(again, course)).Outcome!;
+        Assert.Equal((OutcomeKind.Done, "1003", 1), (done.Kind, done.Result.LocalId, _shop.Made));
     }
 
     // Its answer is an error, and what is there is found: that does not say that the service is done with it.
@@ -73,17 +74,18 @@ public sealed class AtRestTests : IDisposable
         _shop.FailsAfterMaking = true;
         var task = Create();
         var course = _bench.Begin(task);
-        for (var tries = 0; tries < 4; tries++) Assert.Null((await _bench.Execution.TryAsync(task, course, CancellationToken.None)).Verdict);
+        for (var tries = 0; tries < 4; tries++) Assert.Null((await _bench.TryAsync(task, course)).Outcome);
         _shop.Status = "READY";
-        var done = (await _bench.Execution.TryAsync(task, course, CancellationToken.None)).Verdict!;
-        Assert.Equal((VerdictKind.Done, "1003", 1), (done.Kind, done.Result.LocalId, _shop.Made));
+        var done = (await _bench.TryAsync(task, course)).Outcome!;
+        Assert.Equal((OutcomeKind.Done, "1003", 1), (done.Kind, done.Result.LocalId, _shop.Made));
     }
 
     [Fact]
     public async Task Does_not_hold_up_a_deletion()
     {
-        var task = Create() with { IsGivenUp = () => true };
-        Assert.Equal(VerdictKind.Done, (await _bench.CarryOutAsync(task)).Kind);
+        var task = Create();
+        _bench.IsDeletionQueued = true;
+        Assert.Equal(OutcomeKind.Done, (await _bench.CarryOutAsync(task)).Kind);
     }
 
     [Fact]
@@ -91,7 +93,7 @@ public sealed class AtRestTests : IDisposable
     {
         _shop.Status = "BROKEN";
         var failed = await _bench.CarryOutAsync(Create());
-        Assert.Equal((VerdictKind.Refused, "1003", "BROKEN: no room"), (failed.Kind, failed.Result.LocalId, failed.Result.Excerpt));
+        Assert.Equal((OutcomeKind.Refused, "1003", "BROKEN: no room"), (failed.Kind, failed.Result.LocalId, failed.Result.Excerpt));
 
         // The group knows what was made, so that a deletion reaches it.
         var create = Create();
@@ -100,13 +102,13 @@ public sealed class AtRestTests : IDisposable
         state.Apply(1, new ProposedEntry(create.Operation), effects);
         state.Apply(2, new OutcomeEntry(create.Operation.Id, "Site2", Decision.Accepted, "", new ServiceResult(202, "7", "")), effects);
         state.Apply(3, new AppliedEntry(create.Operation.Id, "Site1", failed.SiteResult, failed.Result), effects);
-        var made = Assert.Single(effects.OfType<ReplicaMade>());
+        var made = Assert.Single(effects.OfType<ReplicaCreated>());
         Assert.Equal(("Site1", "1003"), (made.Site, made.LocalId));
 
         _shop.Status = "READY";
-        var known = ExecutionBench.ReplicantOf(create.Operation, "") with { CreatedBy = create.State.Makes, LocalIds = ImmutableSortedDictionary<string, string>.Empty.Add("Site1", "1003") };
+        var known = ExecutionBench.ReplicantOf(create.Operation, "") with { CreatedBy = create.View.Makes, LocalIds = ImmutableSortedDictionary<string, string>.Empty.Add("Site1", "1003") };
         var mended = await _bench.CarryOutAsync(create with { Replicant = known });
-        Assert.Equal((VerdictKind.Done, "1003", 1), (mended.Kind, mended.Result.LocalId, _shop.Made));
+        Assert.Equal((OutcomeKind.Done, "1003", 1), (mended.Kind, mended.Result.LocalId, _shop.Made));
     }
 
     // Cinder says 400.
@@ -116,15 +118,15 @@ public sealed class AtRestTests : IDisposable
     public async Task Asks_again_what_was_refused_while_something_else_was_under_way(int status)
     {
         var create = Create();
-        var stop = create.Operation with { Kind = OperationKind.Update, Repetition = Repetition.Idempotent, Method = "PUT", Target = "/v1/machines/1099511627777", Replicant = create.Operation.Replicant };
+        var stop = create.Operation with { Kind = OperationKind.Update, RetrySafety = RetrySafety.Idempotent, Method = "PUT", Target = "/v1/machines/1099511627777", Replicant = create.Operation.Replicant };
         var task = ExecutionBench.TaskOf(stop, decides: false, mayBeExecuted: false);
         var course = _bench.Begin(task);
         _shop.Refuses = status;
-        Assert.Null((await _bench.Execution.TryAsync(task, course, CancellationToken.None)).Verdict);
+        Assert.Null((await _bench.TryAsync(task, course)).Outcome);
         _bench.Time.Advance(TimeSpan.FromMilliseconds(2 * Bounds.FollowRefusedMs));
-        Assert.Null((await _bench.Execution.TryAsync(task, course, CancellationToken.None)).Verdict);
+        Assert.Null((await _bench.TryAsync(task, course)).Outcome);
         _shop.Status = "READY";
-        Assert.Equal(VerdictKind.Refused, (await _bench.Execution.TryAsync(task, course, CancellationToken.None)).Verdict!.Kind);
+        Assert.Equal(OutcomeKind.Refused, (await _bench.TryAsync(task, course)).Outcome!.Kind);
     }
 
     /// <summary>Makes machines, and takes its time.</summary>
@@ -138,9 +140,9 @@ public sealed class AtRestTests : IDisposable
 
         public bool FailsAfterMaking { get; set; }
 
-        public Task<ServiceReply> ReadAsync(ServiceSend send, Func<ReadOnlyMemory<byte>, ValueTask> take, CancellationToken cancellation) => throw new NotSupportedException();
+        public Task<ServiceReply> ReadAsync(InstanceRequest send, Func<ReadOnlyMemory<byte>, ValueTask> take, CancellationToken cancellation) => throw new NotSupportedException();
 
-        public Task<ServiceReply> SendAsync(ServiceSend send, CancellationToken cancellation)
+        public Task<ServiceReply> SendAsync(InstanceRequest send, CancellationToken cancellation)
         {
             var isList = Encoding.ASCII.GetString(send.Target.Span) == "/v1/machines";
             var (status, body) = (send.Method, isList) switch
@@ -152,7 +154,7 @@ public sealed class AtRestTests : IDisposable
                 _ => (202, """{"id":1003}"""),
             };
             if (send.Method == "POST") Made++;
-            return Task.FromResult(new ServiceReply(ReplyKind.Answered, new KeptAnswer(status, default, Encoding.UTF8.GetBytes(body)), ""));
+            return Task.FromResult(new ServiceReply(ReplyKind.Responded, new BufferedResponse(status, default, Encoding.UTF8.GetBytes(body)), ""));
         }
     }
 }

@@ -1,7 +1,7 @@
 using System.Text;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Interception;
-using Cheops.Agent.Replication;
+using Cheops.Agent.Replication.Instance;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Tests.Unit.Replication;
@@ -36,12 +36,12 @@ public sealed class BelongingTests
             Resource = resource,
             Method = "POST",
             Target = collection,
-            Fields = "Host: cinder\r\n"u8.ToArray(),
+            Headers = "Host: cinder\r\n"u8.ToArray(),
             Body = Encoding.UTF8.GetBytes(body),
         };
         var reply = await bench.Calls.SendAsync(
-            operation, mayRenew: true, caller => Task.FromResult((new ServiceSend("cinder", "POST", Encoding.ASCII.GetBytes(collection), caller.Fields), (IAsyncDisposable?)null)), default);
-        Assert.Equal(201, reply.Answer!.Status);
+            operation, mayFallBack: true, caller => Task.FromResult((new InstanceRequest("cinder", "POST", Encoding.ASCII.GetBytes(collection), caller.Headers), (IAsyncDisposable?)null)), default);
+        Assert.Equal(201, reply.Response!.Status);
         Assert.Equal($"X-Auth-Token: {token}\r\n", service.Taken);
     }
 
@@ -49,13 +49,13 @@ public sealed class BelongingTests
     {
         public string Taken { get; private set; } = "";
 
-        public Task<ServiceReply> SendAsync(ServiceSend send, CancellationToken cancellation)
+        public Task<ServiceReply> SendAsync(InstanceRequest send, CancellationToken cancellation)
         {
-            Taken = Encoding.ASCII.GetString(send.Fields.Span);
-            return Task.FromResult(new ServiceReply(ReplyKind.Answered, new KeptAnswer(Taken.Length == 0 ? 401 : 201, default, default), ""));
+            Taken = Encoding.ASCII.GetString(send.Headers.Span);
+            return Task.FromResult(new ServiceReply(ReplyKind.Responded, new BufferedResponse(Taken.Length == 0 ? 401 : 201, default, default), ""));
         }
 
-        public Task<ServiceReply> ReadAsync(ServiceSend send, Func<ReadOnlyMemory<byte>, ValueTask> take, CancellationToken cancellation) => SendAsync(send, cancellation);
+        public Task<ServiceReply> ReadAsync(InstanceRequest send, Func<ReadOnlyMemory<byte>, ValueTask> take, CancellationToken cancellation) => SendAsync(send, cancellation);
     }
 
     private sealed class Projects : IServiceCredentials

@@ -50,7 +50,7 @@ public sealed class ClientWaitTests : IAsyncLifetime
         var (answer, waitedMs) = await CreateAsync("second");
         Assert.Contains(" 201 ", answer.FirstLine, StringComparison.Ordinal);
         Assert.Equal("Site1=applied; Site2=pending", answer.Field("Cheops-Replicas"));
-        Assert.InRange(waitedMs, Bounds.OthersWaitMaxMs, Bounds.OthersWaitMaxMs + AgreeingMs);
+        Assert.InRange(waitedMs, Bounds.ReplicaWaitMaxMs, Bounds.ReplicaWaitMaxMs + AgreeingMs);
     }
 
     private async Task<(Asked Answer, double WaitedMs)> CreateAsync(string name)

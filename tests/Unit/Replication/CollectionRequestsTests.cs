@@ -53,7 +53,7 @@ public sealed class CollectionRequestsTests : IAsyncLifetime
     private async Task<Asked> AskAsync(string service, string method, string target, string fields = "", string body = "")
     {
         var answer = await _sites.WithTimeAsync(_sites["Site1"].AskAsync(service, method, target, fields + (body.Length > 0 && !fields.Contains("Content-Type", StringComparison.Ordinal) ? Json : ""), body));
-        await _sites.UntilAsync("no operation is open", () => _things.Keys.All(site => _sites[site].Replication!.Groups.All(runner => runner.Look(state => state.OpenCount == 0))));
+        await _sites.UntilAsync("no operation is open", () => _things.Keys.All(site => _sites[site].Replication!.Groups.All(runner => runner.Read(state => state.OpenCount == 0))));
         return answer;
     }
 

@@ -64,7 +64,7 @@ public sealed class DefaultScopesTests : IAsyncLifetime
         var body = service == "kube" ? $$$"""{"metadata":{"name":"{{{name}}}"}}""" : $$"""{"name":"{{name}}"}""";
         if (!fields.Contains("Content-Type", StringComparison.Ordinal)) fields += "Content-Type: application/json\r\n";
         var answer = await _sites.WithTimeAsync(_sites["Site1"].AskAsync(service, method, target, fields, body));
-        await _sites.UntilAsync("no operation is open", () => _things.Keys.All(site => _sites[site].Replication!.Groups.All(runner => runner.Look(state => state.OpenCount == 0))));
+        await _sites.UntilAsync("no operation is open", () => _things.Keys.All(site => _sites[site].Replication!.Groups.All(runner => runner.Read(state => state.OpenCount == 0))));
         return answer;
     }
 

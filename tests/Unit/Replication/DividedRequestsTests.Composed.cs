@@ -37,7 +37,7 @@ public sealed partial class DividedRequestsTests
                 : await AskAsync(site, "POST", kind, Json + scoped, Seven)));
             await HaveAsync(made);
             await _sites.UntilAsync("the agents know it", () => Names.All(
-                name => _sites[name].Replication!.Groups.All(runner => runner.Look(state => state.OpenCount == 0))));
+                name => _sites[name].Replication!.Groups.All(runner => runner.Read(state => state.OpenCount == 0))));
             Assert.Equal(7, Replicas(await AskAsync(site, "GET", $"{kind}/web", Json + scoped)));
             Assert.Equal(7, Replicas(Assert.Single((await AskAsync(site, "GET", kind, Json + scoped))["items"]!.AsArray())!));
             Assert.Equal(2, Replicas(await AskAsync(site, "PATCH", $"{kind}/web", Patch + scoped, Two)));

@@ -1,7 +1,10 @@
+using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Shares;
 using Cheops.Proto.Operations;
 using Cheops.Tests.Unit.Collaboration;
 
@@ -89,6 +92,14 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
         await HaveAsync("3 2 -");
     }
 
+    private Task<Division> DivideAsync(ReplicantRecord record, ImmutableArray<Named> weights, CancellationToken cancellation)
+    {
+        var parts = _sites["Site1"].ProtocolParts!;
+        var groups = new GroupRegistry(parts.Context);
+        groups.Register(_sites["Site1"].Replication!.Protocol);
+        return new ShareDivider(parts.Context, groups, parts.Instance.Operations).SetWeightsAsync(record, weights, cancellation);
+    }
+
     [Fact]
     public async Task Weights_stay_when_the_total_changes_and_the_others_take_over_what_a_removed_site_had()
     {
@@ -96,11 +107,11 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
         await HaveAsync("2 2 2");
         var replication = _sites["Site1"].Replication!;
         ReplicantRecord Record() => replication.Index.Find(new ReplicantKey("kube", Deployments, "web"))!;
-        await _sites.WithTimeAsync(replication.DivideAsync(Record(), [new Named("Site1", 1), new Named("Site3", 2)], default));
+        await _sites.WithTimeAsync(DivideAsync(Record(), [new Named("Site1", 1), new Named("Site3", 2)], default));
         await HaveAsync("2 0 4");
         await AskAsync("Site2", "PATCH", Web, Patch, """{"spec":{"replicas":9}}""");
         await HaveAsync("3 0 6");
-        await Assert.ThrowsAsync<Cheops.Agent.Replication.MoveException>(() => replication.DivideAsync(Record(), [new Named("Site9", 1)], default));
+        await Assert.ThrowsAsync<CommandException>(() => DivideAsync(Record(), [new Named("Site9", 1)], default));
     }
 
     [Fact]
@@ -109,7 +120,7 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
         await AskAsync("Site1", "POST", Deployments, Json + "Scope: everywhere\r\n", """{"metadata":{"name":"web"},"spec":{"replicas":6}}""");
         await HaveAsync("2 2 2");
         var replication = _sites["Site1"].Replication!;
-        var weighing = replication.DivideAsync(replication.Index.Find(new ReplicantKey("kube", Deployments, "web"))!, [new Named("Site1", 1), new Named("Site3", 2)], default);
+        var weighing = DivideAsync(replication.Index.Find(new ReplicantKey("kube", Deployments, "web"))!, [new Named("Site1", 1), new Named("Site3", 2)], default);
         var scaled = await AskAsync("Site2", "PATCH", Web, Patch, """{"spec":{"replicas":9}}""");
         await _sites.WithTimeAsync(weighing);
         Assert.Equal(9, Replicas(scaled));
@@ -214,7 +225,7 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
         await HaveAsync("3 3 -");
         await _clusters["Site2"].AnswerAsync(new Asked($"PATCH {Web} HTTP/1.1\r\n", """{"spec":{"replicas":4}}"""));
         await AskAsync("Site1", "PATCH", Web + "/scale", Patch + "Authorization: Bearer autoscaler\r\n", """{"spec":{"replicas":5}}""");
-        await _sites.UntilAsync("both have done it", () => TotalAt("Site2") == 8 && _sites["Site2"].Replication!.Groups.All(runner => runner.Look(state => state.OpenCount == 0)));
+        await _sites.UntilAsync("both have done it", () => TotalAt("Site2") == 8 && _sites["Site2"].Replication!.Groups.All(runner => runner.Read(state => state.OpenCount == 0)));
         Assert.Equal("4", _clusters["Site2"].ReplicasOf("web"));
     }
 

@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
-using Cheops.Agent.Profiles;
-using Cheops.Agent.Replication;
-using Cheops.Agent.Translation;
+using Cheops.Agent.Hosting;
+using Cheops.Agent.Replication.Shares;
+using Cheops.Agent.Translation.Json;
+using Cheops.Agent.Translation.Shares;
 using Cheops.Proto.Operations;
 using CsCheck;
 
@@ -176,8 +177,21 @@ public sealed class DivisionTests
     [Fact]
     public void What_was_made_with_another_share_is_known_again()
     {
-        var deployments = BuiltInProfiles.Find("kubernetes")!.Services["kube"].Resources["deployments"];
-        var sent = DividedOperations.WithSharesOf("{\"spec\":{\"replicas\":4,\"image\":\"b\"}}"u8.ToArray(), "{\"spec\":{\"replicas\":3,\"image\":\"a\"}}"u8.ToArray(), deployments);
+        var context = ExecutionBench.ContextOf("Site1", ProfileLoader.Combine([BuiltInProfiles.Find("kubernetes")!], out _), null!);
+        var create = new Operation
+        {
+            Id = new OperationId(1),
+            Kind = OperationKind.Create,
+            Operator = Operation.Divided,
+            RetrySafety = RetrySafety.VerifyByLookup,
+            Origin = "Site1",
+            Replicant = new ReplicantKey("kube", "/apis/apps/v1/namespaces/a/deployments", "web"),
+            Resource = "deployments",
+            Method = "POST",
+            Target = "/apis/apps/v1/namespaces/a/deployments",
+        };
+        var sent = new ShareVariant(context).Align(
+            create, "{\"spec\":{\"replicas\":3,\"image\":\"a\"}}"u8.ToArray(), "{\"spec\":{\"replicas\":4,\"image\":\"b\"}}"u8.ToArray());
         Assert.Equal("{\"spec\":{\"replicas\":4,\"image\":\"a\"}}", System.Text.Encoding.UTF8.GetString(sent.Span));
     }
 

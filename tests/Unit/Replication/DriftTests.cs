@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Api;
-using Cheops.Agent.Replication;
 using Cheops.Proto;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
@@ -12,13 +11,13 @@ public sealed class DriftTests : TwoClusters
 {
     private async Task<string> ListedAsync()
     {
-        var api = new ReplicationApi("Site1", Sites["Site1"].Replication!, Sites.Time);
+        var api = Sites["Site1"].Replication!.Api;
         var answer = await Sites.WithTimeAsync(api.AnswerAsync(new ApiRequest(HttpMethod.Get, ReplicationPaths.Replicants, ImmutableDictionary<string, string>.Empty, MayChange: false)).AsTask());
         var replicas = JsonNode.Parse(answer.Body.Span)!["replicants"]![0]!["replicas"]!.AsObject();
         return string.Join("; ", replicas.Select(one => $"{one.Key} {one.Value!["state"]} {one.Value["detail"]}".TrimEnd()));
     }
 
-    private void LaterThanLastLook() => Sites.Time.Advance(TimeSpan.FromMilliseconds(Bounds.ShownLookAgeMs + 1));
+    private void LaterThanLastLook() => Sites.Time.Advance(TimeSpan.FromMilliseconds(Bounds.ListProbeAgeMs + 1));
 
     // An upgrade ends the version by which it was made.
     [Fact]

@@ -13,25 +13,25 @@ public sealed class EntryTests
     private static readonly Gen<ReadOnlyMemory<byte>> Bytes = Gen.Byte.Array[0, 200].Select(bytes => (ReadOnlyMemory<byte>)bytes);
     private static readonly Gen<OperationId> Id = Gen.ULong[1, ulong.MaxValue].Select(value => new OperationId(value));
     private static readonly Gen<ReplicantKey> Key = Gen.Select(Name, Name, Name).Select(t => new ReplicantKey(t.Item1, "/" + t.Item2, t.Item3));
-    private static readonly Gen<ServiceResult> Answer = Gen.Select(Gen.Int[0, 599], Name, Name).Select(t => new ServiceResult(t.Item1, t.Item2, t.Item3) { Sameness = t.Item1 % 2 == 0 ? "" : t.Item3 });
+    private static readonly Gen<ServiceResult> Answer = Gen.Select(Gen.Int[0, 599], Name, Name).Select(t => new ServiceResult(t.Item1, t.Item2, t.Item3) { Identity = t.Item1 % 2 == 0 ? "" : t.Item3 });
 
     // What an operation is, and how its body is kept: within itself, by its content, or not at all.
-    private static readonly Gen<(OperationKind Kind, byte Operator, Repetition Repetition, byte[] Hash, bool HasBody)> Nature = Gen.Select(
-        Gen.Byte[1, 3].Select(kind => (OperationKind)kind), Gen.Byte[0, Operation.Divided], Gen.Byte[1, 3].Select(how => (Repetition)how), Gen.OneOf(Gen.Const(Array.Empty<byte>()), Gen.Byte.Array[32]), Gen.Bool);
+    private static readonly Gen<(OperationKind Kind, byte Operator, RetrySafety Repetition, byte[] Hash, bool HasBody)> Nature = Gen.Select(
+        Gen.Byte[1, 3].Select(kind => (OperationKind)kind), Gen.Byte[0, Operation.Divided], Gen.Byte[1, 3].Select(how => (RetrySafety)how), Gen.OneOf(Gen.Const(Array.Empty<byte>()), Gen.Byte.Array[32]), Gen.Bool);
 
     private static readonly Gen<Operation> AnyOperation = Gen.Select(Id, Key, Bytes, Bytes, Name.Array[0, 3], Name, Nature).Select(t => new Operation
     {
         Id = t.Item1,
         Kind = t.Item7.Kind,
         Operator = t.Item7.Operator,
-        Repetition = t.Item7.Repetition,
+        RetrySafety = t.Item7.Repetition,
         Origin = t.Item6 + "1",
         Replicant = t.Item2,
         Resource = t.Item6 + "s",
         Method = t.Item6[..1],
         Target = "/" + t.Item6,
         HasBody = t.Item7.HasBody,
-        Fields = t.Item3,
+        Headers = t.Item3,
         Body = t.Item7 is { HasBody: true, Hash: [] } ? t.Item4 : default,
         BodyHash = t.Item7.HasBody ? t.Item7.Hash : default,
         BodySize = t.Item7.HasBody ? t.Item4.Length : 0,
@@ -54,7 +54,7 @@ public sealed class EntryTests
         {
             Former = t.Item3 ? [new FormerSite(t.Item2[0], [.. t.Item2], 3)] : [],
         }),
-        AnyOperation.Select(GroupEntry (t) => new TakenInEntry(RecordOf(t) with { LocalIds = NoIds.Add("Site1", "a") }, [t])),
+        AnyOperation.Select(GroupEntry (t) => new AdoptedEntry(RecordOf(t) with { LocalIds = NoIds.Add("Site1", "a") }, [t])),
         Gen.Select(Id, Key).Select(GroupEntry (t) => new MovedEntry(t.Item1, t.Item2, 9)),
         Gen.Select(Id, Key).Select(GroupEntry (t) => new FreedEntry(t.Item1, t.Item2)),
         Name.Select(GroupEntry (site) => new RemovedEntry(site)));
@@ -78,7 +78,7 @@ public sealed class EntryTests
         var read = GroupEntry.Decode(bytes);
         Assert.NotNull(read);
         Assert.Equal(bytes.ToArray(), read.Encode().ToArray());
-        if (entry is not (ProposedEntry or ClosingEntry or OpeningEntry or TakenInEntry)) Assert.Equal(entry, read);
+        if (entry is not (ProposedEntry or ClosingEntry or OpeningEntry or AdoptedEntry)) Assert.Equal(entry, read);
     });
 
     [Fact]
@@ -86,7 +86,7 @@ public sealed class EntryTests
     {
         var read = Assert.IsType<ProposedEntry>(GroupEntry.Decode(new ProposedEntry(operation).Encode())).Operation;
         Assert.Equal(WithoutLists(operation), WithoutLists(read));
-        Assert.Equal(operation.Fields.ToArray(), read.Fields.ToArray());
+        Assert.Equal(operation.Headers.ToArray(), read.Headers.ToArray());
         Assert.Equal(operation.Body.ToArray(), read.Body.ToArray());
         Assert.Equal(operation.BodyHash.ToArray(), read.BodyHash.ToArray());
         Assert.Equal(operation.UserGroups.AsEnumerable(), read.UserGroups);
@@ -94,7 +94,7 @@ public sealed class EntryTests
     });
 
     // What is compared by its elements, and not as a whole.
-    private static Operation WithoutLists(Operation operation) => operation with { Fields = default, Body = default, BodyHash = default, UserGroups = [], Credentials = [] };
+    private static Operation WithoutLists(Operation operation) => operation with { Headers = default, Body = default, BodyHash = default, UserGroups = [], Credentials = [] };
 
     [Fact]
     public void No_prefix_of_an_entry_and_nothing_longer_is_one() => AnyEntry.Sample(
@@ -138,11 +138,11 @@ public sealed class EntryTests
         Assert.Equal(record.LocalIds.AsEnumerable(), read.LocalIds);
     });
 
-    private static ReplicantRecord WithoutLists(ReplicantRecord record) => record with { UserGroups = [], LocalIds = NoIds, Sameness = NoIds };
+    private static ReplicantRecord WithoutLists(ReplicantRecord record) => record with { UserGroups = [], LocalIds = NoIds, Identities = NoIds };
 
     // Agents of the first release read these bytes, and no other version. What they would not understand at all is not proposed to them.
     [Fact]
-    public void What_older_members_of_a_group_read_is_written_as_they_know_it() => AnyEntry.Where(entry => entry is { Needs: < 3 } and not TakenInEntry).Sample(entry =>
+    public void What_older_members_of_a_group_read_is_written_as_they_know_it() => AnyEntry.Where(entry => entry is { Needs: < 3 } and not AdoptedEntry).Sample(entry =>
     {
         var old = entry.Encode(read: 1);
         Assert.Equal(1, old.Span[0]);
@@ -158,10 +158,10 @@ public sealed class EntryTests
     {
         var operation = AnyOperation.Single() with { Operator = 0 };
         var plain = RecordOf(operation) with { LocalIds = NoIds.Add("Site1", "a") };
-        var record = plain with { Sameness = NoIds.Add("Site1", "u1"), IsEnding = true, Earlier = new EarlierReplica(new OperationId(7), "b", "u0") };
+        var record = plain with { Identities = NoIds.Add("Site1", "u1"), IsTerminating = true, Earlier = new EarlierReplica(new OperationId(7), "b", "u0") };
         var read = ReplicantRecord.Decode(record.Encode())!;
-        Assert.Equal(("u1", true, record.Earlier), (read.Sameness["Site1"], read.IsEnding, read.Earlier));
-        Assert.Equal((false, null), (read.ForOthers.IsEnding, read.ForOthers.Earlier));
+        Assert.Equal(("u1", true, record.Earlier), (read.Identities["Site1"], read.IsTerminating, read.Earlier));
+        Assert.Equal((false, null), (read.ForOthers.IsTerminating, read.ForOthers.Earlier));
         Assert.Equal(plain.Encode().ToArray(), record.Encode(ReplicantRecord.First).ToArray());
         Assert.Equal(ReplicantRecord.First, plain.Encode().Span[0]);
     }

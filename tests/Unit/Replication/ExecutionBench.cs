@@ -1,11 +1,17 @@
 using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Hosting;
 using Cheops.Agent.Identity;
+using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
-using Cheops.Agent.Replication;
-using Cheops.Agent.Replication.State;
-using Cheops.Agent.Translation;
+using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Shares;
+using Cheops.Agent.Replication.Status;
+using Cheops.Agent.Translation.Resources;
 using Cheops.Proto.Operations;
 using Cheops.Store.Log;
 using Cheops.Store.Table;
@@ -23,35 +29,52 @@ internal sealed class ExecutionBench : IDisposable
 
     public ExecutionBench(string profile, IReplicaService shop, IServiceCredentials? own = null)
     {
-        Assert.True(ProfileReader.TryRead(Encoding.UTF8.GetBytes(profile), out var read, out _));
-        Profiles = ProfileSet.Combine([read!], out _);
+        Assert.True(ProfileLoader.TryRead(Encoding.UTF8.GetBytes(profile), out var read, out _));
+        Profiles = ProfileLoader.Combine([read!], out _);
         _seal = CredentialSeal.Open(Path.Combine(_directory.FullName, "key"));
-        Calls = new UserCalls("Site1", shop, _seal, own ?? NoServiceCredentials.Instance, new ServiceLines(Time, CancellationToken.None), Profiles, Time);
-        Index = new ResourceIndex("Site1", Profiles, new MemoryReplicantTable(), _ => Sites);
-        Ids = new IdTranslation(Index.Names);
-        var requests = new ReplicaRequests("Site1", Profiles, null!, Ids, bytes => bytes.Fill(7));
+        var context = ContextOf("Site1", Profiles, Time);
+        ReplicationLog.Subscribe(context, Warnings.Add);
+        Index = new ResourceIndex("Site1", Profiles, new MemoryReplicantTable(), new FixedGroups(Sites));
+        Ids = new IdTranslation(Index.Store);
+        Instance = new LocalInstance(context, shop, Ids, _seal, own ?? NoServiceCredentials.Instance, bytes => bytes.Fill(7));
+        var requests = new RequestBuilder(context, null!, Instance.Ids, new OwnerTranslator("Site1", Profiles, Index));
         var journal = new Journal.Recovery().Open(new MemoryOperationLog(), new LogRetention());
-        Execution = new Execution("Site1", Calls, requests, new Doubt(Calls, requests), journal, Time, Warnings.Add);
+        Execution = new OperationExecutor(context, Instance, requests, journal, new ReplicaVariants(new ShareVariant(context)));
     }
 
     public FakeTimeProvider Time { get; } = new();
 
     public ProfileSet Profiles { get; }
 
-    public UserCalls Calls { get; }
+    public LocalInstance Instance { get; }
+
+    public InstanceClient Calls => Instance.Client;
 
     public ResourceIndex Index { get; }
 
     public IdTranslation Ids { get; }
 
-    public Execution Execution { get; }
+    public OperationExecutor Execution { get; }
 
     public List<string> Warnings { get; } = [];
 
+    /// <summary>Whether a deletion of the replicant waits behind each operation.</summary>
+    public bool IsDeletionQueued { get; set; }
+
+    /// <summary>Receives each reason why an operation waits.</summary>
+    public Action<string> OnWaiting { get; set; } = static _ => { };
+
+    /// <summary>The identity of a replica that an attempt has found out last; null for none.</summary>
+    public string? RememberedIdentity { get; private set; }
+
+    /// <summary>The surroundings of a site that has no mesh.</summary>
+    public static ReplicationContext ContextOf(string site, ProfileSet profiles, TimeProvider time) =>
+        new() { Site = site, Profiles = profiles, Mesh = null!, Deadlines = null!, Time = time };
+
     /// <summary>An operation as this site's to do: to decide, or as Site2 has decided it.</summary>
-    public static ExecutionTask TaskOf(Operation operation, bool decides, bool mayBeExecuted) => new(
-        default, operation, new OperationState(operation, 1, decides ? "Site1" : "Site2", Sites), operation.Kind == OperationKind.Create ? null : ReplicantOf(operation, Sameness.ByName),
-        decides, mayBeExecuted, () => true, () => true, _ => { });
+    public static ExecutionJob TaskOf(Operation operation, bool decides, bool mayBeExecuted) => new(
+        default, operation, new OperationView(operation, 1, decides ? "Site1" : "Site2", Sites), operation.Kind == OperationKind.Create ? null : ReplicantOf(operation, ResourceIdentity.ByName),
+        decides, mayBeExecuted);
 
     /// <summary>The replicant that an operation changes, with a replica here that is known by something.</summary>
     public static ReplicantRecord ReplicantOf(Operation operation, string sameness) => new()
@@ -61,16 +84,53 @@ internal sealed class ExecutionBench : IDisposable
         Group = default,
         CreatedBy = new OperationId(9),
         LocalIds = ImmutableSortedDictionary<string, string>.Empty.Add("Site1", operation.Replicant.MetaId),
-        Sameness = ImmutableSortedDictionary<string, string>.Empty.Add("Site1", sameness),
+        Identities = ImmutableSortedDictionary<string, string>.Empty.Add("Site1", sameness),
     };
 
-    public Course Begin(ExecutionTask task) => new(Time.GetTimestamp(), task.MayBeExecuted);
+    public RetryState Begin(ExecutionJob task) => new(Time.GetTimestamp(), task.MayBeExecuted);
 
-    public async Task<Verdict> CarryOutAsync(ExecutionTask task) => (await Execution.TryAsync(task, Begin(task), CancellationToken.None)).Verdict!;
+    public Task<AttemptResult> TryAsync(ExecutionJob job, RetryState retry) =>
+        Execution.Attempts.RunAsync(new Attempt(job, new LoneOperation(this, job), retry, CancellationToken.None));
+
+    public async Task<ExecutionOutcome> CarryOutAsync(ExecutionJob task) => (await TryAsync(task, Begin(task))).Outcome!;
 
     public void Dispose()
     {
         _seal.Dispose();
         _directory.Delete(recursive: true);
+    }
+
+    /// <summary>An operation that stays due, and has no predecessor.</summary>
+    private sealed class LoneOperation(ExecutionBench bench, ExecutionJob job) : IExecutionContext
+    {
+        public OperationView Operation => job.View;
+
+        public bool Decides => job.Decides;
+
+        public bool MayBeExecuted => job.MayBeExecuted;
+
+        public bool IsDue => true;
+
+        public bool ArePredecessorsDone => true;
+
+        public bool IsDeletionQueued => bench.IsDeletionQueued;
+
+        public bool IsSupersededByDeletion => false;
+
+        public Task<ExecutionJob> NextAttemptAsync() => Task.FromResult(job);
+
+        public Task<bool> IsBlockedByPredecessorAsync(Operation operation, BufferedResponse refusal) => Task.FromResult(false);
+
+        public Task WaitForPredecessorAsync() => Task.CompletedTask;
+
+        public Task<IReadOnlyList<Operation>> ReadSuccessorsAsync() => Task.FromResult<IReadOnlyList<Operation>>([]);
+
+        public void OnRetry()
+        {
+        }
+
+        public void ReportWaiting(string reason) => bench.OnWaiting(reason);
+
+        public void RememberIdentity(ReplicantRecord replicant, string identity) => bench.RememberedIdentity = identity;
     }
 }

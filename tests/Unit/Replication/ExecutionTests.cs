@@ -1,8 +1,9 @@
 using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Interception;
-using Cheops.Agent.Replication;
-using Cheops.Agent.Replication.State;
+using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Tests.Unit.Replication;
@@ -22,13 +23,13 @@ public sealed class ExecutionTests : IDisposable
 
     public void Dispose() => _bench.Dispose();
 
-    private static ExecutionTask Create(bool decides, bool mayBeExecuted, string metaId = "")
+    private static ExecutionJob Create(bool decides, bool mayBeExecuted, string metaId = "")
     {
         var operation = new Operation
         {
             Id = new OperationId(1),
             Kind = OperationKind.Create,
-            Repetition = Repetition.Marked,
+            RetrySafety = RetrySafety.JournalFirst,
             Origin = "Site1",
             Replicant = new ReplicantKey("shop", "/v1/marks", metaId),
             Resource = "marks",
@@ -37,7 +38,7 @@ public sealed class ExecutionTests : IDisposable
             HasBody = true,
             Body = "{}"u8.ToArray(),
         };
-        return ExecutionBench.TaskOf(operation, decides, mayBeExecuted) with { State = new OperationState(operation, 1, "Site1", ExecutionBench.Sites) };
+        return ExecutionBench.TaskOf(operation, decides, mayBeExecuted) with { View = new OperationView(operation, 1, "Site1", ExecutionBench.Sites) };
     }
 
     [Theory]
@@ -58,20 +59,21 @@ public sealed class ExecutionTests : IDisposable
     public async Task A_request_that_the_service_did_not_look_at_is_sent_again()
     {
         _shop.Status = 401;
-        Assert.Equal(VerdictKind.Refused, (await CarryOutAsync(Create(decides: true, mayBeExecuted: false))).Kind);
+        Assert.Equal(OutcomeKind.Refused, (await CarryOutAsync(Create(decides: true, mayBeExecuted: false))).Kind);
         _shop.Status = 201;
-        Assert.Equal(VerdictKind.Done, (await CarryOutAsync(Create(decides: true, mayBeExecuted: true))).Kind);
+        Assert.Equal(OutcomeKind.Done, (await CarryOutAsync(Create(decides: true, mayBeExecuted: true))).Kind);
         Assert.Equal(2, _shop.Asked);
     }
 
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task What_an_earlier_create_has_made_here_is_not_taken_for_ones_own_and_what_a_later_one_will_make_hides_nothing(bool isHere)
+    public async Task What_an_earlier_create_has_made_here_is_not_taken_for_ones_own_and_what_a_later_one_will_make_hides_nothing(
+        bool isHere)
     {
         var key = new ReplicantKey("shop", "/v1/names", "a");
         var create = Create(decides: false, mayBeExecuted: true);
-        var operation = create.Operation with { Replicant = key, Resource = "names", Target = "/v1/names", Repetition = Repetition.Lookup };
+        var operation = create.Operation with { Replicant = key, Resource = "names", Target = "/v1/names", RetrySafety = RetrySafety.VerifyByLookup };
         var record = new ReplicantRecord
         {
             Key = key,
@@ -81,8 +83,8 @@ public sealed class ExecutionTests : IDisposable
             LocalIds = ImmutableSortedDictionary<string, string>.Empty.Add(isHere ? "Site1" : "Site2", "a"),
         };
         _shop.Status = 200;
-        var verdict = await CarryOutAsync(create with { Operation = operation, State = new OperationState(operation, 1, "Site2", ["Site1", "Site2"]), Replicant = record });
-        Assert.Equal((VerdictKind.Done, isHere ? "POST" : "GET", 1), (verdict.Kind, _shop.Method, _shop.Asked));
+        var verdict = await CarryOutAsync(create with { Operation = operation, View = new OperationView(operation, 1, "Site2", ["Site1", "Site2"]), Replicant = record });
+        Assert.Equal((OutcomeKind.Done, isHere ? "POST" : "GET", 1), (verdict.Kind, _shop.Method, _shop.Asked));
     }
 
     // What the client has seen is the state of one site's: another's says nothing of it.
@@ -96,16 +98,16 @@ public sealed class ExecutionTests : IDisposable
     {
         var create = Create(decides, mayBeExecuted: false, decides ? "" : "1099511627777");
         var fields = $"Content-Type: application/json\r\n{condition}\r\nX-Last: 1\r\n";
-        Assert.Equal(VerdictKind.Done, (await CarryOutAsync(create with { Operation = create.Operation with { Fields = Encoding.ASCII.GetBytes(fields) } })).Kind);
+        Assert.Equal(OutcomeKind.Done, (await CarryOutAsync(create with { Operation = create.Operation with { Headers = Encoding.ASCII.GetBytes(fields) } })).Kind);
         Assert.Equal(isPut, _shop.Fields.Contains(condition, StringComparison.Ordinal));
         Assert.Contains("X-Last: 1", _shop.Fields, StringComparison.Ordinal);
     }
 
-    private Task<Verdict> CarryOutAsync(ExecutionTask task) => _bench.CarryOutAsync(task);
+    private Task<ExecutionOutcome> CarryOutAsync(ExecutionJob task) => _bench.CarryOutAsync(task);
 
     private sealed class Shop : IReplicaService
     {
-        public Task<ServiceReply> ReadAsync(ServiceSend send, Func<ReadOnlyMemory<byte>, ValueTask> take, CancellationToken cancellation) => throw new NotSupportedException();
+        public Task<ServiceReply> ReadAsync(InstanceRequest send, Func<ReadOnlyMemory<byte>, ValueTask> take, CancellationToken cancellation) => throw new NotSupportedException();
 
         public int Asked { get; private set; }
 
@@ -115,10 +117,10 @@ public sealed class ExecutionTests : IDisposable
 
         public int Status { get; set; } = 201;
 
-        public Task<ServiceReply> SendAsync(ServiceSend send, CancellationToken cancellation)
+        public Task<ServiceReply> SendAsync(InstanceRequest send, CancellationToken cancellation)
         {
-            (Asked, Method, Fields) = (Asked + 1, send.Method, Encoding.ASCII.GetString(send.Fields.Span));
-            return Task.FromResult(new ServiceReply(ReplyKind.Answered, new KeptAnswer(Status, default, """{"id":1003}"""u8.ToArray()), ""));
+            (Asked, Method, Fields) = (Asked + 1, send.Method, Encoding.ASCII.GetString(send.Headers.Span));
+            return Task.FromResult(new ServiceReply(ReplyKind.Responded, new BufferedResponse(Status, default, """{"id":1003}"""u8.ToArray()), ""));
         }
     }
 }

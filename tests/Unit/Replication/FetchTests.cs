@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
-using Cheops.Agent.Replication;
+using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Transport;
 using Cheops.Store.Contents;
 using Microsoft.Extensions.Time.Testing;
@@ -22,13 +22,13 @@ public sealed class FetchTests : IAsyncLifetime, IDisposable
     private readonly ContentHash _hash;
     private readonly MemoryContentStore _here = new(new FakeTimeProvider());
     private readonly Links _links = new();
-    private readonly Contents _contents;
+    private readonly BlobStore _contents;
 
     public FetchTests()
     {
         new Random(1).NextBytes(_body);
         _hash = ContentHash.Of(_body);
-        _contents = new Contents("Site1", _here, _links, _links.Deadlines, _links.Time);
+        _contents = new BlobStore("Site1", _here, _links, _links.Deadlines, _links.Time);
     }
 
     public async Task InitializeAsync()
@@ -109,7 +109,7 @@ public sealed class FetchTests : IAsyncLifetime, IDisposable
         Assert.Empty(_links["Site2"].Begun);
 
         _here.Remove(_hash);
-        await Assert.ThrowsAsync<ContentLostException>(() => FetchAsync("Site2"));
+        await Assert.ThrowsAsync<BlobLostException>(() => FetchAsync("Site2"));
     }
 
     /// <summary>Links to sites that have bodies.</summary>
@@ -155,12 +155,12 @@ public sealed class FetchTests : IAsyncLifetime, IDisposable
     private sealed class Source : IContentStore, IExchangeHandler
     {
         private readonly MemoryContentStore _store;
-        private readonly Contents _contents;
+        private readonly BlobStore _contents;
 
         public Source(string site, Links links)
         {
             _store = new MemoryContentStore(links.Time);
-            _contents = new Contents(site, this, links, links.Deadlines, links.Time);
+            _contents = new BlobStore(site, this, links, links.Deadlines, links.Time);
         }
 
         public async Task KeepAsync(byte[] body)

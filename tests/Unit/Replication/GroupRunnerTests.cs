@@ -1,4 +1,4 @@
-using Cheops.Agent.Replication.State;
+using Cheops.Agent.Replication.Model;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Raft;
@@ -19,7 +19,7 @@ public sealed class GroupRunnerTests(ITestOutputHelper output)
         foreach (var site in all.Sites) site.Start();
         await all.CompleteAsync(all.Sites[0].FoundAsync());
         all.Sites[0].Things.Executed = all.Sites[0].Crash;
-        _ = Quiet(all.Sites[0].Runner!.SubmitAsync(all.Create(1, "Site1", "a"), CancellationToken.None));
+        _ = Quiet(all.Sites[0].Runner!.Proposer.SubmitAsync(all.Create(1, "Site1", "a"), CancellationToken.None));
         await all.UntilAsync("it crashed when it had executed", () => !all.Sites[0].IsUp);
         all.Sites[0].Things.Executed = null;
         all.Sites[0].Start();
@@ -33,10 +33,10 @@ public sealed class GroupRunnerTests(ITestOutputHelper output)
         using var all = new SimulatedReplicas(1, new SimulatedFaults { ForgetsCommit = true });
         foreach (var site in all.Sites) site.Start();
         await all.CompleteAsync(all.Sites[0].FoundAsync());
-        await all.CompleteAsync(all.Sites[0].Runner!.SubmitAsync(all.Create(1, "Site1", "a"), CancellationToken.None));
+        await all.CompleteAsync(all.Sites[0].Runner!.Proposer.SubmitAsync(all.Create(1, "Site1", "a"), CancellationToken.None));
         await all.QuietAsync();
-        var metaId = all.Sites[0].Runner!.Look(state => state.RecentlyFinished.Single().Key.MetaId);
-        for (var number = 2; number <= 20; number++) await all.CompleteAsync(all.Sites[0].Runner!.SubmitAsync(all.Put(number, "Site1", metaId, "a", $"v{number}"), CancellationToken.None));
+        var metaId = all.Sites[0].Runner!.Read(state => state.RecentlyFinished.Single().Key.MetaId);
+        for (var number = 2; number <= 20; number++) await all.CompleteAsync(all.Sites[0].Runner!.Proposer.SubmitAsync(all.Put(number, "Site1", metaId, "a", $"v{number}"), CancellationToken.None));
         await all.QuietAsync();
         var sent = all.Sites[1].Things.Changes;
         all.Sites[1].Crash();
@@ -52,15 +52,15 @@ public sealed class GroupRunnerTests(ITestOutputHelper output)
         using var all = new SimulatedReplicas(1);
         foreach (var site in all.Sites) site.Start();
         await all.CompleteAsync(all.Sites[0].FoundAsync());
-        await all.CompleteAsync(all.Sites[0].Runner!.SubmitAsync(all.Create(1, "Site1", "a"), CancellationToken.None));
+        await all.CompleteAsync(all.Sites[0].Runner!.Proposer.SubmitAsync(all.Create(1, "Site1", "a"), CancellationToken.None));
         await all.QuietAsync();
         Assert.Equal("Site1", all.Sites[1].Runner!.Group!.Status.Leader);
-        var metaId = all.Sites[0].Runner!.Look(state => state.RecentlyFinished.Single().Key.MetaId);
+        var metaId = all.Sites[0].Runner!.Read(state => state.RecentlyFinished.Single().Key.MetaId);
         for (var passed = TimeSpan.Zero; passed < new GroupOptions().LeadTimeMin; passed += TimeSpan.FromMilliseconds(5)) await all.PassAsync();
         // Of one operation three sites record what became of it: were that counted, no site would have enough.
         for (var number = 2; number <= 2 * Bounds.GroupLeadOperationsMin; number++)
         {
-            await all.CompleteAsync(all.Sites[1].Runner!.SubmitAsync(all.Put(number, "Site2", metaId, "a", $"v{number}"), CancellationToken.None));
+            await all.CompleteAsync(all.Sites[1].Runner!.Proposer.SubmitAsync(all.Put(number, "Site2", metaId, "a", $"v{number}"), CancellationToken.None));
             await all.QuietAsync();
         }
 
@@ -75,7 +75,7 @@ public sealed class GroupRunnerTests(ITestOutputHelper output)
         await all.CompleteAsync(all.Sites[0].FoundAsync());
         var (first, things) = (all.Sites[0], all.Sites[0].Things);
         things.Hangs = true;
-        _ = Quiet(first.Runner!.SubmitAsync(all.Create(1, "Site1", "a"), CancellationToken.None));
+        _ = Quiet(first.Runner!.Proposer.SubmitAsync(all.Create(1, "Site1", "a"), CancellationToken.None));
         await all.UntilAsync("it is under way", () => things.Waiting == 1);
         first.Crash();
         things.Hangs = false;
@@ -94,16 +94,16 @@ public sealed class GroupRunnerTests(ITestOutputHelper output)
         await all.CompleteAsync(all.Sites[0].FoundAsync());
         var full = all.Sites[1];
         (full.Things.Executed, full.Things.LostPerMille) = (full.FillTable, 1000);
-        var submitted = all.Sites[0].Runner!.SubmitAsync(all.Create(1, "Site1", "a"), CancellationToken.None);
+        var submitted = all.Sites[0].Runner!.Proposer.SubmitAsync(all.Create(1, "Site1", "a"), CancellationToken.None);
         await all.CompleteAsync(submitted);
         var (operation, _) = await submitted;
         await all.UntilAsync("the others have done it", () => StepAt("Site3") == SiteStep.Applied);
         full.Things.LostPerMille = 0;
-        await all.UntilAsync("all have done it", () => StepAt("Site2") == SiteStep.Applied && all.Sites[0].Runner!.Look(state => state.OpenCount == 0));
+        await all.UntilAsync("all have done it", () => StepAt("Site2") == SiteStep.Applied && all.Sites[0].Runner!.Read(state => state.OpenCount == 0));
         Assert.True(full.Runner!.ReplayFromNow() <= operation.Index);
         Assert.True(all.Sites[0].Runner!.ReplayFromNow() > operation.Index);
 
-        SiteStep StepAt(string site) => full.Runner!.Look(state => state.TryFind(operation.Id, out var one) ? one.StepAt(site) : SiteStep.Pending);
+        SiteStep StepAt(string site) => full.Runner!.Read(state => state.TryFind(operation.Id, out var one) ? one.StepAt(site) : SiteStep.Pending);
     }
 
     [Theory]
@@ -117,18 +117,18 @@ public sealed class GroupRunnerTests(ITestOutputHelper output)
         var (first, second) = (all.Sites[0], all.Sites[1]);
         (first.Things.Hangs, second.Things.Refuses) = (true, true);
         var create = all.Create(1, "Site1", "a");
-        _ = Quiet(first.Runner!.SubmitAsync(create, CancellationToken.None));
+        _ = Quiet(first.Runner!.Proposer.SubmitAsync(create, CancellationToken.None));
         await all.UntilAsync("it is under way", () => first.Things.Waiting == 1);
         first.Crash();
         first.Things.Hangs = false;
         if (isExecuted) first.Things.ExecuteLate();
-        await all.CompleteAsync(second.Runner!.ReplaceDeciderAsync("Site1", "Site2", ["Site1"]));
-        await all.UntilAsync("it is refused", () => second.Runner!.Look(state => state.TryFind(create.Id, out var one) && one.IsRefused));
-        Assert.Equal("Site1=pending; Site2=refused; Site3=refused", second.Runner!.Look(state => state.Open.Single().Describe()));
+        await all.CompleteAsync(second.Runner!.Proposer.ReplaceDeciderAsync("Site1", "Site2", ["Site1"]));
+        await all.UntilAsync("it is refused", () => second.Runner!.Read(state => state.TryFind(create.Id, out var one) && one.IsRefused));
+        Assert.Equal("Site1=pending; Site2=refused; Site3=refused", second.Runner!.Read(state => state.Open.Single().View.Describe()));
         first.Start();
-        await all.UntilAsync("it is told", () => second.Runner.Look(state => !state.TryFind(create.Id, out var one) || one.StepAt("Site1") != SiteStep.Pending));
-        Assert.Equal(isExecuted ? 1 : 0, second.Runner.Look(state => state.OpenCount));
-        if (isExecuted) await all.CompleteAsync(second.Runner.ResolveAsync(new ResolvedEntry(create.Id, "Site1", Resolve.Skip, ""), CancellationToken.None));
+        await all.UntilAsync("it is told", () => second.Runner.Read(state => !state.TryFind(create.Id, out var one) || one.StepAt("Site1") != SiteStep.Pending));
+        Assert.Equal(isExecuted ? 1 : 0, second.Runner.Read(state => state.OpenCount));
+        if (isExecuted) await all.CompleteAsync(second.Runner.Proposer.ResolveAsync(new(create.Id, "Site1", Resolve.Skip), CancellationToken.None));
         await all.QuietAsync();
         Assert.All(all.Sites, site => Assert.Equal(site == first && isExecuted ? ["made"] : [], site.Things.ThingsOf("a")));
     }
@@ -150,7 +150,8 @@ public sealed class GroupRunnerTests(ITestOutputHelper output)
         for (var number = 1; number <= 60; number++)
         {
             var site = all.Sites[chance.Next(3)];
-            if (site.IsUp) _ = Quiet(site.Runner!.SubmitAsync(all.Create(number, site.Name, $"k{number}"), CancellationToken.None));
+            if (site.IsUp)
+                _ = Quiet(site.Runner!.Proposer.SubmitAsync(all.Create(number, site.Name, $"k{number}"), CancellationToken.None));
             for (var i = chance.Next(10); i > 0; i--) await all.PassAsync();
             if (chance.Next(6) == 0) site.Crash();
             foreach (var down in all.Sites.Where(one => !one.IsUp && chance.Next(4) == 0)) down.Start();
@@ -211,7 +212,7 @@ public sealed class GroupRunnerTests(ITestOutputHelper output)
         await all.Sites[1].CheckpointAsync();
         var (after, _) = all.Sites[1].ByHand();
         for (var index = after.ReplayFrom; index <= log.Length; index++) await after.ApplyAsync(index, log[index - 1].Encode(), true);
-        Assert.Empty(after.Look(state => state.Open.ToArray()));
+        Assert.Empty(after.Read(state => state.Open.ToArray()));
         Assert.Equal(log.Length + 1, after.ReplayFromNow());
 
         static OutcomeEntry Ended(Operation create, Decision decision) => new(create.Id, "Site1", decision, $"m{create.Id}", new ServiceResult(decision == Decision.Accepted ? 201 : 400, "7", ""));
@@ -224,7 +225,7 @@ public sealed class GroupRunnerTests(ITestOutputHelper output)
         foreach (var site in all.Sites) site.Start();
         await all.CompleteAsync(all.Sites[0].FoundAsync());
         var runner = all.Sites[0].Runner!;
-        for (var number = 1; number <= 30; number++) await all.CompleteAsync(runner.SubmitAsync(all.Create(number, "Site1", $"k{number}"), CancellationToken.None));
+        for (var number = 1; number <= 30; number++) await all.CompleteAsync(runner.Proposer.SubmitAsync(all.Create(number, "Site1", $"k{number}"), CancellationToken.None));
         await all.QuietAsync();
         var proposed = new List<OperationId>();
         for (var index = 1; index <= runner.AppliedIndex; index++)
@@ -249,7 +250,7 @@ public sealed class GroupRunnerTests(ITestOutputHelper output)
         var (to, _) = all.Sites[1].ByHand();
         await to.RestoreAsync(2, Each([]));
         await to.ApplyAsync(1, new ProposedEntry(all.Create(1, "Site2", "a")).Encode(), false);
-        Assert.Equal((2, 0), (to.AppliedIndex, to.Look(state => state.OpenCount)));
+        Assert.Equal((2, 0), (to.AppliedIndex, to.Read(state => state.OpenCount)));
     }
 
     [Fact]
@@ -269,20 +270,20 @@ public sealed class GroupRunnerTests(ITestOutputHelper output)
         Assert.Equal(4, to.ReplayFrom);
         var (again, replicants) = all.Sites[1].ByHand();
         Assert.Equal(4, again.ReplayFrom);
-        Assert.Equal(["Site1=applied; Site2=pending; Site3=pending", "Site1=pending; Site2=pending; Site3=pending"], again.Look(state => state.Open.Select(one => one.Describe()).ToArray()));
+        Assert.Equal(["Site1=applied; Site2=pending; Site3=pending", "Site1=pending; Site2=pending; Site3=pending"], again.Read(state => state.Open.Select(one => one.View.Describe()).ToArray()));
         Assert.Equal("17", replicants.Find(again.Founding.Id, new ReplicantKey("numbers", "/v1/things", "m"))?.LocalIds["Site1"]);
-        Assert.Equal(new OperationId(2), (await again.ReadAsync(again.Look(state => state.Open.Last()))).Id);
+        Assert.Equal(new OperationId(2), (await again.ReadAsync(again.Read(state => state.Open.Last()))).Id);
 
         // As long as something of it is open it is kept with the table.
         await again.ApplyAsync(4, new OutcomeEntry(new OperationId(2), "Site1", Decision.Accepted, "", new ServiceResult(200, "", "")).Encode(), true);
         foreach (var site in new[] { "Site2", "Site3" }) await again.ApplyAsync(site == "Site2" ? 5 : 6, new AppliedEntry(new OperationId(1), site, SiteResult.Applied, new ServiceResult(201, "9", "")).Encode(), true);
         await all.Sites[1].CheckpointAsync();
-        Assert.Equal((4, 1), (again.ReplayFrom, again.Look(state => state.OpenCount)));
+        Assert.Equal((4, 1), (again.ReplayFrom, again.Read(state => state.OpenCount)));
         foreach (var site in new[] { "Site2", "Site3" }) await again.ApplyAsync(site == "Site2" ? 7 : 8, new AppliedEntry(new OperationId(2), site, SiteResult.Applied, new ServiceResult(200, "", "")).Encode(), true);
         await all.Sites[1].CheckpointAsync();
         Assert.Equal((9, null), (again.ReplayFrom, all.Sites[1].Notes.RestoredOf(again.Founding.Id)));
         var (last, _) = all.Sites[1].ByHand();
-        Assert.Equal((9, 0), (last.ReplayFrom, last.Look(state => state.OpenCount)));
+        Assert.Equal((9, 0), (last.ReplayFrom, last.Read(state => state.OpenCount)));
     }
 
     [Fact]
@@ -296,14 +297,14 @@ public sealed class GroupRunnerTests(ITestOutputHelper output)
         {
             Former = [new FormerSite("Site3", ["Site3", "Site4"], 5)],
         }.Encode(), true);
-        Assert.Empty(runner.Look(state => state.AllHere().ToArray()));
+        Assert.Empty(runner.Read(state => state.AllHere().ToArray()));
         runner.ReleaseDrained();
-        Assert.Single(runner.Look(state => state.Held));
-        Assert.Contains("Site3 has lost what it knew of that group", runner.WhyWaiting(runner.Look(state => state.Open.Single())), StringComparison.Ordinal);
+        Assert.Single(runner.Read(state => state.Held));
+        Assert.Contains("Site3 has lost what it knew of that group", runner.WhyWaiting(runner.Read(state => state.Open.Single())), StringComparison.Ordinal);
         all.Gone.Add("Site4");
         runner.ReleaseDrained();
-        Assert.Single(runner.Look(state => state.AllHere().ToArray()));
-        Assert.Null(runner.WhyWaiting(runner.Look(state => state.Open.Single())));
+        Assert.Single(runner.Read(state => state.AllHere().ToArray()));
+        Assert.Null(runner.WhyWaiting(runner.Read(state => state.Open.Single())));
     }
 
     [Fact]
@@ -317,7 +318,7 @@ public sealed class GroupRunnerTests(ITestOutputHelper output)
         await runner.ApplyAsync(1, new OpeningEntry(new OperationId(9), key, GroupId.Of(["Site3", "Site4"]), ["Site3", "Site4"], 4, record, "", []).Encode(), true);
         await runner.ApplyAsync(2, new ClosingEntry(move, ["Site1", "Site2"], DeletesReplica: false).Encode(), true);
         await runner.ApplyAsync(3, new MovedEntry(move.Id, key, 1).Encode(), true);
-        Assert.Single(runner.Look(state => state.Held));
+        Assert.Single(runner.Read(state => state.Held));
         all.Gone.Add("Site4");
         all.Sites[2].BreakTable();
         Assert.Throws<TableException>(runner.ReleaseDrained);
@@ -375,7 +376,7 @@ public sealed class GroupRunnerTests(ITestOutputHelper output)
         var (to, _) = all.Sites[1].ByHand();
         await to.RestoreAsync(1, Each(pieces));
         await to.ApplyAsync(2, new ProposedEntry(all.Create(1, "Site1", "a")).Encode(), true);
-        Assert.Equal("Site1=pending; Site2=pending; Site3=removed", to.Look(state => state.Open.Single().Describe()));
+        Assert.Equal("Site1=pending; Site2=pending; Site3=removed", to.Read(state => state.Open.Single().View.Describe()));
     }
 
     [Fact]
@@ -385,16 +386,16 @@ public sealed class GroupRunnerTests(ITestOutputHelper output)
         foreach (var site in all.Sites) site.Start();
         await all.CompleteAsync(all.Sites[0].FoundAsync());
         all.Sites[2].Crash();
-        await all.CompleteAsync(all.Sites[0].Runner!.SubmitAsync(all.Create(1, "Site1", "a"), CancellationToken.None));
+        await all.CompleteAsync(all.Sites[0].Runner!.Proposer.SubmitAsync(all.Create(1, "Site1", "a"), CancellationToken.None));
         await all.CompleteAsync(all.Sites[0].RemoveAsync("Site3"));
-        await all.UntilAsync("nothing waits for it", () => all.Sites.Take(2).All(site => site.Runner!.Look(state => state.OpenCount == 0)));
+        await all.UntilAsync("nothing waits for it", () => all.Sites.Take(2).All(site => site.Runner!.Read(state => state.OpenCount == 0)));
         all.Sites[0].Crash();
         all.Sites[0].Start();
-        await all.UntilAsync("it has caught up", () => all.Sites[0].Runner!.AppliedIndex == all.Sites[1].Runner!.AppliedIndex && all.Sites[0].Runner!.Look(state => state.OpenCount == 0));
-        var submitted = all.Sites[0].Runner!.SubmitAsync(all.Create(2, "Site1", "b"), CancellationToken.None);
+        await all.UntilAsync("it has caught up", () => all.Sites[0].Runner!.AppliedIndex == all.Sites[1].Runner!.AppliedIndex && all.Sites[0].Runner!.Read(state => state.OpenCount == 0));
+        var submitted = all.Sites[0].Runner!.Proposer.SubmitAsync(all.Create(2, "Site1", "b"), CancellationToken.None);
         await all.CompleteAsync(submitted);
-        await all.UntilAsync("it is done at the others", () => all.Sites[1].Runner!.Look(now => now.OpenCount == 0));
-        Assert.Equal("Site1=applied; Site2=applied; Site3=removed", all.Sites[0].Runner!.Look(_ => submitted.Result.State.Describe()));
+        await all.UntilAsync("it is done at the others", () => all.Sites[1].Runner!.Read(now => now.OpenCount == 0));
+        Assert.Equal("Site1=applied; Site2=applied; Site3=removed", all.Sites[0].Runner!.Read(_ => submitted.Result.State.View.Describe()));
     }
 
     private static async IAsyncEnumerable<ReadOnlyMemory<byte>> Each(List<ReadOnlyMemory<byte>> pieces)

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
-using Cheops.Agent.Replication.State;
+using Cheops.Agent.Replication.Consensus.State;
+using Cheops.Agent.Replication.Model;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Tests.Simulation;
@@ -15,7 +16,7 @@ public sealed class GroupStateInvariantTests
     {
         Id = new OperationId(1),
         Kind = OperationKind.Create,
-        Repetition = Repetition.Lookup,
+        RetrySafety = RetrySafety.VerifyByLookup,
         Origin = "Site1",
         Replicant = new ReplicantKey("shop", "/items", "a"),
         Resource = "items",

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
-using Cheops.Agent.Replication.State;
+using Cheops.Agent.Replication.Consensus.State;
+using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Operations;
 using CsCheck;
 
@@ -15,7 +16,7 @@ public sealed class GroupStateTests
     {
         Id = new OperationId((UInt128)number),
         Kind = kind,
-        Repetition = Repetition.Lookup,
+        RetrySafety = RetrySafety.VerifyByLookup,
         Origin = origin,
         Replicant = new ReplicantKey("shop", "/items", name),
         Resource = "items",
@@ -36,12 +37,12 @@ public sealed class GroupStateTests
         var here = new GroupState("Site1", Sites);
         var there = new GroupState("Site2", Sites);
         var proposed = new ProposedEntry(Make(1, "a"));
-        Assert.True(Assert.IsType<CarryOut>(Assert.Single(Apply(here, 1, proposed))).Decides);
+        Assert.True(Assert.IsType<Execute>(Assert.Single(Apply(here, 1, proposed))).Decides);
         Assert.Empty(Apply(there, 1, proposed));
         var outcome = new OutcomeEntry(new OperationId(1), "Site1", Decision.Accepted, "", new ServiceResult(201, "a", ""));
-        Assert.DoesNotContain(Apply(here, 2, outcome), effect => effect is CarryOut);
-        Assert.False(Apply(there, 2, outcome).OfType<CarryOut>().Single().Decides);
-        Assert.Equal("Site1=applied; Site2=pending; Site3=pending", there.Open.Single().Describe());
+        Assert.DoesNotContain(Apply(here, 2, outcome), effect => effect is Execute);
+        Assert.False(Apply(there, 2, outcome).OfType<Execute>().Single().Decides);
+        Assert.Equal("Site1=applied; Site2=pending; Site3=pending", there.Open.Single().View.Describe());
     }
 
     [Fact]
@@ -51,9 +52,9 @@ public sealed class GroupStateTests
         Apply(there, 1, new ProposedEntry(Make(1, "a")));
         Apply(there, 2, new ProposedEntry(Make(2, "a", OperationKind.Update, "Site2")));
         var effects = Apply(there, 3, new OutcomeEntry(new OperationId(1), "Site1", Decision.Refused, "", new ServiceResult(409, "", "taken")));
-        Assert.Equal(2u, (uint)effects.OfType<CarryOut>().Single().Operation.Id.Value);
+        Assert.Equal(2u, (uint)effects.OfType<Execute>().Single().Operation.Id.Value);
         Assert.Equal(1u, (uint)effects.OfType<Finished>().Single().Operation.Id.Value);
-        Assert.Equal("Site1=refused; Site2=refused; Site3=refused", effects.OfType<Finished>().Single().Operation.Describe());
+        Assert.Equal("Site1=refused; Site2=refused; Site3=refused", effects.OfType<Finished>().Single().Operation.View.Describe());
     }
 
     [Fact]
@@ -101,11 +102,11 @@ public sealed class GroupStateTests
     {
         var state = new GroupState("Site2", Sites);
         Apply(state, 1, new ProposedEntry(Make(1, "a")));
-        Assert.True(Apply(state, 2, new DeciderEntry(new OperationId(1), "Site1", "Site2")).OfType<CarryOut>().Single().Decides);
+        Assert.True(Apply(state, 2, new DeciderEntry(new OperationId(1), "Site1", "Site2")).OfType<Execute>().Single().Decides);
         Assert.Empty(Apply(state, 3, new OutcomeEntry(new OperationId(1), "Site1", Decision.Accepted, "", Fine)));
         Assert.Empty(Apply(state, 4, new DeciderEntry(new OperationId(1), "Site1", "Site3")));
         Apply(state, 5, new OutcomeEntry(new OperationId(1), "Site2", Decision.Accepted, "", Fine, Claim: 2));
-        Assert.Equal("Site1=pending; Site2=applied; Site3=pending", state.Open.Single().Describe());
+        Assert.Equal("Site1=pending; Site2=applied; Site3=pending", state.Open.Single().View.Describe());
     }
 
     [Fact]
@@ -122,17 +123,17 @@ public sealed class GroupStateTests
         foreach (var (index, entry) in entries.Index())
         {
             (effects, there) = (Apply(state, index + 1, entry), Apply(replaced, index + 1, entry));
-            if (entry is DeciderEntry { Before: "Site3" }) Assert.DoesNotContain(effects, effect => effect is CarryOut);
+            if (entry is DeciderEntry { Before: "Site3" }) Assert.DoesNotContain(effects, effect => effect is Execute);
         }
 
         // Site3 had decided for a while too, and nothing passes what it may have done.
-        Assert.Equal(1u, (uint)effects.OfType<CarryOut>().Single().Operation.Id.Value);
-        Assert.Equal(1u, (uint)there.OfType<CarryOut>().Single(one => !one.Decides).Operation.Id.Value);
-        Assert.Equal("Site1=pending; Site2=refused; Site3=pending", state.Open.First().Describe());
+        Assert.Equal(1u, (uint)effects.OfType<Execute>().Single().Operation.Id.Value);
+        Assert.Equal(1u, (uint)there.OfType<Execute>().Single(one => !one.Decides).Operation.Id.Value);
+        Assert.Equal("Site1=pending; Site2=refused; Site3=pending", state.Open.First().View.Describe());
         var next = Apply(state, 7, new AppliedEntry(new OperationId(1), "Site3", SiteResult.Skipped, Fine));
-        Assert.Equal(2u, (uint)next.OfType<CarryOut>().Single(one => one.Decides).Operation.Id.Value);
+        Assert.Equal(2u, (uint)next.OfType<Execute>().Single(one => one.Decides).Operation.Id.Value);
         Apply(state, 8, new AppliedEntry(new OperationId(1), "Site1", SiteResult.InDoubt, Fine));
-        Assert.Equal("Site1=in-doubt; Site2=refused; Site3=refused", state.Open.First().Describe());
+        Assert.Equal("Site1=in-doubt; Site2=refused; Site3=refused", state.Open.First().View.Describe());
         Apply(state, 9, new ResolvedEntry(new OperationId(1), "Site1", Resolve.Skip));
         Assert.Equal(2u, (uint)state.Open.Single().Id.Value);
     }
@@ -150,7 +151,7 @@ public sealed class GroupStateTests
         Assert.Equal(SiteStep.Pending, state.Open.Single().StepAt("Site2"));
         Apply(state, 6, new AppliedEntry(new OperationId(1), "Site2", SiteResult.Applied, Fine));
         Assert.Empty(state.Open);
-        Assert.Equal("Site1=applied; Site2=applied; Site3=applied", state.RecentlyFinished.Single().Describe());
+        Assert.Equal("Site1=applied; Site2=applied; Site3=applied", state.RecentlyFinished.Single().View.Describe());
     }
 
     [Fact]
@@ -159,9 +160,9 @@ public sealed class GroupStateTests
         var state = new GroupState("Site1", Sites);
         Apply(state, 1, new ProposedEntry(Make(1, "a")));
         Apply(state, 2, new ProposedEntry(Make(2, "a", OperationKind.Update)));
-        Assert.DoesNotContain(Apply(state, 3, new AppliedEntry(new OperationId(1), "Site1", SiteResult.InDoubt, Fine)), effect => effect is CarryOut);
+        Assert.DoesNotContain(Apply(state, 3, new AppliedEntry(new OperationId(1), "Site1", SiteResult.InDoubt, Fine)), effect => effect is Execute);
         var effects = Apply(state, 4, new ResolvedEntry(new OperationId(1), "Site1", Resolve.Skip));
-        Assert.Equal(2u, (uint)effects.OfType<CarryOut>().Single().Operation.Id.Value);
+        Assert.Equal(2u, (uint)effects.OfType<Execute>().Single().Operation.Id.Value);
     }
 
     [Fact]
@@ -171,8 +172,8 @@ public sealed class GroupStateTests
         Apply(state, 1, new ProposedEntry(Make(1, "a")));
         Apply(state, 2, new AppliedEntry(new OperationId(1), "Site1", SiteResult.InDoubt, Fine));
         var effects = Apply(state, 3, new ResolvedEntry(new OperationId(1), "Site1", Resolve.Done, "17"));
-        Assert.Equal("17", effects.OfType<ReplicantMade>().Single().LocalId);
-        Assert.False(effects.OfType<CarryOut>().Single().Decides);
+        Assert.Equal("17", effects.OfType<ReplicantCreated>().Single().LocalId);
+        Assert.False(effects.OfType<Execute>().Single().Decides);
         Assert.Equal(SiteStep.Applied, state.Open.Single().StepAt("Site1"));
     }
 
@@ -184,7 +185,7 @@ public sealed class GroupStateTests
         Apply(state, 2, new AppliedEntry(new OperationId(1), "Site1", SiteResult.InDoubt, Fine));
         Assert.Empty(Apply(state, 3, new ResolvedEntry(new OperationId(1), "Site1", Resolve.Done)));
         Assert.Null(state.Open.Single().Decision);
-        var made = Apply(state, 4, new ResolvedEntry(new OperationId(1), "Site1", Resolve.Done, "17", "m")).OfType<ReplicantMade>().Single();
+        var made = Apply(state, 4, new ResolvedEntry(new OperationId(1), "Site1", Resolve.Done, "17", "m")).OfType<ReplicantCreated>().Single();
         Assert.Equal(("m", "17"), (made.Operation.Key.MetaId, made.LocalId));
     }
 
@@ -196,8 +197,8 @@ public sealed class GroupStateTests
         Apply(state, 2, new OutcomeEntry(new OperationId(1), "Site1", Decision.Accepted, "", Fine));
         Apply(state, 3, new AppliedEntry(new OperationId(1), "Site3", SiteResult.InDoubt, Fine));
         var effects = Apply(state, 4, new ResolvedEntry(new OperationId(1), "Site3", Resolve.Done, "9"));
-        Assert.Equal(("Site3", "9"), effects.OfType<ReplicaMade>().Select(made => (made.Site, made.LocalId)).Single());
-        Assert.Equal("Site1=applied; Site2=pending; Site3=applied", state.Open.Single().Describe());
+        Assert.Equal(("Site3", "9"), effects.OfType<ReplicaCreated>().Select(made => (made.Site, made.LocalId)).Single());
+        Assert.Equal("Site1=applied; Site2=pending; Site3=applied", state.Open.Single().View.Describe());
     }
 
     [Fact]
@@ -208,7 +209,7 @@ public sealed class GroupStateTests
         Apply(behind, 2, new OutcomeEntry(new OperationId(1), "Site1", Decision.Accepted, "", Fine));
         Apply(behind, 3, new ProposedEntry(Make(2, "a")));
         Apply(behind, 4, new OutcomeEntry(new OperationId(2), "Site1", Decision.Accepted, "", Fine));
-        Assert.DoesNotContain(Apply(behind, 5, new AppliedEntry(new OperationId(1), "Site2", SiteResult.Applied, Fine)), effect => effect is ReplicantGone);
+        Assert.DoesNotContain(Apply(behind, 5, new AppliedEntry(new OperationId(1), "Site2", SiteResult.Applied, Fine)), effect => effect is ReplicantDeleted);
     }
 
     [Fact]
@@ -219,7 +220,7 @@ public sealed class GroupStateTests
         Apply(state, 2, new OutcomeEntry(new OperationId(1), "Site1", Decision.Accepted, "", new ServiceResult(201, "77", "")));
         var reader = new EntryReader(state.Open.Single().Export());
         var imported = OperationState.Import(ref reader, Make(1, "a"), Sites);
-        Assert.Equal(("Site1=applied; Site2=pending; Site3=pending", 1L, "77"), (imported?.Describe(), imported?.Index, imported?.AnswerAt("Site1")?.LocalId));
+        Assert.Equal(("Site1=applied; Site2=pending; Site3=pending", 1L, "77"), (imported?.View.Describe(), imported?.Index, imported?.ResultAt("Site1")?.LocalId));
         var other = new GroupState("Site2", Sites);
         other.Import(imported!);
         Assert.Equal(SiteStep.Pending, other.AllHere().Single().Operation.StepAt("Site2"));
@@ -238,7 +239,7 @@ public sealed class GroupStateTests
         private readonly List<GroupEntry> _log = [];
         private readonly GroupState[] _states = [.. Sites.Select(site => new GroupState(site, Sites))];
         private readonly int[] _applied = new int[3];
-        private readonly Queue<CarryOut>[] _todo = [new(), new(), new()];
+        private readonly Queue<Execute>[] _todo = [new(), new(), new()];
         // What was begun is not begun again: the state asks for it as long as it is not recorded.
         private readonly HashSet<(UInt128, bool)>[] _begun = [[], [], []];
         private readonly List<UInt128>[] _done = [[], [], []];
@@ -262,7 +263,7 @@ public sealed class GroupStateTests
                 case 0 when _applied[site] < _log.Count:
                     var effects = Apply(_states[site], _applied[site] + 1, _log[_applied[site]]);
                     _applied[site]++;
-                    foreach (var next in effects.OfType<CarryOut>().Where(next => _begun[site].Add((next.Operation.Id.Value, next.Decides)))) _todo[site].Enqueue(next);
+                    foreach (var next in effects.OfType<Execute>().Where(next => _begun[site].Add((next.Operation.Id.Value, next.Decides)))) _todo[site].Enqueue(next);
                     break;
                 case 1 when _todo[site].TryDequeue(out var next):
                     CarryOut(site, next);
@@ -277,7 +278,7 @@ public sealed class GroupStateTests
             }
         }
 
-        private void CarryOut(int site, CarryOut next)
+        private void CarryOut(int site, Execute next)
         {
             var id = next.Operation.Id;
             if (next.Decides)
@@ -330,8 +331,8 @@ public sealed class GroupStateTests
         ApplyAll(6, new OutcomeEntry(new OperationId(2), "Site1", Decision.Accepted, "", Fine));
         var effects = ApplyAll(7, new AppliedEntry(new OperationId(2), "Site2", SiteResult.Skipped, none));
         Assert.All(effects, one => Assert.Equal("Site2", Assert.Single(one.OfType<ReplicaLost>()).Site));
-        Assert.Single(effects[1].OfType<ReplicantGone>());
-        Assert.Empty(effects[0].OfType<ReplicantGone>());
+        Assert.Single(effects[1].OfType<ReplicantDeleted>());
+        Assert.Empty(effects[0].OfType<ReplicantDeleted>());
         ApplyAll(8, new AppliedEntry(new OperationId(2), "Site3", SiteResult.Applied, Fine));
         Assert.All(states, state => Assert.Equal(0, state.OpenCount));
         Assert.All(states, state => Assert.Null(state.OldestNeeded));
@@ -344,7 +345,7 @@ public sealed class GroupStateTests
         Apply(state, 1, new ProposedEntry(Make(1, "a")));
         Apply(state, 2, new OutcomeEntry(new OperationId(1), "Site1", Decision.Accepted, "", Fine));
         Apply(state, 3, new AppliedEntry(new OperationId(1), "Site2", SiteResult.Skipped, new ServiceResult(ServiceResult.NoReplica, "", "a person")));
-        var made = Assert.Single(Apply(state, 4, new AppliedEntry(new OperationId(1), "Site2", SiteResult.Applied, Fine with { Sameness = "u1" })).OfType<ReplicaMade>());
-        Assert.Equal(("Site2", "a", "u1"), (made.Site, made.LocalId, made.Sameness));
+        var made = Assert.Single(Apply(state, 4, new AppliedEntry(new OperationId(1), "Site2", SiteResult.Applied, Fine with { Identity = "u1" })).OfType<ReplicaCreated>());
+        Assert.Equal(("Site2", "a", "u1"), (made.Site, made.LocalId, made.Identity));
     }
 }

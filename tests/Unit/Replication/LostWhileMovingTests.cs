@@ -1,3 +1,5 @@
+using Cheops.Agent.Replication.Bodies;
+using Cheops.Proto.Http;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Tests.Unit.Replication;
@@ -27,10 +29,10 @@ public sealed class LostWhileMovingTests : IAsyncLifetime
         foreach (var site in (string[])["Site1", "Site2"]) _sites[site].IsBusy = true;
         Assert.Equal("200", MovingSites.Status(await _sites.PutAsync("Site3", "web", "before")));
         var asking = _sites.TellAsync("Site3", MovingSites.SitesOf("web"), HttpMethod.Post, ("remove", "Site3"), ("replica", "keep"));
-        await _sites.Sites.UntilAsync("the move has begun", () => _sites.Sites["Site1"].Replication!.Groups.Any(runner => runner.Look(state => state.Moving.Any())));
+        await _sites.Sites.UntilAsync("the move has begun", () => _sites.Sites["Site1"].Replication!.Groups.Any(runner => runner.Read(state => state.Moving.Any())));
         _sites.Lose("Site2");
         await _sites.Sites.UntilAsync("Site1 has noted why it waits", () => _sites.Sites["Site1"].Replication!.Groups.Any(
-            runner => runner.Look(state => state.Moving.ToArray()).Any(move => _sites.Sites["Site1"].Replication!.Mover.ReasonOf(runner, move).Contains("not done yet", StringComparison.Ordinal))));
+            runner => runner.Read(state => state.Moving.ToArray()).Any(move => _sites.Sites["Site1"].Replication!.Mover.WhyWaiting(runner, move).Contains("not done yet", StringComparison.Ordinal))));
         var told = (await OperationsAsync("Site3")).Single(one => one.GetProperty("kind").GetString() == "move");
         Assert.StartsWith("Site1 completes it", told.GetProperty("problem").GetString(), StringComparison.Ordinal);
         _sites["Site1"].IsBusy = false;
@@ -65,7 +67,7 @@ public sealed class LostWhileMovingTests : IAsyncLifetime
         var large = _sites.AskAsync("Site1", method, $"{MovingSites.Pods}/web", "", $$$"""{"metadata":{"name":"web"},"value":"{{{new string('x', 300_000)}}}"}""");
         if (isDecided) Assert.Equal("200", MovingSites.Status(await large));
         var waits = isDecided ? "accepted, and they try" : "it is proposed";
-        await _sites.Sites.UntilAsync(waits, () => Others.All(site => _sites.Sites[site].Replication!.Groups.Any(runner => runner.Look(state => state.OpenCount == 1) && (!isDecided || runner.Problem.Length > 0))));
+        await _sites.Sites.UntilAsync(waits, () => Others.All(site => _sites.Sites[site].Replication!.Groups.Any(runner => runner.Read(state => state.OpenCount == 1) && (!isDecided || runner.Problem.Length > 0))));
         _sites.Lose("Site1");
         foreach (var site in Others) _sites.Sites[site].Opening = null;
 
@@ -93,7 +95,7 @@ public sealed class LostWhileMovingTests : IAsyncLifetime
         await _sites.QuietAsync();
         Assert.All(Others, site => Assert.Contains("yyy", _sites[site].All["web"], StringComparison.Ordinal));
 
-        IEnumerable<string> Steps() => _sites.Sites["Site2"].Replication!.Groups.SelectMany(runner => runner.Look(state => state.Open.SelectMany(one => one.Describe().Split("; ")).Select(one => one.Split('=')[1]).ToArray()));
+        IEnumerable<string> Steps() => _sites.Sites["Site2"].Replication!.Groups.SelectMany(runner => runner.Read(state => state.Open.SelectMany(one => one.View.Describe().Split("; ")).Select(one => one.Split('=')[1]).ToArray()));
     }
 
     private static readonly string[] Others = ["Site2", "Site3"];
@@ -105,7 +107,7 @@ public sealed class LostWhileMovingTests : IAsyncLifetime
         {
             _sites.Sites[other].Opening = (_, opening) =>
             {
-                if (opening.Service == Agent.Replication.Contents.LinkService) throw new Agent.Mesh.LinkException(site, Agent.Mesh.LinkError.SiteDown, "not now");
+                if (opening.Service == BlobStore.LinkService) throw new Agent.Mesh.LinkException(site, Agent.Mesh.LinkError.SiteDown, "not now");
             };
         }
     }

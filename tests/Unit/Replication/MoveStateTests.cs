@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using Cheops.Agent.Replication.State;
+using Cheops.Agent.Replication.Consensus.State;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 using CsCheck;
@@ -18,7 +18,7 @@ public sealed class MoveStateTests
     {
         Id = new OperationId(id),
         Kind = kind,
-        Repetition = Repetition.Idempotent,
+        RetrySafety = RetrySafety.Idempotent,
         Origin = origin,
         Replicant = Key,
         Resource = "items",
@@ -50,9 +50,9 @@ public sealed class MoveStateTests
         var state = new GroupState("Site1", Two);
         Apply(state, 1, new ProposedEntry(Make(1, "Site1")));
         Apply(state, 2, Closing(2, Three));
-        Assert.DoesNotContain(Apply(state, 3, new ProposedEntry(Make(3, "Site1"))), effect => effect is CarryOut);
+        Assert.DoesNotContain(Apply(state, 3, new ProposedEntry(Make(3, "Site1"))), effect => effect is Execute);
         Assert.True(state.TryFind(new OperationId(3), out var passedOn));
-        Assert.Equal((Decision.Moved, "Site1=moved; Site2=moved"), (passedOn.Decision, passedOn.Describe()));
+        Assert.Equal((Decision.Moved, "Site1=moved; Site2=moved"), (passedOn.Decision, passedOn.View.Describe()));
         Assert.False(state.IsDrained(Key, 2, "Site1"));
         Apply(state, 4, new OutcomeEntry(new OperationId(1), "Site1", Decision.Accepted, "", Fine));
         Assert.True(state.IsDrained(Key, 2, "Site1"));
@@ -82,7 +82,7 @@ public sealed class MoveStateTests
         Assert.Equal(MoveMarkKind.CalledOff, after.SettledOf(Key, move.Id)!.Kind);
         Assert.Empty(after.Open);
         Apply(before, 2, new MovedEntry(move.Id, Key, 0));
-        Assert.True(Apply(before, 3, new ProposedEntry(Make(3, "Site1"))).OfType<CarryOut>().Single().Decides);
+        Assert.True(Apply(before, 3, new ProposedEntry(Make(3, "Site1"))).OfType<Execute>().Single().Decides);
     }
 
     [Fact]
@@ -92,10 +92,10 @@ public sealed class MoveStateTests
         Apply(before, 1, Closing(2, Three));
         var move = before.MoveOf(Key)!;
         var (there, added) = (new GroupState("Site1", Three), new GroupState("Site3", Three));
-        Assert.DoesNotContain(Apply(there, 1, Opening(move)), effect => effect is CarryOut);
-        Assert.False(Apply(added, 1, Opening(move)).OfType<CarryOut>().Single().Decides);
+        Assert.DoesNotContain(Apply(there, 1, Opening(move)), effect => effect is Execute);
+        Assert.False(Apply(added, 1, Opening(move)).OfType<Execute>().Single().Decides);
         Assert.Empty(Apply(added, 2, Opening(move)));
-        Assert.Equal("Site1=applied; Site2=applied; Site3=pending", added.Open.Single().Describe());
+        Assert.Equal("Site1=applied; Site2=applied; Site3=pending", added.Open.Single().View.Describe());
     }
 
     [Fact]
@@ -105,7 +105,7 @@ public sealed class MoveStateTests
         Apply(before, 1, Closing(2, Three));
         var after = new GroupState("Site1", Three);
         Apply(after, 1, Opening(before.MoveOf(Key)!));
-        Assert.DoesNotContain(Apply(after, 2, new ProposedEntry(Make(5, "Site1"))), effect => effect is CarryOut);
+        Assert.DoesNotContain(Apply(after, 2, new ProposedEntry(Make(5, "Site1"))), effect => effect is Execute);
         Assert.Equal((Key, 1), (after.Held.Single().Key, after.Held.Single().Opened.ClosedAt));
         Assert.Equal(5u, (uint)after.Release(Key, after.Held.Single().Opened)!.Operation.Id.Value);
         Assert.Empty(after.Held);
@@ -151,7 +151,7 @@ public sealed class MoveStateTests
         Apply(state, 1, new ProposedEntry(Make(1, "Site1")));
         Apply(state, 2, new OutcomeEntry(new OperationId(1), "Site1", Decision.Accepted, "", Fine));
         Apply(state, 3, Closing(2, Two, deletes));
-        Assert.DoesNotContain(Apply(state, 4, new MovedEntry(new OperationId(2), Key, 8)), effect => effect is ReplicantLeft or CarryOut { Operation.Kind: OperationKind.Delete });
+        Assert.DoesNotContain(Apply(state, 4, new MovedEntry(new OperationId(2), Key, 8)), effect => effect is ReplicantLeft or Execute { Operation.Kind: OperationKind.Delete });
         var effects = Apply(state, 5, new AppliedEntry(new OperationId(1), "Site3", SiteResult.Applied, Fine));
         if (!deletes)
         {
@@ -160,8 +160,8 @@ public sealed class MoveStateTests
         }
 
         Assert.DoesNotContain(effects, effect => effect is ReplicantLeft);
-        Assert.Equal((OperationKind.Delete, 2u), effects.OfType<CarryOut>().Select(next => (next.Operation.Kind, (uint)next.Operation.Id.Value)).Single());
-        Assert.Single(Apply(state, 6, new AppliedEntry(new OperationId(2), "Site3", SiteResult.Applied, Fine)).OfType<ReplicantGone>());
+        Assert.Equal((OperationKind.Delete, 2u), effects.OfType<Execute>().Select(next => (next.Operation.Kind, (uint)next.Operation.Id.Value)).Single());
+        Assert.Single(Apply(state, 6, new AppliedEntry(new OperationId(2), "Site3", SiteResult.Applied, Fine)).OfType<ReplicantDeleted>());
     }
 
     [Fact]
@@ -176,7 +176,7 @@ public sealed class MoveStateTests
         ];
         for (var i = 0; i < entries.Length; i++)
         {
-            foreach (var marked in Apply(first, i + 1, entries[i]).OfType<Marked>()) kept = marked.Moves;
+            foreach (var marked in Apply(first, i + 1, entries[i]).OfType<MoveMarksChanged>()) kept = marked.Moves;
         }
 
         var again = new GroupState("Site1", Two, key => key == Key ? kept : null);
@@ -216,7 +216,7 @@ public sealed class MoveStateTests
     {
         var (left, again) = (new GroupState("Site2", Two), new GroupState("Site2", Three));
         var opening = Opening(new MoveState(4, Closing(10, Three), ["Site1", "Site3"])) with { Former = [new FormerSite("Site2", Two, 2)] };
-        Assert.DoesNotContain(Apply(again, 1, opening), effect => effect is CarryOut);
+        Assert.DoesNotContain(Apply(again, 1, opening), effect => effect is Execute);
         var (key, opened) = again.Held.Single();
         Assert.Equal("Site1 & Site2", string.Join(" & ", again.WaitsFor(again.Open.Single())!.Sites));
 
@@ -247,13 +247,13 @@ public sealed class MoveStateTests
         var effects = Apply(state, 6, new MovedEntry(new OperationId(2), Key, 8));
         if (deletes)
         {
-            Assert.Equal(OperationKind.Delete, effects.OfType<CarryOut>().Single().Operation.Kind);
+            Assert.Equal(OperationKind.Delete, effects.OfType<Execute>().Single().Operation.Kind);
             effects = Apply(state, 7, new AppliedEntry(new OperationId(2), "Site2", SiteResult.Applied, Fine));
         }
 
         // What the table has is what came back.
-        Assert.DoesNotContain(effects, effect => effect is ReplicantLeft or ReplicantGone);
-        Assert.Equal(OperationKind.Create, effects.OfType<CarryOut>().Single().Operation.Kind);
+        Assert.DoesNotContain(effects, effect => effect is ReplicantLeft or ReplicantDeleted);
+        Assert.Equal(OperationKind.Create, effects.OfType<Execute>().Single().Operation.Kind);
         Assert.Empty(state.Held);
     }
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
-using Cheops.Agent.Replication.State;
+using Cheops.Agent.Replication.Consensus.State;
+using Cheops.Proto.Http;
 using Cheops.Proto.Operations;
 using static Cheops.Tests.Unit.Replication.MoveStateTests;
 
@@ -18,7 +19,7 @@ internal sealed class MovingMesh
     private readonly Dictionary<string, (string Group, int Moves)> _views = [];
     private readonly Dictionary<string, (string Group, int Moves)> _durableViews = [];
     private readonly Dictionary<UInt128, int> _moves = [];
-    private readonly Dictionary<string, Queue<(Group Group, CarryOut Next)>> _todo = Three.ToDictionary(site => site, _ => new Queue<(Group, CarryOut)>());
+    private readonly Dictionary<string, Queue<(Group Group, Execute Next)>> _todo = Three.ToDictionary(site => site, _ => new Queue<(Group, Execute)>());
     private readonly HashSet<(string Site, string, UInt128, bool)> _begun = [];
     private readonly Dictionary<string, List<int>> _done = Three.ToDictionary(site => site, _ => new List<int>());
     private readonly Dictionary<UInt128, List<int>> _copied = [];
@@ -37,7 +38,7 @@ internal sealed class MovingMesh
     // What is left to be done in a group, for whoever asks why nothing goes on.
     private static IEnumerable<string> Standing(Group group) => group.States.Values.Zip(group.Sites, (state, site) =>
         $"{Name(group.Sites)} at {site}: {group.Applied[site]} of {group.Log.Count} applied, "
-        + $"open {string.Join(", ", state.Open.Select(one => $"{one.Index} {one.Kind} {one.Describe()}"))}, "
+        + $"open {string.Join(", ", state.Open.Select(one => $"{one.Index} {one.Kind} {one.View.Describe()}"))}, "
         + $"moving {string.Join(", ", state.Moving.Select(move => $"{move.Index} to {Name(move.To)}"))}, "
         + $"held {string.Join(", ", state.Held.Select(one => $"{one.Opened.Index} by {one.Opened.LastAt(site)!.ClosedAt} of {Name(one.Opened.LastAt(site)!.Sites)}"))}, "
         + $"marks {string.Join(", ", group.Tables[site].Marks?.Marks.Select(mark => $"{mark.Index} {mark.Kind} {Name(mark.OtherSites)}") ?? [])}");
@@ -136,20 +137,20 @@ internal sealed class MovingMesh
         var index = ++group.Applied[site];
         foreach (var effect in Apply(group.States[site], index, group.Log[index - 1]))
         {
-            if (effect is CarryOut next) Enqueue(site, group, next);
-            if (effect is Marked marked) group.Tables[site].Marks = marked.Moves;
+            if (effect is Execute next) Enqueue(site, group, next);
+            if (effect is MoveMarksChanged marked) group.Tables[site].Marks = marked.Moves;
             if (effect is ReplicantOpened opened && !group.States[site].LeavesAfter(Key, index) && !(_views.GetValueOrDefault(site).Moves > opened.Record.Moves))
                 _views[site] = (Name(group.Sites), opened.Record.Moves);
-            if (effect is ReplicantLeft or ReplicantGone && _views.TryGetValue(site, out var view) && view.Group == Name(group.Sites)) _views.Remove(site);
+            if (effect is ReplicantLeft or ReplicantDeleted && _views.TryGetValue(site, out var view) && view.Group == Name(group.Sites)) _views.Remove(site);
         }
     }
 
-    private void Enqueue(string site, Group group, CarryOut next)
+    private void Enqueue(string site, Group group, Execute next)
     {
         if (_begun.Add((site, Name(group.Sites), next.Operation.Id.Value, next.Decides))) _todo[site].Enqueue((group, next));
     }
 
-    private void CarryOut(string site, Group group, CarryOut next)
+    private void CarryOut(string site, Group group, Execute next)
     {
         var id = next.Operation.Id;
         if (next.Operation.Index <= group.Seen[site] && group.Applied[site] < group.Log.Count)
@@ -164,7 +165,7 @@ internal sealed class MovingMesh
             return;
         }
 
-        var number = (int)next.Operation.AtUnixMs;
+        var number = (int)next.Operation.View.AtUnixMs;
         if (next.Operation.Kind == OperationKind.Create) (_done[site], number) = ([.. _copied[id.Value - 1]], 0);
         else if (next.Operation.Kind == OperationKind.Delete) (_done[site], number) = ([], 0);
         if (!next.Decides)

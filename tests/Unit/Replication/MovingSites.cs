@@ -3,7 +3,6 @@ using System.Text;
 using System.Text.Json;
 using Cheops.Agent.Api;
 using Cheops.Agent.Identity;
-using Cheops.Agent.Replication;
 using Cheops.Tests.Unit.Collaboration;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
@@ -83,7 +82,7 @@ internal sealed class MovingSites : IAsyncDisposable
 
     public async Task<(int Status, JsonElement Told)> TellAsync(string site, string path, HttpMethod method, params (string Name, string Value)[] query)
     {
-        var api = new ReplicationApi(site, Sites[site].Replication!, Sites.Time);
+        var api = Sites[site].Replication!.Api;
         var asked = new ApiRequest(method, $"/_cheops/v1/{path}", query.ToImmutableDictionary(one => one.Name, one => one.Value), MayChange: true);
         var answer = await Sites.WithTimeAsync(api.AnswerAsync(asked).AsTask());
         using var document = JsonDocument.Parse(answer.Body);
@@ -102,7 +101,7 @@ internal sealed class MovingSites : IAsyncDisposable
 
     /// <summary>Nothing is open, and no move is under way, at the sites that are there.</summary>
     public Task QuietAsync() => Sites.UntilAsync(
-        "nothing is open", () => Here.All(site => Sites[site].Replication!.Groups.All(runner => runner.Look(state => state.OpenCount == 0 && !state.Moving.Any()))));
+        "nothing is open", () => Here.All(site => Sites[site].Replication!.Groups.All(runner => runner.Read(state => state.OpenCount == 0 && !state.Moving.Any()))));
 
     public IEnumerable<string> Here => _names.Where(name => !_lost.Contains(name));
 

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Api;
-using Cheops.Agent.Replication;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Tests.Unit.Replication;
@@ -14,9 +13,9 @@ public sealed class NamesakeTests : TwoClusters
 
     // Nothing goes on by itself any more; what failed at a site stays for a person.
     private Task SettledAsync() => Sites.UntilAsync(
-        "nothing is pending", () => Clusters.Keys.All(site => Sites[site].Replication!.Groups.All(runner => runner.Look(state => state.Open.All(one => one.IsFinished)))));
+        "nothing is pending", () => Clusters.Keys.All(site => Sites[site].Replication!.Groups.All(runner => runner.Read(state => state.Open.All(one => one.IsFinished)))));
 
-    private int OpenAt(string site) => Sites[site].Replication!.Groups.Sum(runner => runner.Look(state => state.OpenCount));
+    private int OpenAt(string site) => Sites[site].Replication!.Groups.Sum(runner => runner.Read(state => state.OpenCount));
 
     [Fact]
     public async Task What_a_site_has_of_its_own_is_neither_changed_nor_deleted_with_a_replicant_of_its_name()
@@ -120,8 +119,8 @@ public sealed class NamesakeTests : TwoClusters
         Second.IsFailing = true;
         Assert.Equal("201", await StatusAsync("Site1", "POST", Maps, Both + Json, MapCluster.Object("web", "both")));
         var runner = Sites["Site1"].Replication!.Groups.Single();
-        var id = runner.Look(state => state.Open.Single().Id);
-        var api = new ReplicationApi("Site1", Sites["Site1"].Replication!, Sites.Time);
+        var id = runner.Read(state => state.Open.Single().Id);
+        var api = Sites["Site1"].Replication!.Api;
         var answer = await Sites.WithTimeAsync(api.AnswerAsync(new ApiRequest(HttpMethod.Post, $"{ReplicationPaths.Operations}/{id}/skip", ImmutableDictionary<string, string>.Empty.Add("site", "Site2"), MayChange: true)).AsTask());
         Assert.Equal(200, answer.Status);
         await Sites.UntilAsync("nothing is open", () => OpenAt("Site1") + OpenAt("Site2") == 0);

@@ -2,7 +2,8 @@ using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Interception;
-using Cheops.Agent.Replication;
+using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Instance;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Tests.Unit.Replication;
@@ -28,27 +29,24 @@ public sealed class PresenceTests : IDisposable
     {
         Id = new OperationId(1),
         Kind = method == "DELETE" ? OperationKind.Delete : kind,
-        Repetition = Repetition.Idempotent,
+        RetrySafety = RetrySafety.Idempotent,
         Origin = "Site1",
         Replicant = new ReplicantKey("kube", $"/{resource}", "web"),
         Resource = resource,
         Method = method,
         Target = $"/{resource}/web",
-        Fields = body.Length > 0 ? Encoding.ASCII.GetBytes("Content-Type: application/merge-patch+json\r\n") : default,
+        Headers = body.Length > 0 ? Encoding.ASCII.GetBytes("Content-Type: application/merge-patch+json\r\n") : default,
         HasBody = body.Length > 0,
         Body = Encoding.ASCII.GetBytes(body),
         BodySize = body.Length,
         AtUnixMs = DateTimeOffset.Parse("2026-05-01T08:00:00Z", null).ToUnixTimeMilliseconds(),
     };
 
-    private ExecutionTask TaskOf(Operation operation, bool decides, string sameness) =>
+    private ExecutionJob TaskOf(Operation operation, bool decides, string sameness) =>
         ExecutionBench.TaskOf(operation, decides, mayBeExecuted: false) with
         {
             Replicant = ExecutionBench.ReplicantOf(operation, sameness) with { CreatedUnixMs = operation.AtUnixMs },
-            Know = known => _known = known,
         };
-
-    private string? _known;
 
     [Theory]
     [InlineData("PATCH", true)]
@@ -60,7 +58,7 @@ public sealed class PresenceTests : IDisposable
         var operation = Change("maps", method, method == "DELETE" ? "" : """{"data":{}}""");
         var task = TaskOf(operation, decides, "u1");
         var verdict = await _bench.CarryOutAsync(task with { Replicant = task.Replicant! with { LocalIds = ImmutableSortedDictionary<string, string>.Empty.Add("Site2", "web") } });
-        Assert.Equal((VerdictKind.Absent, ServiceResult.NoReplica, SiteResult.Skipped, Decision.NotExecuted), (verdict.Kind, verdict.Result.Status, verdict.SiteResult, verdict.Decision));
+        Assert.Equal((OutcomeKind.Absent, ServiceResult.NoReplica, SiteResult.Skipped, Decision.NotExecuted), (verdict.Kind, verdict.Result.Status, verdict.SiteResult, verdict.Decision));
         Assert.Empty(_thing.Asked);
     }
 
@@ -74,7 +72,7 @@ public sealed class PresenceTests : IDisposable
     {
         if (!isSame) _thing.Uid = "another";
         var verdict = await _bench.CarryOutAsync(TaskOf(Change("maps", method, body), decides: false, "u1"));
-        Assert.Equal(isSame ? VerdictKind.Done : VerdictKind.Absent, verdict.Kind);
+        Assert.Equal(isSame ? OutcomeKind.Done : OutcomeKind.Absent, verdict.Kind);
         Assert.Equal(isSame ? 1 : 0, _thing.Changes);
         Assert.Equal("u1", JsonNode.Parse(_thing.Asked[0].Body)![place]!["uid"]!.ToString());
         Assert.Equal(isSame ? 1 : 2, _thing.Asked.Count);
@@ -87,8 +85,8 @@ public sealed class PresenceTests : IDisposable
     [InlineData("content-type: application/x-www-form-urlencoded\r\nAccept: */*\r\n", false)]
     public async Task A_delete_with_an_empty_body_says_of_which_replica_it_is(string headers, bool decides)
     {
-        var operation = Change("maps", "DELETE", "") with { HasBody = true, Fields = Encoding.ASCII.GetBytes(headers) };
-        Assert.Equal(VerdictKind.Done, (await _bench.CarryOutAsync(TaskOf(operation, decides, "u1"))).Kind);
+        var operation = Change("maps", "DELETE", "") with { HasBody = true, Headers = Encoding.ASCII.GetBytes(headers) };
+        Assert.Equal(OutcomeKind.Done, (await _bench.CarryOutAsync(TaskOf(operation, decides, "u1"))).Kind);
         Assert.Equal("u1", JsonNode.Parse(Assert.Single(_thing.Asked).Body)!["preconditions"]!["uid"]!.ToString());
         Assert.Equal("application/json", _thing.ContentType);
     }
@@ -100,26 +98,26 @@ public sealed class PresenceTests : IDisposable
     {
         _thing.Print = print;
         var verdict = await _bench.CarryOutAsync(TaskOf(Change("keys", "PATCH", """{"a":1}"""), decides: false, "f1"));
-        Assert.Equal((isSame ? VerdictKind.Done : VerdictKind.Absent, isSame ? 1 : 0), (verdict.Kind, _thing.Changes));
+        Assert.Equal((isSame ? OutcomeKind.Done : OutcomeKind.Absent, isSame ? 1 : 0), (verdict.Kind, _thing.Changes));
     }
 
     // Of a replicant that an older agent has made, nothing is known but its name and when it was made.
     [Theory]
-    [InlineData("2026-05-01T08:00:01Z", false, VerdictKind.Done)]
-    [InlineData("2026-05-01T08:00:01Z", true, VerdictKind.Done)]
-    [InlineData("2024-05-01T08:00:00Z", false, VerdictKind.InDoubt)]
-    [InlineData("2024-05-01T08:00:00Z", true, VerdictKind.Refused)]
-    [InlineData("", false, VerdictKind.InDoubt)]
+    [InlineData("2026-05-01T08:00:01Z", false, OutcomeKind.Done)]
+    [InlineData("2026-05-01T08:00:01Z", true, OutcomeKind.Done)]
+    [InlineData("2024-05-01T08:00:00Z", false, OutcomeKind.InDoubt)]
+    [InlineData("2024-05-01T08:00:00Z", true, OutcomeKind.Refused)]
+    [InlineData("", false, OutcomeKind.InDoubt)]
     public async Task What_is_known_by_nothing_is_the_replica_unless_it_is_older_than_that(string made, bool decides, object kind)
     {
         _thing.Made = made;
         var task = TaskOf(Change("maps", "PATCH", """{"a":1}"""), decides, "");
         var verdict = await _bench.CarryOutAsync(task);
-        Assert.Equal((kind, kind is VerdictKind.Done ? 1 : 0), (verdict.Kind, _thing.Changes));
-        Assert.Equal(kind is VerdictKind.Done ? "u1" : null, _known);
+        Assert.Equal((kind, kind is OutcomeKind.Done ? 1 : 0), (verdict.Kind, _thing.Changes));
+        Assert.Equal(kind is OutcomeKind.Done ? "u1" : null, _bench.RememberedIdentity);
 
         // A person says that it is.
-        if (kind is VerdictKind.InDoubt) Assert.Equal(VerdictKind.Done, (await _bench.CarryOutAsync(task with { IsConfirmed = true })).Kind);
+        if (kind is OutcomeKind.InDoubt) Assert.Equal(OutcomeKind.Done, (await _bench.CarryOutAsync(task with { IsConfirmed = true })).Kind);
     }
 
     [Theory]
@@ -129,7 +127,7 @@ public sealed class PresenceTests : IDisposable
     {
         _thing.IsThere = isThere;
         var verdict = await _bench.CarryOutAsync(ExecutionBench.TaskOf(Change("keys", "PUT", """{"name":"web","print":"new"}""", OperationKind.Create), decides: false, mayBeExecuted: false));
-        Assert.Equal((isThere ? VerdictKind.Refused : VerdictKind.Done, isThere ? 0 : 1), (verdict.Kind, _thing.Changes));
+        Assert.Equal((isThere ? OutcomeKind.Refused : OutcomeKind.Done, isThere ? 0 : 1), (verdict.Kind, _thing.Changes));
     }
 
     [Theory]
@@ -138,10 +136,10 @@ public sealed class PresenceTests : IDisposable
     public async Task A_lost_create_is_not_taken_for_carried_out_where_something_older_has_its_name(string made, bool isIts)
     {
         _thing.Made = made;
-        var create = Change("maps", "POST", """{"metadata":{"name":"web"}}""", OperationKind.Create) with { Target = "/maps", Repetition = Repetition.Lookup };
+        var create = Change("maps", "POST", """{"metadata":{"name":"web"}}""", OperationKind.Create) with { Target = "/maps", RetrySafety = RetrySafety.VerifyByLookup };
         var verdict = await _bench.CarryOutAsync(ExecutionBench.TaskOf(create, decides: true, mayBeExecuted: true));
-        Assert.Equal(isIts ? VerdictKind.Done : VerdictKind.Refused, verdict.Kind);
-        Assert.Equal(isIts ? "u1" : "", verdict.Result.Sameness);
+        Assert.Equal(isIts ? OutcomeKind.Done : OutcomeKind.Refused, verdict.Kind);
+        Assert.Equal(isIts ? "u1" : "", verdict.Result.Identity);
     }
 
     /// <summary>One thing of the name that all ask for; it refuses changes that are about another.</summary>
@@ -161,11 +159,11 @@ public sealed class PresenceTests : IDisposable
 
         public string ContentType { get; private set; } = "";
 
-        public async Task<ServiceReply> SendAsync(ServiceSend send, CancellationToken cancellation)
+        public async Task<ServiceReply> SendAsync(InstanceRequest send, CancellationToken cancellation)
         {
             var body = send.Body is null ? "" : Encoding.UTF8.GetString((await send.Body.ReadAsync()).Span);
             Asked.Add((send.Method, body));
-            ContentType = FieldText.ValueOf(send.Fields.Span, "Content-Type");
+            ContentType = HeaderLines.ValueOf(send.Headers.Span, "Content-Type");
             var said = body.Length > 0 ? JsonNode.Parse(body)! : null;
             if (send.Method == "POST") return Answered(409, "{}");
             if (!IsThere && send.Method != "PUT") return Answered(404, "{}");
@@ -174,8 +172,8 @@ public sealed class PresenceTests : IDisposable
             return Answered(200, $$$"""{"name":"web","print":"{{{Print}}}","metadata":{"name":"web","uid":"{{{Uid}}}"{{{(Made.Length > 0 ? $",\"creationTimestamp\":\"{Made}\"" : "")}}}}}""");
         }
 
-        public Task<ServiceReply> ReadAsync(ServiceSend send, Func<ReadOnlyMemory<byte>, ValueTask> take, CancellationToken cancellation) => throw new NotSupportedException();
+        public Task<ServiceReply> ReadAsync(InstanceRequest send, Func<ReadOnlyMemory<byte>, ValueTask> take, CancellationToken cancellation) => throw new NotSupportedException();
 
-        private static ServiceReply Answered(int status, string body) => new(ReplyKind.Answered, new KeptAnswer(status, default, Encoding.ASCII.GetBytes(body)), "");
+        private static ServiceReply Answered(int status, string body) => new(ReplyKind.Responded, new BufferedResponse(status, default, Encoding.ASCII.GetBytes(body)), "");
     }
 }

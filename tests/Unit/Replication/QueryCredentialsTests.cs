@@ -1,4 +1,4 @@
-using Cheops.Agent.Replication;
+using Cheops.Agent.Replication.Instance;
 
 namespace Cheops.Tests.Unit.Replication;
 
@@ -17,16 +17,16 @@ public sealed class QueryCredentialsTests
     [InlineData("/a?token&signed=1&design=2&author=me&=x", "/a?token&signed=1&design=2&author=me&=x")]
     public void What_is_taken_out_is_put_in_again(string target, string left, params string[] taken)
     {
-        var found = QueryCredentials.Take(target);
+        var found = QueryCredentials.Redact(target);
         Assert.Equal((left, string.Join('\n', taken)), (found.Target, string.Join('\n', found.Taken)));
-        Assert.Equal(target, QueryCredentials.Put(left, found.Taken));
+        Assert.Equal(target, QueryCredentials.Restore(left, found.Taken));
     }
 
     [Theory]
     [InlineData("/a?token=***", "/a")]
     [InlineData("/a?token=***&x=1;sig=***&y=2", "/a?x=1&y=2")]
     [InlineData("/a?x=1&token=***", "/a?x=1")]
-    public void Without_a_credential_its_parameter_is_left_out(string target, string left) => Assert.Equal(left, QueryCredentials.Put(target, []));
+    public void Without_a_credential_its_parameter_is_left_out(string target, string left) => Assert.Equal(left, QueryCredentials.Restore(target, []));
 
     [Theory]
     [InlineData("/a", "/a?token=s&sig=t")]

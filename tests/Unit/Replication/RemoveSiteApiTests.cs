@@ -3,7 +3,6 @@ using System.Text.Json;
 using Cheops.Agent.Api;
 using Cheops.Agent.Cli;
 using Cheops.Agent.Identity;
-using Cheops.Agent.Replication;
 using Cheops.Tests.Unit.Collaboration;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
@@ -55,7 +54,7 @@ public sealed class RemoveSiteApiTests : IAsyncLifetime
         foreach (var site in (string[])["Site1", "Site2", "Site4"]) Assert.All(_sites[site].Host!.Groups, group => Assert.Equal("Site3", Assert.Single(group.Status.Removed)));
 
         // Also said in the log, so that nothing waits: by each group's leader.
-        await _sites.UntilAsync("it is recorded", () => _sites["Site2"].Replication!.Groups.All(runner => runner.Look(state => state.Removed.ContainsKey("Site3"))));
+        await _sites.UntilAsync("it is recorded", () => _sites["Site2"].Replication!.Groups.All(runner => runner.Read(state => state.Removed.ContainsKey("Site3"))));
 
         // Twice does no harm.
         Assert.True((await RemoveAsync("Site3")).GetProperty("done").GetBoolean());
@@ -109,7 +108,7 @@ public sealed class RemoveSiteApiTests : IAsyncLifetime
         Assert.Equal("", await LeaveAsync("Site2"));
     }
 
-    private Task<string> LeaveAsync(string site) => _sites.WithTimeAsync(_sites[site].Replication!.Remover.LeaveAsync());
+    private Task<string> LeaveAsync(string site) => _sites.WithTimeAsync(_sites[site].Replication!.Protocol.Administration.LeaveAsync());
 
     [Theory]
     [InlineData("Site33", 422, "the others are Site2, Site3, Site4; did you mean 'Site3'?")]
@@ -154,7 +153,8 @@ public sealed class RemoveSiteApiTests : IAsyncLifetime
 
     private Task<ApiAnswer> AnswerAsync(string name, Func<string, bool> removed, (string Name, string Value)[] query)
     {
-        var api = new ReplicationApi("Site1", _sites["Site1"].Replication!, _sites.Time) { Removed = (site, _) => Task.FromResult(removed(site)) };
+        _sites["Site1"].RemoveFromMesh = removed;
+        var api = _sites["Site1"].Replication!.Api;
         var values = query.ToImmutableDictionary(one => one.Name, one => one.Value);
         return _sites.WithTimeAsync(api.AnswerAsync(new ApiRequest(HttpMethod.Post, $"{ReplicationPaths.RemovedSites}/{name}", values, MayChange: true)).AsTask());
     }

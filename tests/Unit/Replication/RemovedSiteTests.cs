@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
-using Cheops.Agent.Replication.State;
+using Cheops.Agent.Replication.Consensus.State;
+using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Operations;
 using CsCheck;
 
@@ -15,7 +16,7 @@ public sealed class RemovedSiteTests
     {
         Id = new OperationId((UInt128)number),
         Kind = OperationKind.Update,
-        Repetition = Repetition.Idempotent,
+        RetrySafety = RetrySafety.Idempotent,
         Origin = origin,
         Replicant = new ReplicantKey("shop", "/items", name),
         Resource = "items",
@@ -40,12 +41,12 @@ public sealed class RemovedSiteTests
         Apply(state, 2, Accepted(1, "Site1"));
         Apply(state, 3, new AppliedEntry(new OperationId(1), "Site2", SiteResult.Applied, Fine));
         var effects = Apply(state, 4, new RemovedEntry("Site3"));
-        Assert.Equal("Site1=applied; Site2=applied; Site3=removed", effects.OfType<Finished>().Single().Operation.Describe());
+        Assert.Equal("Site1=applied; Site2=applied; Site3=removed", effects.OfType<Finished>().Single().Operation.View.Describe());
         Assert.Equal(new SiteRemoved("Site3", 4), effects.OfType<SiteRemoved>().Single());
         Assert.Empty(state.Open);
         Assert.Null(state.OldestNeeded);
         Apply(state, 5, Update(2, "a", "Site1"));
-        Assert.Equal("Site1=pending; Site2=pending; Site3=removed", state.Open.Single().Describe());
+        Assert.Equal("Site1=pending; Site2=pending; Site3=removed", state.Open.Single().View.Describe());
         Assert.Empty(Apply(state, 6, new RemovedEntry("Site3")));
     }
 
@@ -60,7 +61,7 @@ public sealed class RemovedSiteTests
         Assert.True(state.Open.Single().IsDiverged);
         Apply(state, 5, new RemovedEntry("Site3"));
         Assert.Empty(state.Open);
-        Assert.Equal((SiteStep.Removed, 409), (state.RecentlyFinished.Single().StepAt("Site3"), state.RecentlyFinished.Single().AnswerAt("Site3")!.Status));
+        Assert.Equal((SiteStep.Removed, 409), (state.RecentlyFinished.Single().StepAt("Site3"), state.RecentlyFinished.Single().ResultAt("Site3")!.Status));
     }
 
     [Fact]
@@ -68,11 +69,12 @@ public sealed class RemovedSiteTests
     {
         var state = new GroupState("Site1", Sites);
         Apply(state, 1, Update(1, "a", "Site3"));
-        var next = Apply(state, 2, new RemovedEntry("Site3")).OfType<CarryOut>().Single();
-        Assert.Equal((true, "Site1", 2L, true), (next.Decides, next.Operation.Decider, next.Operation.Claim, next.Operation.IsTakenOver));
+        var next = Apply(state, 2, new RemovedEntry("Site3")).OfType<Execute>().Single();
+        Assert.Equal(
+            (true, "Site1", 2L, true), (next.Decides, next.Operation.Decider, next.Operation.Claim, next.Operation.View.IsTakenOver));
         Assert.Empty(Apply(state, 3, Accepted(1, "Site3")));
         Apply(state, 4, Accepted(1, "Site1", claim: 2));
-        Assert.Equal("Site1=applied; Site2=pending; Site3=removed", state.Open.Single().Describe());
+        Assert.Equal("Site1=applied; Site2=pending; Site3=removed", state.Open.Single().View.Describe());
         Assert.Empty(Apply(state, 5, new DeciderEntry(new OperationId(1), "Site1", "Site3")));
     }
 
@@ -116,6 +118,6 @@ public sealed class RemovedSiteTests
         static bool IsNext(GroupState state, OperationId id, string site) =>
             !state.TryFind(id, out var one) || !state.QueueOf(one.Key).TakeWhile(before => before.Id != id).Any(before => before.IsOpenAt(site));
 
-        static string Told(GroupState state) => string.Join('\n', state.Open.Concat(state.RecentlyFinished).Select(one => $"{one.Id} {one.Decider} {one.Claim} {one.Decision} {one.Describe()}"));
+        static string Told(GroupState state) => string.Join('\n', state.Open.Concat(state.RecentlyFinished).Select(one => $"{one.Id} {one.Decider} {one.Claim} {one.Decision} {one.View.Describe()}"));
     }
 }

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using Cheops.Agent.Api;
 using Cheops.Agent.Identity;
-using Cheops.Agent.Replication;
 using Cheops.Tests.Unit.Collaboration;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
@@ -59,7 +58,7 @@ public sealed class ReplicaChecksTests : IAsyncLifetime
             await _sites.WithTimeAsync(_sites["Site1"].AskAsync("kube", "POST", Maps, "Scope: Site1 & Site2\r\n" + Json, $$$"""{"metadata":{"name":"{{{name}}}"},"data":{"a":"1","b":"2"}}"""));
         }
 
-        await _sites.UntilAsync("nothing is open", () => _maps.Keys.All(site => _sites[site].Replication!.Groups.All(runner => runner.Look(state => state.OpenCount == 0))));
+        await _sites.UntilAsync("nothing is open", () => _maps.Keys.All(site => _sites[site].Replication!.Groups.All(runner => runner.Read(state => state.OpenCount == 0))));
         lock (_maps)
         {
             var there = _maps["Site2"];
@@ -69,7 +68,7 @@ public sealed class ReplicaChecksTests : IAsyncLifetime
             there[$"{Maps}/another"] = """{"metadata":{"uid":"other","name":"another"},"data":{"a":"1","b":"2"}}""";
         }
 
-        var api = new ReplicationApi("Site1", _sites["Site1"].Replication!, _sites.Time);
+        var api = _sites["Site1"].Replication!.Api;
         var answer = await _sites.WithTimeAsync(api.AnswerAsync(new ApiRequest(HttpMethod.Post, "/_cheops/v1/replicants/check", ImmutableDictionary<string, string>.Empty, MayChange: true)).AsTask());
         using var told = JsonDocument.Parse(answer.Body);
         var found = told.RootElement.GetProperty("replicants").EnumerateArray().ToDictionary(

@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Text;
-using Cheops.Agent.Profiles;
-using Cheops.Agent.Replication;
+using Cheops.Agent.Hosting;
+using Cheops.Agent.Replication.Index;
 using Cheops.Proto.Operations;
 using Cheops.Store.Table;
 
@@ -27,9 +27,9 @@ public sealed class ReplicantSearchTests
 
     public ReplicantSearchTests()
     {
-        Assert.True(ProfileReader.TryRead(Encoding.UTF8.GetBytes(Profile), out var profile, out _));
-        var profiles = ProfileSet.Combine([profile!], out _);
-        _index = new ResourceIndex("Site1", profiles, _table, _ => ["Site1", "Site2"]);
+        Assert.True(ProfileLoader.TryRead(Encoding.UTF8.GetBytes(Profile), out var profile, out _));
+        var profiles = ProfileLoader.Combine([profile!], out _);
+        _index = new ResourceIndex("Site1", profiles, _table, new FixedGroups("Site1", "Site2"));
         _search = new ReplicantSearch("Site1", profiles, _table, _index);
         Add("shop", "orders", "/v1/orders", Order, "17");
         Add("shop", "images", "/v2/images", Image, Image);
@@ -51,7 +51,7 @@ public sealed class ReplicantSearchTests
     private string[] Find(string name, string[]? services = null, Func<bool>? goesOn = null)
     {
         var named = _search.Find(name, services ?? Services, goesOn ?? (() => true));
-        Assert.True(named.IsWhole);
+        Assert.True(named.IsExhaustive);
         return [.. named.Found.Select(record => record.Key.ToString())];
     }
 
@@ -101,7 +101,7 @@ public sealed class ReplicantSearchTests
     public void A_search_that_takes_too_long_is_not_whole()
     {
         for (var i = 0; i < 2_000; i++) Add("kube", "pods", "/api/v1/namespaces/c/pods", $"pod-{i}", $"pod-{i}");
-        Assert.False(_search.Find("nothing", Services, () => false).IsWhole);
+        Assert.False(_search.Find("nothing", Services, () => false).IsExhaustive);
         Assert.Empty(Find("nothing"));
         Assert.Equal(["kube /api/v1/namespaces/c/pods/pod-1999"], Find("/api/v1/namespaces/c/pods/pod-1999", goesOn: () => false));
         Assert.Equal(["kube /api/v1/namespaces/c/pods/pod-1999"], Find("pod-1999"));

@@ -2,10 +2,12 @@ using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json;
 using Cheops.Agent.Api;
+using Cheops.Agent.Applications.Kubernetes;
+using Cheops.Agent.Hosting;
 using Cheops.Agent.Identity;
-using Cheops.Agent.Replication;
-using Cheops.Agent.Translation;
+using Cheops.Agent.Replication.Probing;
 using Cheops.Proto.Operations;
+using Cheops.Tests.Simulation.Worlds;
 using Cheops.Tests.Unit.Collaboration;
 using Cheops.Tests.Unit.Translation;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
@@ -50,7 +52,7 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
 
     private Task QuietAsync() => _sites.UntilAsync(
         "no operation is open",
-        () => ((string[])["Site1", "Site2"]).All(site => _sites[site].Replication!.Groups.All(runner => runner.Look(state => state.OpenCount == 0))));
+        () => ((string[])["Site1", "Site2"]).All(site => _sites[site].Replication!.Groups.All(runner => runner.Read(state => state.OpenCount == 0))));
 
     // What a site's service was asked to change.
     private Asked[] Changes(string site)
@@ -137,7 +139,7 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
         async Task<(int Count, bool More)> ListAsync(string what, int limit)
         {
             var query = ImmutableDictionary<string, string>.Empty.Add("limit", $"{limit}");
-            var api = new ReplicationApi("Site1", _sites["Site1"].Replication!, _sites.Time);
+            var api = _sites["Site1"].Replication!.Api;
             var answer = await api.AnswerAsync(new ApiRequest(HttpMethod.Get, $"/_cheops/v1/{what}", query, MayChange: false));
             using var told = JsonDocument.Parse(answer.Body);
             return (told.RootElement.GetProperty(what).GetArrayLength(), told.RootElement.GetProperty("more").GetBoolean());
@@ -244,7 +246,8 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
     public void A_create_may_need_what_its_body_names_as_a_word(string body, string name, bool may)
     {
         var create = MoveStateTests.Make(1, "Site1", OperationKind.Create) with { Body = Encoding.UTF8.GetBytes(body) };
-        Assert.Equal(may, Trials.MayNeed(create, create.Replicant with { MetaId = name }));
+        var profile = ProfileLoader.Combine([], out _).For(create.Replicant.Service);
+        Assert.Equal(may, Preflight.MayNeed(profile, create, create.Replicant with { MetaId = name }));
     }
 
     [Theory]
@@ -340,7 +343,7 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
         Assert.Equal("201", Status(answer));
         await _sites.UntilAsync("it says why it waits", () => _sites["Site2"].Warnings.Any(warning => warning.Contains("answered 401; no service credential is set (CHEOPS_SERVICE_CREDENTIAL_KUBE)", StringComparison.Ordinal)));
         var open = _sites["Site2"].Replication!.Groups.Single();
-        var create = open.Look(state => state.Open.Single());
+        var create = open.Read(state => state.Open.Single());
         Assert.Contains("401; no service credential", open.WhyWaiting(create), StringComparison.Ordinal);
         _own.Credential = "Bearer own";
         await _sites.UntilAsync("it says what to do", () => open.WhyWaiting(create)?.Contains("cheops operations retry", StringComparison.Ordinal) == true);
@@ -377,7 +380,7 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
         var begun = _sites.Time.GetTimestamp();
         Assert.Equal("422", Status(await AskAsync("Site2", "PUT", $"{Pods}/kept", Json, """{"metadata":{"name":"kept"},"spec":"invalid"}""")));
         Assert.True(_sites.Time.GetElapsedTime(begun) < TimeSpan.FromSeconds(5));
-        Assert.Single(_sites["Site2"].Replication!.Groups.Single().Look(state => state.Open.ToArray()));
+        Assert.Single(_sites["Site2"].Replication!.Groups.Single().Read(state => state.Open.ToArray()));
         _clusters["Site2"].Breaks = "";
         await QuietAsync();
     }
@@ -388,14 +391,14 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
     {
         _clusters["Site2"].Breaks = "webhooked";
         await AskAsync("Site1", "POST", Pods, Both + Json, """{"metadata":{"name":"webhooked"}}""");
-        await ResolveAsync("Site1", _sites["Site1"].Replication!.Groups.Single().Look(state => state.Open.Single().Id), "done", "Site2");
+        await ResolveAsync("Site1", _sites["Site1"].Replication!.Groups.Single().Read(state => state.Open.Single().Id), "done", "Site2");
         await QuietAsync();
         Assert.Equal("webhooked", _sites["Site1"].Replication!.Index.Find("kube", Encoding.ASCII.GetBytes($"{Pods}/webhooked"))!.Record!.LocalIds["Site2"]);
     }
 
     private async Task ResolveAsync(string site, OperationId id, string how, string at)
     {
-        var api = new ReplicationApi(site, _sites[site].Replication!, _sites.Time);
+        var api = _sites[site].Replication!.Api;
         var told = await _sites.WithTimeAsync(api.AnswerAsync(new ApiRequest(HttpMethod.Post, $"/_cheops/v1/operations/{id}/{how}", ImmutableDictionary<string, string>.Empty.Add("site", at), MayChange: true)).AsTask());
         Assert.Equal(200, told.Status);
     }
@@ -460,7 +463,7 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
         Assert.DoesNotContain("a-marker", await OpenRecordAsync(), StringComparison.Ordinal);
         foreach (var site in (string[])["Site1", "Site2"])
         {
-            var api = new ReplicationApi(site, _sites[site].Replication!, _sites.Time);
+            var api = _sites[site].Replication!.Api;
             var told = await api.AnswerAsync(new ApiRequest(HttpMethod.Get, "/_cheops/v1/operations", ImmutableDictionary<string, string>.Empty, MayChange: false));
             Assert.Contains($"{Pods}/kept?", Encoding.UTF8.GetString(told.Body.Span), StringComparison.Ordinal);
             Assert.DoesNotContain("a-marker", Encoding.UTF8.GetString(told.Body.Span), StringComparison.Ordinal);
@@ -476,7 +479,7 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
     private async Task<string> OpenRecordAsync()
     {
         var runner = _sites["Site1"].Replication!.Groups.Single();
-        var operation = await runner.ReadAsync(runner.Look(state => state.Open.Single()));
+        var operation = await runner.ReadAsync(runner.Read(state => state.Open.Single()));
         return Encoding.Latin1.GetString(new ProposedEntry(operation).Encode().Span);
     }
 

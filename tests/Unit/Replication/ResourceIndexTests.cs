@@ -1,8 +1,9 @@
 using System.Collections.Immutable;
 using System.Text;
-using Cheops.Agent.Profiles;
-using Cheops.Agent.Replication;
-using Cheops.Agent.Replication.State;
+using Cheops.Agent.Hosting;
+using Cheops.Agent.Replication.Consensus.State;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Operations;
 using Cheops.Store.Table;
 
@@ -20,11 +21,11 @@ public sealed class ResourceIndexTests
     public void A_put_that_came_in_where_the_replicant_was_not_known_leaves_its_ids()
     {
         var group = GroupId.Of(["Site1", "Site2"]);
-        var replicants = new ResourceIndex("Site1", ProfileSet.Combine([], out _), new MemoryReplicantTable(), _ => ["Site1", "Site2"]);
+        var replicants = new ResourceIndex("Site1", ProfileLoader.Combine([], out _), new MemoryReplicantTable(), new FixedGroups("Site1", "Site2"));
         var made = StateOf(1, "POST", "/v1/things");
-        replicants.Made(group, made, "Site1", "17");
-        replicants.ReplicaMade(group, made, "Site2", "23");
-        replicants.Made(group, StateOf(2, "PUT", $"/v1/things/{MetaId}"), "Site2", "23");
+        replicants.Create(group, made, "Site1", "17");
+        replicants.AddReplica(group, made, "Site2", "23");
+        replicants.Create(group, StateOf(2, "PUT", $"/v1/things/{MetaId}"), "Site2", "23");
 
         var record = replicants.Find(group, made.Key)!;
         Assert.Equal(made.Id, record.CreatedBy);
@@ -36,12 +37,13 @@ public sealed class ResourceIndexTests
     public void What_is_made_while_it_is_looked_for_is_found()
     {
         var group = GroupId.Of(["Site1", "Site2"]);
-        var replicants = new ResourceIndex("Site1", ProfileSet.Combine([], out _), new MemoryReplicantTable(), _ => ["Site1", "Site2"]);
+        var groups = new FixedGroups("Site1", "Site2");
+        var replicants = new ResourceIndex("Site1", ProfileLoader.Combine([], out _), new MemoryReplicantTable(), groups);
         var made = StateOf(1, "POST", "/v1/things");
-        replicants.Made(group, made, "Site2", MetaId);
-        replicants.IsAwaitedHere = _ =>
+        replicants.Create(group, made, "Site2", MetaId);
+        groups.IsAwaited = _ =>
         {
-            replicants.ReplicaMade(group, made, "Site1", MetaId);
+            replicants.AddReplica(group, made, "Site1", MetaId);
             return false;
         };
         Assert.True(replicants.Find("numbers", Encoding.ASCII.GetBytes($"/v1/things/{MetaId}"))?.Record!.LocalIds.ContainsKey("Site1"));
@@ -56,20 +58,20 @@ public sealed class ResourceIndexTests
     public void One_thing_is_found_at_each_of_its_paths(string service, string one, string other)
     {
         var group = GroupId.Of(["Site1", "Site2"]);
-        var profiles = ProfileSet.Combine([BuiltInProfiles.Find("kubernetes")!, BuiltInProfiles.Find("openstack")!], out _);
+        var profiles = ProfileLoader.Combine([BuiltInProfiles.Find("kubernetes")!, BuiltInProfiles.Find("openstack")!], out _);
         var table = new MemoryReplicantTable();
         var made = StateOf(new ReplicantKey(service, one, "web"), service == "kube" ? "group" : "volumes");
 
         // By an agent that knew nothing of several paths.
-        new ResourceIndex("Site1", ProfileSet.Combine([], out _), table, _ => ["Site1", "Site2"]).Made(group, made, "Site1", "web");
-        var replicants = new ResourceIndex("Site1", profiles, table, _ => ["Site1", "Site2"]);
+        new ResourceIndex("Site1", ProfileLoader.Combine([], out _), table, new FixedGroups("Site1", "Site2")).Create(group, made, "Site1", "web");
+        var replicants = new ResourceIndex("Site1", profiles, table, new FixedGroups("Site1", "Site2"));
         Assert.Equal(one == "/v3/volumes", replicants.Find(service, Encoding.ASCII.GetBytes($"{other}/web")) is not null);
-        replicants.Names.NoteCommonPaths();
+        replicants.Store.AddCommonPaths();
         AssertFound(true);
         Assert.Null(replicants.Find(service, Encoding.ASCII.GetBytes($"{other}/another")));
-        replicants.Gone(group, made.Key);
+        replicants.Remove(group, made.Key);
         AssertFound(false);
-        replicants.Made(group, made, "Site1", "web");
+        replicants.Create(group, made, "Site1", "web");
         AssertFound(true);
 
         void AssertFound(bool isThere)
@@ -78,7 +80,7 @@ public sealed class ResourceIndexTests
             {
                 Assert.Equal(isThere, replicants.Find(service, Encoding.ASCII.GetBytes($"{path}/web")) is not null);
                 Assert.Equal(isThere, replicants.MayName(service, Encoding.ASCII.GetBytes($"{path}/web")));
-                Assert.Equal(isThere ? 1 : 0, replicants.In(service, Encoding.ASCII.GetBytes(path)).Length);
+                Assert.Equal(isThere ? 1 : 0, replicants.ListCollection(service, Encoding.ASCII.GetBytes(path)).Length);
             }
         }
     }
@@ -90,17 +92,18 @@ public sealed class ResourceIndexTests
         string[] sites = ["Site1", "Site2"];
         var (before, after) = (GroupId.Of(["Site1", "Site2", "Site3"]), GroupId.Of(sites));
         var made = StateOf(1, "POST", "/v1/things");
-        var replicants = new ResourceIndex("Site1", ProfileSet.Combine([], out _), new MemoryReplicantTable(), group => group == after ? [.. sites] : ["Site1", "Site2", "Site3"]);
-        replicants.Made(before, made, "Site1", "17");
+        var replicants = new ResourceIndex("Site1", ProfileLoader.Combine([], out _), new MemoryReplicantTable(),
+            new FixedGroups(group => group == after ? [.. sites] : ["Site1", "Site2", "Site3"]));
+        replicants.Create(before, made, "Site1", "17");
         var record = replicants.Find(before, made.Key)!;
-        replicants.Opened(after, record with { Group = after, Moves = 1, LocalIds = record.LocalIds.SetItem("Site2", "23") }, before);
-        replicants.ReplicaMade(before, made, "Site3", "41");
-        replicants.Marked(before, new ReplicantMoves(made.Key, [new MoveMark(9, MoveMarkKind.Closed, new OperationId(8), after, [.. sites], 0)]));
+        replicants.MoveIn(after, record with { Group = after, Moves = 1, LocalIds = record.LocalIds.SetItem("Site2", "23") }, before);
+        replicants.AddReplica(before, made, "Site3", "41");
+        replicants.SaveMoves(before, new ReplicantMoves(made.Key, [new MoveMark(9, MoveMarkKind.Closed, new OperationId(8), after, [.. sites], 0)]));
         Assert.Equal(["Site1=17", "Site2=23"], replicants.Find(made.Key)!.LocalIds.Select(one => $"{one.Key}={one.Value}"));
 
         // Nor is it noted again.
-        replicants.ReplicaMade(before, made, "Site3", "41");
-        replicants.ReplicaMade(before, made, "Site2", "24");
+        replicants.AddReplica(before, made, "Site3", "41");
+        replicants.AddReplica(before, made, "Site2", "24");
         Assert.Equal(["Site1=17", "Site2=24"], replicants.Find(made.Key)!.LocalIds.Select(one => $"{one.Key}={one.Value}"));
     }
 
@@ -116,19 +119,20 @@ public sealed class ResourceIndexTests
         ImmutableArray<string> all = ["Site1", "Site2", "Site3", "Site4"], three = all[..3], two = all[..2];
         var (first, second, third) = (GroupId.Of(all.AsSpan()), GroupId.Of(three.AsSpan()), GroupId.Of(two.AsSpan()));
         var made = StateOf(1, "POST", "/v1/things");
-        var replicants = new ResourceIndex("Site1", ProfileSet.Combine([], out _), new MemoryReplicantTable(), group => group == first ? all : three);
-        replicants.Made(first, made, "Site1", "17");
+        var replicants = new ResourceIndex("Site1", ProfileLoader.Combine([], out _), new MemoryReplicantTable(),
+            new FixedGroups(group => group == first ? all : three));
+        replicants.Create(first, made, "Site1", "17");
         var record = replicants.Find(first, made.Key)!;
-        replicants.Opened(second, record with { Group = second, Moves = 3, LocalIds = record.LocalIds.SetItem(site, "new") }, first);
-        replicants.Marked(second, new ReplicantMoves(made.Key,
+        replicants.MoveIn(second, record with { Group = second, Moves = 3, LocalIds = record.LocalIds.SetItem(site, "new") }, first);
+        replicants.SaveMoves(second, new ReplicantMoves(made.Key,
         [
             new MoveMark(2, MoveMarkKind.Opened, new OperationId(7), first, all, 9),
             new MoveMark(3, MoveMarkKind.Closed, new OperationId(8), third, two, 0),
             new MoveMark(5, MoveMarkKind.Opened, new OperationId(9), third, two, 3),
         ]));
-        if (reportedAt > 9) replicants.Marked(first, new ReplicantMoves(made.Key, [new MoveMark(9, MoveMarkKind.Closed, new OperationId(7), second, three, 0)]));
+        if (reportedAt > 9) replicants.SaveMoves(first, new ReplicantMoves(made.Key, [new MoveMark(9, MoveMarkKind.Closed, new OperationId(7), second, three, 0)]));
 
-        replicants.ReplicaMade(first, made, site, "reported", reportedAt: reportedAt);
+        replicants.AddReplica(first, made, site, "reported", reportedAt: reportedAt);
 
         Assert.Equal(expected, replicants.Find(made.Key)!.LocalIds[site]);
     }
@@ -138,11 +142,12 @@ public sealed class ResourceIndexTests
     public void What_was_made_anew_keeps_its_name_while_it_is_heard_again_that_the_one_before_had_moved()
     {
         var (first, second) = (GroupId.Of(["Site1", "Site2", "Site3"]), GroupId.Of(["Site1", "Site2"]));
-        var replicants = new ResourceIndex("Site1", ProfileSet.Combine([], out _), new MemoryReplicantTable(), group => group == first ? ["Site1", "Site2", "Site3"] : ["Site1", "Site2"]);
+        var replicants = new ResourceIndex("Site1", ProfileLoader.Combine([], out _), new MemoryReplicantTable(),
+            new FixedGroups(group => group == first ? ["Site1", "Site2", "Site3"] : ["Site1", "Site2"]));
         var anew = StateOf(2, "POST", "/v1/things");
-        replicants.Made(first, anew, "Site1", "18");
-        replicants.Opened(second, new ReplicantRecord { Key = anew.Key, Resource = "things", Group = second, CreatedBy = new OperationId(1), CreatedUnixMs = 1, Moves = 1 }, first);
-        replicants.Gone(second, anew.Key);
+        replicants.Create(first, anew, "Site1", "18");
+        replicants.MoveIn(second, new ReplicantRecord { Key = anew.Key, Resource = "things", Group = second, CreatedBy = new OperationId(1), CreatedUnixMs = 1, Moves = 1 }, first);
+        replicants.Remove(second, anew.Key);
         Assert.Equal(anew.Id, replicants.Find(anew.Key)?.CreatedBy);
     }
 
@@ -153,16 +158,17 @@ public sealed class ResourceIndexTests
         string[] sites = ["Site1", "Site2"];
         var (both, alone) = (GroupId.Of(sites), GroupId.Of(["Site2"]));
         var made = StateOf(1, "POST", "/v1/things");
-        var replicants = new ResourceIndex("Site1", ProfileSet.Combine([], out _), new MemoryReplicantTable(), group => group == both ? [.. sites] : ["Site2"]);
-        replicants.Made(both, made, "Site1", "17", "old");
-        replicants.End(both, made.Key, made.Id);
+        var replicants = new ResourceIndex("Site1", ProfileLoader.Combine([], out _), new MemoryReplicantTable(),
+            new FixedGroups(group => group == both ? [.. sites] : ["Site2"]));
+        replicants.Create(both, made, "Site1", "17", "old");
+        replicants.MarkTerminating(both, made.Key, made.Id);
         var record = replicants.Find(both, made.Key)!;
-        replicants.Opened(both, record with { Moves = 2, LocalIds = record.LocalIds.Clear().Add("Site2", "23"), Sameness = record.Sameness.Clear(), IsEnding = false }, alone);
-        replicants.Ended(both, made.Key, made.Id);
+        replicants.MoveIn(both, record with { Moves = 2, LocalIds = record.LocalIds.Clear().Add("Site2", "23"), Identities = record.Identities.Clear(), IsTerminating = false }, alone);
+        replicants.RemoveTerminated(both, made.Key, made.Id);
         Assert.Equal("Site2=23", Assert.Single(replicants.Find(both, made.Key)!.LocalIds.Select(static one => $"{one.Key}={one.Value}")));
-        replicants.ReplicaMade(both, made, "Site1", "18", "new");
+        replicants.AddReplica(both, made, "Site1", "18", "new");
         var anew = replicants.Find(both, made.Key)!;
-        Assert.Equal(("18", "new", false), (anew.LocalIds["Site1"], anew.Sameness["Site1"], anew.IsEnding));
+        Assert.Equal(("18", "new", false), (anew.LocalIds["Site1"], anew.Identities["Site1"], anew.IsTerminating));
     }
 
     // Both groups' entries are applied again at once after a start.
@@ -173,11 +179,11 @@ public sealed class ResourceIndexTests
         var (before, after) = (GroupId.Of(["Site1", "Site2"]), GroupId.Of(["Site1", "Site2", "Site3"]));
         var made = StateOf(1, "POST", "/v1/things");
         var record = new ReplicantRecord { Key = made.Key, Resource = "things", Group = after, CreatedBy = made.Id, Moves = 1 };
-        var all = Enumerable.Range(0, Rounds).Select(_ => new ResourceIndex("Site1", ProfileSet.Combine([], out var _), new MemoryReplicantTable(), _ => ["Site1", "Site2", "Site3"])).ToArray();
-        foreach (var one in all) one.Made(before, made, "Site2", "23");
+        var all = Enumerable.Range(0, Rounds).Select(_ => new ResourceIndex("Site1", ProfileLoader.Combine([], out var _), new MemoryReplicantTable(), new FixedGroups("Site1", "Site2", "Site3"))).ToArray();
+        foreach (var one in all) one.Create(before, made, "Site2", "23");
         using var together = new Barrier(2);
-        var first = Task.Run(() => Each(one => one.ReplicaMade(before, made, "Site1", "17")));
-        await Task.WhenAll(first, Task.Run(() => Each(one => one.Opened(after, record with { LocalIds = record.LocalIds.SetItem("Site1", "17") }, before))));
+        var first = Task.Run(() => Each(one => one.AddReplica(before, made, "Site1", "17")));
+        await Task.WhenAll(first, Task.Run(() => Each(one => one.MoveIn(after, record with { LocalIds = record.LocalIds.SetItem("Site1", "17") }, before))));
         foreach (var one in all)
         {
             Assert.Equal(after, one.Find("numbers", Encoding.ASCII.GetBytes($"/v1/things/{MetaId}"))?.Record?.Group);
@@ -225,16 +231,16 @@ public sealed class ResourceIndexTests
         var (replicants, table) = New();
         var record = Record(service, resource, collection, metaId, localId);
         replicants.Import(record);
-        var named = replicants.Names.ResourceOf(record.Key, resource);
-        Assert.True(replicants.Names.TryToLocal(service, named, Encoding.UTF8.GetBytes(metaId), out var local));
-        Assert.True(replicants.Names.TryToMeta(service, named, Encoding.UTF8.GetBytes(localId), out var meta));
+        var named = replicants.Store.ResourceOf(record.Key, resource);
+        Assert.True(replicants.Store.TryToLocal(service, named, Encoding.UTF8.GetBytes(metaId), out var local));
+        Assert.True(replicants.Store.TryToMeta(service, named, Encoding.UTF8.GetBytes(localId), out var meta));
         Assert.Equal((localId, metaId), (local, meta));
-        Assert.False(replicants.Names.TryToLocal(service, named, Encoding.UTF8.GetBytes(localId), out _));
-        Assert.False(replicants.Names.TryToMeta(service, named, Encoding.UTF8.GetBytes(metaId), out _));
+        Assert.False(replicants.Store.TryToLocal(service, named, Encoding.UTF8.GetBytes(localId), out _));
+        Assert.False(replicants.Store.TryToMeta(service, named, Encoding.UTF8.GetBytes(metaId), out _));
 
-        replicants.Gone(record.Group, record.Key);
-        Assert.False(replicants.Names.TryToLocal(service, named, Encoding.UTF8.GetBytes(metaId), out _));
-        Assert.False(replicants.Names.TryToMeta(service, named, Encoding.UTF8.GetBytes(localId), out _));
+        replicants.Remove(record.Group, record.Key);
+        Assert.False(replicants.Store.TryToLocal(service, named, Encoding.UTF8.GetBytes(metaId), out _));
+        Assert.False(replicants.Store.TryToMeta(service, named, Encoding.UTF8.GetBytes(localId), out _));
 
         // What was noted stays.
         Assert.Equal(2, table.Count);
@@ -250,12 +256,12 @@ public sealed class ResourceIndexTests
         Assert.Equal("z", replicants.Find("shop", "/v1/orders/x"u8)?.MetaId);
         Assert.Equal("x", replicants.FindByMetaId("shop", "/v1/orders/x"u8)?.Key.MetaId);
         Assert.Equal(first.Key, replicants.Find(first.Key)?.Key);
-        Assert.True(replicants.Names.TryToLocal("shop", "orders", "x"u8, out var local) && local == "y");
-        Assert.True(replicants.Names.TryToMeta("shop", "orders", "x"u8, out var meta) && meta == "z");
+        Assert.True(replicants.Store.TryToLocal("shop", "orders", "x"u8, out var local) && local == "y");
+        Assert.True(replicants.Store.TryToMeta("shop", "orders", "x"u8, out var meta) && meta == "z");
 
-        replicants.Gone(second.Group, second.Key);
+        replicants.Remove(second.Group, second.Key);
         Assert.Equal("x", replicants.Find("shop", "/v1/orders/x"u8)?.MetaId);
-        replicants.Gone(first.Group, first.Key);
+        replicants.Remove(first.Group, first.Key);
         Assert.Null(replicants.Find("shop", "/v1/orders/x"u8));
         Assert.Equal(2, table.Count);
     }
@@ -266,13 +272,13 @@ public sealed class ResourceIndexTests
         var (replicants, table) = New();
         var group = GroupId.Of(["Site1", "Site2"]);
         var made = StateOf(1, "POST", "/v1/things", ConventionalResource);
-        replicants.Made(group, made, "Site2", "23");
+        replicants.Create(group, made, "Site2", "23");
         Assert.Equal(2, table.Count);
-        replicants.ReplicaMade(group, made, "Site1", "17");
+        replicants.AddReplica(group, made, "Site1", "17");
         Assert.Equal(3 + 2, table.Count);
         Assert.Equal(MetaId, replicants.Find("numbers", Encoding.ASCII.GetBytes($"/v1/things/{MetaId}"))?.MetaId);
         Assert.Equal(MetaId, replicants.Find("numbers", "/v1/things/17"u8)?.MetaId);
-        replicants.Gone(group, made.Key);
+        replicants.Remove(group, made.Key);
         Assert.Equal(2, table.Count);
     }
 
@@ -282,9 +288,9 @@ public sealed class ResourceIndexTests
             { "profile": "p", "services": { "shop": { "resources": {
                 "orders": { "collection": "/v1/orders" }, "volumes": { "collection": "/v1/{project}/volumes" } } } } }
             """;
-        Assert.True(ProfileReader.TryRead(Encoding.UTF8.GetBytes(Profile), out var profile, out _));
+        Assert.True(ProfileLoader.TryRead(Encoding.UTF8.GetBytes(Profile), out var profile, out _));
         var table = new MemoryReplicantTable();
-        return (new ResourceIndex("Site1", ProfileSet.Combine([profile!], out _), table, _ => ["Site1", "Site2"]), table);
+        return (new ResourceIndex("Site1", ProfileLoader.Combine([profile!], out _), table, new FixedGroups("Site1", "Site2")), table);
     }
 
     private static ReplicantRecord Record(string service, string resource, string collection, string metaId, string localId) => new()
@@ -295,17 +301,17 @@ public sealed class ResourceIndexTests
         LocalIds = ImmutableSortedDictionary<string, string>.Empty.Add("Site1", localId),
     };
 
-    private static OperationState StateOf(ReplicantKey key, string resource) => new(
-        new Operation { Id = new OperationId(1), Kind = OperationKind.Create, Repetition = Repetition.Lookup, Origin = "Site1", Replicant = key, Resource = resource, Method = "POST", Target = key.Collection },
+    private static OperationView StateOf(ReplicantKey key, string resource) => new(
+        new Operation { Id = new OperationId(1), Kind = OperationKind.Create, RetrySafety = RetrySafety.VerifyByLookup, Origin = "Site1", Replicant = key, Resource = resource, Method = "POST", Target = key.Collection },
         1, "Site1", ["Site1", "Site2"]);
 
-    private static OperationState StateOf(int number, string method, string target, string resource = "things")
+    private static OperationView StateOf(int number, string method, string target, string resource = "things")
     {
         var operation = new Operation
         {
             Id = new OperationId((UInt128)number),
             Kind = OperationKind.Create,
-            Repetition = Repetition.Lookup,
+            RetrySafety = RetrySafety.VerifyByLookup,
             Origin = "Site1",
             Replicant = new ReplicantKey("numbers", "/v1/things", MetaId),
             Resource = resource,
@@ -313,6 +319,6 @@ public sealed class ResourceIndexTests
             Target = target,
             AtUnixMs = number,
         };
-        return new OperationState(operation, number, "Site1", ["Site1", "Site2"]);
+        return new OperationView(operation, number, "Site1", ["Site1", "Site2"]);
     }
 }

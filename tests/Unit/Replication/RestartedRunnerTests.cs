@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Cheops.Agent.Replication.State;
+using Cheops.Agent.Replication.Model;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
@@ -36,7 +36,7 @@ public sealed class RestartedRunnerTests
 
         await runner.ApplyAsync(3, new AppliedEntry(put.Id, "Site2", SiteResult.Applied, new ServiceResult(200, "", "")).Encode(), isReplay: false);
         group.Pass();
-        await all.UntilAsync("it goes on", () => runner.Look(state => state.TryFind(put.Id, out var now) && now.StepAt("Site2") == SiteStep.Applied));
+        await all.UntilAsync("it goes on", () => runner.Read(state => state.TryFind(put.Id, out var now) && now.StepAt("Site2") == SiteStep.Applied));
         for (var passed = 0; passed < Bounds.AbandonedTimeMaxMs; passed += 5) await all.PassAsync();
         Assert.Equal(0, sent);
     }

@@ -2,12 +2,19 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Hosting;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Profiles;
-using Cheops.Agent.Replication;
+using Cheops.Agent.Replication.Bodies;
+using Cheops.Agent.Replication.Consensus;
+using Cheops.Agent.Replication.Consensus.Groups;
+using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Status;
 using Cheops.Agent.Transport;
-using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Raft;
 using Cheops.Raft.Simulated;
@@ -40,8 +47,8 @@ internal sealed class SimulatedReplicas : IDisposable
     {
         _chance = new Random(seed);
         _groups = new SimulatedGroups(_time, new Random(seed), faults);
-        Assert.True(ProfileReader.TryRead(Encoding.UTF8.GetBytes(Profile), out var profile, out _));
-        _profiles = ProfileSet.Combine([profile!], out _);
+        Assert.True(ProfileLoader.TryRead(Encoding.UTF8.GetBytes(Profile), out var profile, out _));
+        _profiles = ProfileLoader.Combine([profile!], out _);
         _seal = CredentialSeal.Open(Path.Combine(_directory.FullName, "key"));
         Sites = [.. Names.Select((name, at) => new Site(this, name, new SimulatedThings(1000 * (at + 1), new Random(seed + at)), new SimulatedThings(1000 * (at + 1), new Random(seed + at))))];
     }
@@ -82,8 +89,8 @@ internal sealed class SimulatedReplicas : IDisposable
     }
 
     // What is open at a site, for whoever asks why nothing goes on.
-    private static IEnumerable<string> Standing(Site site) => site.Runner is not { } runner ? [] : runner.Look(state => state.Open
-        .Select(one => $"{site.Name}, applied {runner.AppliedIndex}: {one.Id} at {one.Index} {one.Decision?.ToString() ?? "undecided"} by {one.Decider}, claim {one.Claim}: {one.Describe()}; waits: {runner.WhyWaiting(one)}").ToArray());
+    private static IEnumerable<string> Standing(Site site) => site.Runner is not { } runner ? [] : runner.Read(state => state.Open
+        .Select(one => $"{site.Name}, applied {runner.AppliedIndex}: {one.Id} at {one.Index} {one.Decision?.ToString() ?? "undecided"} by {one.Decider}, claim {one.Claim}: {one.View.Describe()}; waits: {runner.WhyWaiting(one)}").ToArray());
 
     /// <summary>Lets time pass until everything is done everywhere.</summary>
     public Task QuietAsync() => UntilAsync(
@@ -91,7 +98,7 @@ internal sealed class SimulatedReplicas : IDisposable
         () =>
         {
             var last = Sites.Max(site => site.Runner!.AppliedIndex);
-            return Sites.All(site => site.Runner!.AppliedIndex == last && site.Runner.Look(state => state.OpenCount == 0));
+            return Sites.All(site => site.Runner!.AppliedIndex == last && site.Runner.Read(state => state.OpenCount == 0));
         });
 
     /// <summary>Lets time pass until a task completes, and gives what it threw.</summary>
@@ -106,7 +113,7 @@ internal sealed class SimulatedReplicas : IDisposable
     {
         Id = new OperationId((UInt128)number),
         Kind = OperationKind.Create,
-        Repetition = Repetition.Lookup,
+        RetrySafety = RetrySafety.VerifyByLookup,
         Origin = origin,
         Replicant = new ReplicantKey("numbers", "/v1/things", ""),
         Resource = "things",
@@ -118,13 +125,14 @@ internal sealed class SimulatedReplicas : IDisposable
     };
 
     /// <summary>The same at the other service.</summary>
-    public static Operation OfLetters(Operation operation) => operation with { Replicant = operation.Replicant with { Service = "letters" } };
+    public static Operation OfLetters(Operation operation) =>
+        operation with { Replicant = operation.Replicant with { Service = "letters" } };
 
     /// <summary>Gives a thing another value.</summary>
     public Operation Put(int number, string origin, string metaId, string key, string value) => Create(number, origin, key) with
     {
         Kind = OperationKind.Update,
-        Repetition = Repetition.Idempotent,
+        RetrySafety = RetrySafety.Idempotent,
         Replicant = new ReplicantKey("numbers", "/v1/things", metaId),
         Method = "PUT",
         Target = $"/v1/things/{metaId}",
@@ -201,7 +209,7 @@ internal sealed class SimulatedReplicas : IDisposable
         public async Task RemoveAsync(string gone)
         {
             Assert.All(await _host!.RemoveSiteAsync(gone), removal => Assert.Equal("", removal.Reason));
-            await Runner!.RecordRemovedAsync(CancellationToken.None);
+            await Runner!.Proposer.RecordRemovedAsync(CancellationToken.None);
         }
 
         /// <summary>Ends the agent without a word.</summary>
@@ -217,39 +225,46 @@ internal sealed class SimulatedReplicas : IDisposable
         private GroupRunnerParts PartsOf(Journal journal, CancellationToken closing)
         {
             var mesh = new NoLinks(all);
-            _groups = new ReplicaGroups(name, mesh, _table!, all.Warnings.Enqueue);
-            var contents = new Contents(name, new MemoryContentStore(all._time), mesh, new Deadlines(all._time), all._time);
-            Index = new ResourceIndex(name, all._profiles, _table!, _ => Names);
-            var requests = new ReplicaRequests(name, all._profiles, contents, new IdTranslation(Index.Names), all._chance.NextBytes);
-            var lines = new ServiceLines(all._time, closing);
-            var services = new SimulatedServices(("numbers", things.For(closing)), ("letters", letters.For(closing)));
-            var calls = new UserCalls(name, services, all._seal, NoServiceCredentials.Instance, lines, all._profiles, all._time);
-            return new GroupRunnerParts
+            var context = new ReplicationContext
             {
                 Site = name,
-                Groups = _groups,
-                Index = Index,
-                Notes = new GroupNotes(_table!),
-                Execution = new Execution(name, calls, requests, new Doubt(calls, requests), journal, all._time, all.Warnings.Enqueue),
-                Journal = journal,
-                Contents = contents,
+                Profiles = all._profiles,
+                Mesh = mesh,
+                Deadlines = new Deadlines(all._time),
                 Time = all._time,
-                Lines = lines,
-                EarlierRunOver = Task.Delay(TimeSpan.FromMilliseconds(Bounds.AbandonedTimeMaxMs), all._time, closing),
                 Closing = closing,
-                Warn = all.Warnings.Enqueue,
             };
+            ReplicationLog.Subscribe(context, all.Warnings.Enqueue);
+            _groups = new ReplicaGroups(name, mesh, _table!, context.Events);
+            var contents = new BlobStore(name, new MemoryContentStore(all._time), mesh, context.Deadlines, all._time);
+            Index = new ResourceIndex(name, all._profiles, _table!, new FixedGroups(Names));
+            var services = new SimulatedServices(("numbers", things.For(closing)), ("letters", letters.For(closing)));
+            var instance = new LocalInstance(
+                context, services, new IdTranslation(Index.Store), all._seal, NoServiceCredentials.Instance, all._chance.NextBytes);
+            var requests = new RequestBuilder(context, contents, instance.Ids, new OwnerTranslator(name, all._profiles, Index));
+            var shared = new ProtocolParts
+            {
+                Context = context,
+                Table = _table!,
+                Index = Index,
+                Blobs = contents,
+                Instance = instance,
+                Executor = new OperationExecutor(context, instance, requests, journal, new ReplicaVariants()),
+                Journal = journal,
+                Silent = new SilentSites(mesh, all._time),
+            };
+            return new GroupRunnerParts(shared, _groups);
         }
     }
 
     private sealed class SimulatedServices(params (string Name, IReplicaService Service)[] services) : IReplicaService
     {
-        public Task<ServiceReply> SendAsync(ServiceSend send, CancellationToken cancellation) => Of(send).SendAsync(send, cancellation);
+        public Task<ServiceReply> SendAsync(InstanceRequest send, CancellationToken cancellation) => Of(send).SendAsync(send, cancellation);
 
-        public Task<ServiceReply> ReadAsync(ServiceSend send, Func<ReadOnlyMemory<byte>, ValueTask> take, CancellationToken cancellation) =>
+        public Task<ServiceReply> ReadAsync(InstanceRequest send, Func<ReadOnlyMemory<byte>, ValueTask> take, CancellationToken cancellation) =>
             Of(send).ReadAsync(send, take, cancellation);
 
-        private IReplicaService Of(ServiceSend send) => services.Single(one => one.Name == send.Service).Service;
+        private IReplicaService Of(InstanceRequest send) => services.Single(one => one.Name == send.Service).Service;
     }
 
     private sealed class NoLinks(SimulatedReplicas all) : IMesh

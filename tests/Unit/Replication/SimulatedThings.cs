@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Cheops.Agent.Interception;
-using Cheops.Agent.Replication;
+using Cheops.Agent.Replication.Instance;
 
 namespace Cheops.Tests.Unit.Replication;
 
@@ -134,32 +134,32 @@ internal sealed class SimulatedThings(int firstId, Random chance)
 
     private sealed class Reached(SimulatedThings things, CancellationToken crashed) : IReplicaService
     {
-        public async Task<ServiceReply> ReadAsync(ServiceSend send, Func<ReadOnlyMemory<byte>, ValueTask> take, CancellationToken cancellation)
+        public async Task<ServiceReply> ReadAsync(InstanceRequest send, Func<ReadOnlyMemory<byte>, ValueTask> take, CancellationToken cancellation)
         {
             var reply = await SendAsync(send, cancellation);
-            if (reply.Answer is { Status: 200 } answer) await take(answer.Body);
+            if (reply.Response is { Status: 200 } answer) await take(answer.Body);
             return reply;
         }
 
-        public async Task<ServiceReply> SendAsync(ServiceSend send, CancellationToken cancellation)
+        public async Task<ServiceReply> SendAsync(InstanceRequest send, CancellationToken cancellation)
         {
             var body = send.Body is null ? "" : Encoding.UTF8.GetString((await send.Body.ReadAsync()).Span);
             crashed.ThrowIfCancellationRequested();
             if (things.IsDown)
             {
                 Interlocked.Increment(ref things._notReached);
-                return new ServiceReply(ReplyKind.NotReached, null, "it is down");
+                return new ServiceReply(ReplyKind.Unreachable, null, "it is down");
             }
 
             if (things.IsLost()) return new ServiceReply(ReplyKind.Lost, null, "lost on the way");
-            if (things.Instead?.Invoke(send.Method, body) is { } instead) return new ServiceReply(ReplyKind.Answered, new KeptAnswer(instead, default, default), "");
+            if (things.Instead?.Invoke(send.Method, body) is { } instead) return new ServiceReply(ReplyKind.Responded, new BufferedResponse(instead, default, default), "");
             if (things.IsLate(send.Method, Encoding.ASCII.GetString(send.Target.Span), body)) await Task.Delay(Timeout.Infinite, crashed);
             var (status, answer) = things.Execute(send.Method, Encoding.ASCII.GetString(send.Target.Span), body, crashed);
             if (send.Method != "GET") things.Executed?.Invoke();
             if (things.IsLost()) return new ServiceReply(ReplyKind.Lost, null, "the answer was lost");
             await Task.Yield();
             crashed.ThrowIfCancellationRequested();
-            return new ServiceReply(ReplyKind.Answered, new KeptAnswer(status, default, Encoding.UTF8.GetBytes(answer)), "");
+            return new ServiceReply(ReplyKind.Responded, new BufferedResponse(status, default, Encoding.UTF8.GetBytes(answer)), "");
         }
     }
 }

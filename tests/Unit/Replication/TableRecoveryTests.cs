@@ -1,5 +1,5 @@
 using System.Text;
-using Cheops.Agent.Replication;
+using Cheops.Agent.Replication.Consensus.Groups;
 using Cheops.Proto.Operations;
 using Cheops.Raft.Simulated;
 using Cheops.Store.Log;
@@ -22,7 +22,7 @@ public sealed class TableRecoveryTests : IDisposable
     {
         foreach (var site in _all.Sites) site.Start();
         await PassAsync(First.FoundAsync());
-        var (state, _) = await PassAsync(First.Runner!.SubmitAsync(_all.Create(1, "Site1", "a"), CancellationToken.None));
+        var (state, _) = await PassAsync(First.Runner!.Proposer.SubmitAsync(_all.Create(1, "Site1", "a"), CancellationToken.None));
         _path = Encoding.ASCII.GetBytes($"/v1/things/{state.Key.MetaId}");
         First.Crash();
     }

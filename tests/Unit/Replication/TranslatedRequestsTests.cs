@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
+using Cheops.Agent.Hosting;
 using Cheops.Agent.Identity;
-using Cheops.Agent.Profiles;
 using Cheops.Proto;
 using Cheops.Store.Bodies;
 using Cheops.Tests.Unit.Collaboration;
@@ -29,7 +29,7 @@ public sealed class TranslatedRequestsTests : IAsyncLifetime
 
     public TranslatedRequestsTests()
     {
-        Assert.True(ProfileReader.TryRead(Encoding.UTF8.GetBytes(NumberedShop.Profile), out var profile, out _));
+        Assert.True(ProfileLoader.TryRead(Encoding.UTF8.GetBytes(NumberedShop.Profile), out var profile, out _));
         _sites = new SimulatedSites(profile!, new MemoryBodyStore(), Names);
     }
 
@@ -70,7 +70,7 @@ public sealed class TranslatedRequestsTests : IAsyncLifetime
 
     private Task QuietAsync() => _sites.UntilAsync(
         "no operation is open",
-        () => ((string[])["Site1", "Site2"]).All(site => _sites[site].Replication!.Groups.All(runner => runner.Look(state => state.OpenCount == 0))));
+        () => ((string[])["Site1", "Site2"]).All(site => _sites[site].Replication!.Groups.All(runner => runner.Read(state => state.OpenCount == 0))));
 
     private Asked LastAsked(string site)
     {

@@ -2,9 +2,9 @@ using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Api;
+using Cheops.Agent.Hosting;
 using Cheops.Agent.Identity;
-using Cheops.Agent.Profiles;
-using Cheops.Agent.Replication;
+using Cheops.Agent.Replication.Admin;
 using Cheops.Store.Bodies;
 using Cheops.Tests.Unit.Collaboration;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
@@ -43,7 +43,7 @@ public sealed class TwoCloudsTests : IAsyncLifetime
         _directory.Delete(recursive: true);
     }
 
-    private Task QuietAsync() => _sites.UntilAsync("nothing is open", () => _clouds.Keys.All(site => _sites[site].Replication!.Groups.All(runner => runner.Look(state => state.OpenCount == 0))));
+    private Task QuietAsync() => _sites.UntilAsync("nothing is open", () => _clouds.Keys.All(site => _sites[site].Replication!.Groups.All(runner => runner.Read(state => state.OpenCount == 0))));
 
     private Task<Asked> AskAsync(string site, string service, string method, string target, string body = "", string fields = "") =>
         _sites.WithTimeAsync(_sites[site].AskAsync(service, method, target, $"X-Auth-Token: t\r\nContent-Type: application/json\r\n{fields}", body));
@@ -68,7 +68,7 @@ public sealed class TwoCloudsTests : IAsyncLifetime
         // Site2 had this image once, and its Glance never gives the id to another one.
         _clouds["Site2"].Spent.Add(Image);
         await MakeAsync("glance", "/v2/images", $$"""{"id": "{{Image}}", "name": "debian"}""", "");
-        var api = new ReplicationApi("Site1", _sites["Site1"].Replication!, _sites.Time);
+        var api = _sites["Site1"].Replication!.Api;
         var path = $"{ReplicationPaths.Replicants}/{Uri.EscapeDataString($"/v2/images/{Image}")}/sites";
         var added = await _sites.WithTimeAsync(api.AnswerAsync(new ApiRequest(HttpMethod.Post, path, ImmutableDictionary<string, string>.Empty.Add("add", "Site2"), MayChange: true)).AsTask());
         Assert.True(added.Status == 200, Encoding.UTF8.GetString(added.Body.Span));

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Api;
 using Cheops.Agent.Identity;
-using Cheops.Agent.Replication;
 using Cheops.Tests.Unit.Collaboration;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
@@ -51,11 +50,11 @@ public abstract class TwoClusters : IAsyncLifetime
 
     protected async Task<(int Status, string Told)> TellOfAsync(string path, string what, params (string Name, string Value)[] query)
     {
-        var api = new ReplicationApi("Site1", Sites["Site1"].Replication!, Sites.Time);
+        var api = Sites["Site1"].Replication!.Api;
         var asked = new ApiRequest(HttpMethod.Post, $"{ReplicationPaths.Replicants}/{Uri.EscapeDataString(path)}/{what}", query.ToImmutableDictionary(one => one.Name, one => one.Value), MayChange: true);
         var answer = await Sites.WithTimeAsync(api.AnswerAsync(asked).AsTask());
         return (answer.Status, JsonNode.Parse(answer.Body.Span)!.ToJsonString());
     }
 
-    protected Task QuietAsync() => Sites.UntilAsync("nothing is open", () => Clusters.Keys.All(site => Sites[site].Replication!.Groups.All(runner => runner.Look(state => state.OpenCount == 0))));
+    protected Task QuietAsync() => Sites.UntilAsync("nothing is open", () => Clusters.Keys.All(site => Sites[site].Replication!.Groups.All(runner => runner.Read(state => state.OpenCount == 0))));
 }

@@ -4,6 +4,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Settings;
+using Cheops.Agent.Support;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Cheops.Tests.Unit.Settings;

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using Cheops.Agent.Settings;
+using Cheops.Agent.Transport;
 using Cheops.Proto;
 using CsCheck;
 using Microsoft.Extensions.Logging;

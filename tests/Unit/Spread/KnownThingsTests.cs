@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using System.Text;
 using System.Text.Json.Nodes;
+using Cheops.Agent.Hosting;
 using Cheops.Agent.Identity;
-using Cheops.Agent.Profiles;
 using Cheops.Agent.Spread.Known;
 using Cheops.Store;
 using Cheops.Store.Bodies;
@@ -186,7 +186,7 @@ public sealed class KnownThingsTests : IAsyncLifetime
     [Fact]
     public void What_is_known_is_there_after_a_restart()
     {
-        var profiles = ProfileSet.Combine([BuiltInProfiles.Find("kubernetes")!], out _);
+        var profiles = ProfileLoader.Combine([BuiltInProfiles.Find("kubernetes")!], out _);
         KnownThings Open() => new("Site2", profiles, new SmallFiles(Path.Combine(_directory.FullName, "known")), TimeProvider.System, static warning => Assert.Fail(warning));
         var thing = new KnownThing("Site1", "kube", "/apis/networking.k8s.io/v1/namespaces/n/ingresses/a") { Text = "{}"u8.ToArray(), Changed = 3 };
         Assert.True(Open().Put(thing));

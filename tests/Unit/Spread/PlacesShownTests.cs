@@ -42,7 +42,7 @@ public sealed class PlacesShownTests : IAsyncLifetime
         _directory.Delete(recursive: true);
     }
 
-    private bool QuietAt(string site) => _sites[site].Replication!.Groups.All(runner => runner.Look(state => state.OpenCount == 0));
+    private bool QuietAt(string site) => _sites[site].Replication!.Groups.All(runner => runner.Read(state => state.OpenCount == 0));
 
     private static string Named(string name, string more = "") => $$$"""{"metadata":{"name":"{{{name}}}"{{{more}}}}}""";
 

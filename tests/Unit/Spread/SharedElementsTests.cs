@@ -34,7 +34,7 @@ public sealed class SharedElementsTests : IAsyncLifetime
 
         await _sites.ReplicateAsync(1, _seal);
         Assert.Equal(201, Status(await AskAsync("Site1", "POST", Pods, "Scope: Site1 & Site2\r\n" + Json, """{"metadata":{"name":"kept"}}""")));
-        await _sites.UntilAsync("both have it", () => _pods["Site2"].Contains("kept") && _sites["Site1"].Replication!.Groups.All(runner => runner.Look(state => state.OpenCount == 0)));
+        await _sites.UntilAsync("both have it", () => _pods["Site2"].Contains("kept") && _sites["Site1"].Replication!.Groups.All(runner => runner.Read(state => state.OpenCount == 0)));
     }
 
     public async Task DisposeAsync()

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Cheops.Agent.Hosting;
 using Cheops.Agent.Profiles;
 using Cheops.Store.Bodies;
 using Cheops.Tests.Unit.Collaboration;
@@ -15,7 +16,7 @@ public sealed class SpreadRequestsTests : IAsyncLifetime
 
     private static readonly string[] Names = ["Site1", "Site2", "Site3"];
 
-    private static readonly Profile Shop = ProfileReader.TryRead(
+    private static readonly Profile Shop = ProfileLoader.TryRead(
         """
         {"profile":"shop","services":{"shop":{"siteField":"site","lists":{"next":{"parameter":"marker","field":"next","url":"path"}},
           "resources":{"orders":{"collection":"/v1/orders","naturalKey":"name"}}}, "items":{}}}

@@ -1,6 +1,8 @@
 using System.Text;
+using Cheops.Agent.Applications.Kubernetes;
+using Cheops.Agent.Hosting;
 using Cheops.Agent.Profiles;
-using Cheops.Agent.Translation;
+using Cheops.Agent.Translation.Ids;
 using Cheops.Proto;
 using CsCheck;
 
@@ -32,17 +34,17 @@ public sealed class AnswerIdTests
         foreach (var size in (int[])[1, 3, 1000])
         {
             var reader = Read(IdPairs.Shop.Resources[resource], Encoding.UTF8.GetBytes(body), size);
-            Assert.Equal(id, AnswerId.Find(IdPairs.Shop, Encoding.UTF8.GetBytes(path), Encoding.UTF8.GetBytes(location), reader));
+            Assert.Equal(id, CreatedId.Find(IdPairs.Shop, Encoding.UTF8.GetBytes(path), Encoding.UTF8.GetBytes(location), reader));
         }
     }
 
     [Fact]
     public void A_path_by_convention_is_a_collection_when_it_is_created_in()
     {
-        var store = ProfileSet.Combine([], out _).For("store");
-        Assert.Equal("9", AnswerId.InLocation(store, "/orders"u8, "/orders/9"u8));
-        Assert.Null(AnswerId.InLocation(store, "/orders"u8, "/items/9"u8));
-        Assert.Null(AnswerId.InLocation(store, "/orders"u8, new byte[Bounds.TargetSizeMax + 1]));
+        var store = ProfileLoader.Combine([], out _).For("store");
+        Assert.Equal("9", CreatedId.InLocation(store, "/orders"u8, "/orders/9"u8));
+        Assert.Null(CreatedId.InLocation(store, "/orders"u8, "/items/9"u8));
+        Assert.Null(CreatedId.InLocation(store, "/orders"u8, new byte[Bounds.TargetSizeMax + 1]));
     }
 
     [Fact]

@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using Cheops.Agent.Translation;
+using Cheops.Agent.Translation.Text;
 using CsCheck;
 
 namespace Cheops.Tests.Unit.Translation;

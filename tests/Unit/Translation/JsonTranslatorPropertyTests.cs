@@ -3,7 +3,7 @@ using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.RegularExpressions;
-using Cheops.Agent.Translation;
+using Cheops.Agent.Translation.Ids;
 using CsCheck;
 
 namespace Cheops.Tests.Unit.Translation;

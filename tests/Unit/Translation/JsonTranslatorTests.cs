@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Text;
-using Cheops.Agent.Profiles;
-using Cheops.Agent.Translation;
+using Cheops.Agent.Hosting;
+using Cheops.Agent.Translation.Ids;
 using Cheops.Proto;
 
 namespace Cheops.Tests.Unit.Translation;
@@ -99,12 +99,12 @@ public sealed class JsonTranslatorTests
     [Fact]
     public void By_convention_the_collection_tells_whose_id_it_is()
     {
-        var profile = ProfileSet.Combine([], out _).For("store").Named("store");
+        var profile = ProfileLoader.Combine([], out _).For("store").Named("store");
         var ids = new IdPairs(("store", "/orders", "1099511627777", "7"), ("store", "/items", "1099511627778", "7"));
         var path = "/orders/7"u8;
         var match = profile.Paths.Match(path);
         var json = """{"orders":[{"id":7,"self":"/orders/7","item":"http://h/items/7"}]}""";
-        var translator = new JsonTranslator(profile, match.Resource, Direction.ToMeta, ids, Conventions.ResourceName(match, path));
+        var translator = new JsonTranslator(profile, match.Resource, Direction.ToMeta, ids, ResourceNames.Of(match, path));
         var output = new ArrayBufferWriter<byte>();
         translator.Feed(Encoding.UTF8.GetBytes(json), output);
         translator.Complete(output);

@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using System.Text;
+using Cheops.Agent.Hosting;
 using Cheops.Agent.Profiles;
-using Cheops.Agent.Translation;
+using Cheops.Agent.Translation.Changes;
 using Cheops.Proto;
 using CsCheck;
 
@@ -13,7 +14,7 @@ public sealed class MarkReaderTests
 
     private static bool IsMarked(byte[] body, int piece)
     {
-        var reader = new MarkReader(Marks);
+        var reader = new MarkReader(KnownApplications.Catalog.DefaultRules, Marks);
         for (var at = 0; at < body.Length; at += piece) reader.Feed(body.AsSpan(at, Math.Min(piece, body.Length - at)));
         return reader.HasAny;
     }

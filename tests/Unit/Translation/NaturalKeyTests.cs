@@ -1,6 +1,6 @@
 using System.Text;
 using Cheops.Agent.Profiles;
-using Cheops.Agent.Translation;
+using Cheops.Agent.Translation.Resources;
 using Cheops.Tests.Unit.Profiles;
 
 namespace Cheops.Tests.Unit.Translation;

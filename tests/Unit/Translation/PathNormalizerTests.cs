@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using Cheops.Agent.Translation;
+using Cheops.Agent.Translation.Text;
 using CsCheck;
 
 namespace Cheops.Tests.Unit.Translation;

@@ -1,6 +1,10 @@
 using System.Text;
+using Cheops.Agent.Applications.Kubernetes;
+using Cheops.Agent.Hosting;
 using Cheops.Agent.Profiles;
-using Cheops.Agent.Translation;
+using Cheops.Agent.Translation.Changes;
+using Cheops.Agent.Translation.Resources;
+using Cheops.Agent.Translation.Text;
 using CsCheck;
 
 namespace Cheops.Tests.Unit.Translation;
@@ -210,15 +214,16 @@ public sealed class RequestBodiesTests
     [InlineData("""{"type":"kubernetes.io/service-account-token"}""", true)]
     [InlineData("""{"type":"Opaque"}""", false)]
     [InlineData("type: kubernetes.io/service-account-token", false)]
-    public void A_body_says_that_it_is_of_its_site(string body, bool says) => Assert.Equal(says, RequestMarks.AnyIn(Secrets.StaysHere, Encoding.UTF8.GetBytes(body)));
+    public void A_body_says_that_it_is_of_its_site(string body, bool says) =>
+        Assert.Equal(says, RequestMarks.AnyIn(Secrets, Secrets.StaysHere, Encoding.UTF8.GetBytes(body)));
 
     [Fact]
     public void A_body_in_protobuf_says_the_same_as_JSON()
     {
-        Assert.False(RequestMarks.AnyIn(Secrets.StaysHere, Secret("Opaque", [])));
-        Assert.True(RequestMarks.AnyIn(Secrets.StaysHere, Secret("kubernetes.io/service-account-token", [])));
-        Assert.False(RequestMarks.AnyIn(Secrets.StaysHere, Secret("Opaque", [0x30, 0, 0x38, 1])));
-        Assert.True(RequestMarks.AnyIn(Secrets.StaysHere, Secret("Opaque", [0x30, 1, 0x38, 0])));
+        Assert.False(RequestMarks.AnyIn(Secrets, Secrets.StaysHere, Secret("Opaque", [])));
+        Assert.True(RequestMarks.AnyIn(Secrets, Secrets.StaysHere, Secret("kubernetes.io/service-account-token", [])));
+        Assert.False(RequestMarks.AnyIn(Secrets, Secrets.StaysHere, Secret("Opaque", [0x30, 0, 0x38, 1])));
+        Assert.True(RequestMarks.AnyIn(Secrets, Secrets.StaysHere, Secret("Opaque", [0x30, 1, 0x38, 0])));
         Assert.True(RequestMarks.AnyIn(Pods, Options([0x08, 30, .. KubernetesBodies.Field(5, "All")])));
         Assert.False(RequestMarks.AnyIn(Pods, Options([0x08, 30])));
 
@@ -244,7 +249,8 @@ public sealed class RequestBodiesTests
     [InlineData("", "{}", null)]
     [InlineData("{}", "a: b", null)]
     public void What_was_sent_holds_of_what_is_seen_or_not(string seen, string sent, bool? covers) =>
-        Assert.Equal(covers, Representation.Covers(Encoding.UTF8.GetBytes(seen), Encoding.UTF8.GetBytes(sent)));
+        Assert.Equal(covers, Representation.Covers(
+            Secrets.Rules.Writes, Encoding.UTF8.GetBytes(seen), Encoding.UTF8.GetBytes(sent), "application/merge-patch+json"));
 
     // As Kubernetes merges lists, by the names of their elements.
     [Theory]
@@ -256,14 +262,15 @@ public sealed class RequestBodiesTests
     [InlineData("""{"finalizers":["a","b"]}""", """{"$deleteFromPrimitiveList/finalizers":["b"]}""", false)]
     [InlineData("""{"finalizers":["a"]}""", """{"$deleteFromPrimitiveList/finalizers":["b"]}""", true)]
     public void What_was_merged_holds_as_lists_are_merged(string seen, string sent, bool covers) =>
-        Assert.Equal(covers, Representation.Covers(Encoding.UTF8.GetBytes(seen), Encoding.UTF8.GetBytes(sent), Merging.ByKey));
+        Assert.Equal(covers, Representation.Covers(
+            Secrets.Rules.Writes, Encoding.UTF8.GetBytes(seen), Encoding.UTF8.GetBytes(sent), "application/strategic-merge-patch+json"));
 
     [Theory]
     [InlineData("""{"name":"web","size":5,"tags":["x","own"]}""", """{"name":"web","password":"secret","tags":["own"]}""", true)]
     [InlineData("""{"name":"web","for":"Site2"}""", """{"name":"web","for":"Site1"}""", false)]
     [InlineData("", "{}", null)]
     public void What_a_service_does_not_show_or_adds_is_no_difference(string seen, string sent, bool? agrees) =>
-        Assert.Equal(agrees, Representation.Agrees(Encoding.UTF8.GetBytes(seen), Encoding.UTF8.GetBytes(sent)));
+        Assert.Equal(agrees, Representation.Agrees(Secrets.Rules.Fields, Encoding.UTF8.GetBytes(seen), Encoding.UTF8.GetBytes(sent)));
 
     [Theory]
     [InlineData("""{"metadata":{"name":"a","resourceVersion":"7","uid":"u"},"spec":{"clusterIP":"10.0.0.1","ports":[{"port":80,"nodePort":30000},{"port":81,"nodePort":30001}],"x":"é"}}""",

@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Text;
 using System.Text.Json.Nodes;
-using Cheops.Agent.Translation;
+using Cheops.Agent.Translation.Json;
 using CsCheck;
 
 namespace Cheops.Tests.Unit.Translation;

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
+using Cheops.Agent.Hosting;
 using Cheops.Agent.Profiles;
-using Cheops.Agent.Translation;
+using Cheops.Agent.Translation.Shares;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Tests.Unit.Translation;

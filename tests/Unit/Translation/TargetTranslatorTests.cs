@@ -1,7 +1,8 @@
 using System.Buffers;
 using System.Text;
+using Cheops.Agent.Hosting;
 using Cheops.Agent.Profiles;
-using Cheops.Agent.Translation;
+using Cheops.Agent.Translation.Ids;
 using CsCheck;
 
 namespace Cheops.Tests.Unit.Translation;
@@ -55,7 +56,7 @@ public sealed class TargetTranslatorTests
     [Fact]
     public void By_convention_the_collection_tells_whose_id_it_is()
     {
-        var store = ProfileSet.Combine([], out _).For("store").Named("store");
+        var store = ProfileLoader.Combine([], out _).For("store").Named("store");
         var ids = new IdPairs(("store", "/orders", "100", "7"), ("store", "/items", "200", "7"), ("store", "/orders/100/lines", "300", "1"));
         Assert.Equal("/orders/100", Translate("/orders/7", Direction.ToMeta, store, ids));
         Assert.Equal("/items/200?order_id=100", Translate("/items/7?order_id=7", Direction.ToMeta, store, ids));

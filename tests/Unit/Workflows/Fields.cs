@@ -1,4 +1,5 @@
 using System.Text;
+using Cheops.Agent.Hosting;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Workflows;
 using Cheops.Tests.Unit.Profiles;
@@ -51,7 +52,7 @@ internal static class TestProfiles
     private static ProfileSet Combine()
     {
         var shop = ProfileReaderTests.Read("""{"profile": "shop", "services": {"shop": {"propagate": "x-shop-trace", "correlate": {"keep": "10s"}}}}""");
-        var set = ProfileSet.Combine([BuiltInProfiles.Find("openstack")!, shop], out var mistakes);
+        var set = ProfileLoader.Combine([BuiltInProfiles.Find("openstack")!, shop], out var mistakes);
         Assert.Empty(mistakes);
         return set;
     }

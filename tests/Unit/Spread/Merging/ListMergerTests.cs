@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json.Nodes;
-using Cheops.Agent.Profiles;
 using Cheops.Agent.Spread.Merging;
-using Cheops.Agent.Translation;
+using Cheops.Agent.Translation.Json;
+using Cheops.Agent.Translation.Resources;
 using CsCheck;
 
 namespace Cheops.Tests.Unit.Spread.Merging;

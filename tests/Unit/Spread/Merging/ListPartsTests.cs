@@ -1,8 +1,10 @@
 using System.Buffers;
 using System.Text;
 using System.Text.Json.Nodes;
+using Cheops.Agent.Hosting;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Spread.Merging;
+using Cheops.Agent.Translation.Json;
 using CsCheck;
 
 namespace Cheops.Tests.Unit.Spread.Merging;

@@ -1,8 +1,10 @@
 using System.Buffers.Text;
 using System.Text;
 using System.Text.Json.Nodes;
+using Cheops.Agent.Hosting;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Translation.Json;
 using Cheops.Proto.Http;
 
 namespace Cheops.Tests.Unit.Spread.Merging;

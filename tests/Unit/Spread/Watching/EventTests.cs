@@ -1,9 +1,11 @@
 using System.Buffers;
 using System.Text;
 using System.Text.Json.Nodes;
+using Cheops.Agent.Applications.Kubernetes;
+using Cheops.Agent.Hosting;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Spread.Watching;
-using Cheops.Agent.Translation;
+using Cheops.Agent.Translation.Resources;
 using CsCheck;
 
 namespace Cheops.Tests.Unit.Spread.Watching;
@@ -17,6 +19,7 @@ public class EventTests
         """;
 
     private static readonly ServiceProfile Kube = BuiltInProfiles.Find("kubernetes")!.Services["kube"];
+    private static readonly byte[] PodList = """{"kind":"PodList","apiVersion":"v1"}"""u8.ToArray();
 
     private readonly ArrayBufferWriter<byte> _told = new();
 
@@ -27,7 +30,8 @@ public class EventTests
         foreach (var cut in cuts.Append(bytes.Length))
         {
             var piece = bytes.AsSpan(at..Math.Min(at + cut, bytes.Length));
-            for (var done = 0; reader.TryNext(piece, ref done);) read.Add(KubernetesEvents.Read(reader.Event.ToArray()) is { } change ? $"{change.Type} {change.Version}" : "none");
+            for (var done = 0; reader.TryNext(piece, ref done);)
+                read.Add(Kube.Lists.Events!.Read(reader.Event.ToArray()) is { } change ? $"{change.Type} {change.Version}" : "none");
             at += piece.Length;
         }
 
@@ -37,11 +41,13 @@ public class EventTests
 
     private static SiteNews Change(string site, string type, string name, long version) => new(site, NewsKind.Change)
     {
-        Event = new SiteEvent(type, Encoding.UTF8.GetBytes($$$"""{"kind":"Pod","apiVersion":"v1","metadata":{"name":"{{{name}}}","resourceVersion":"{{{version}}}"}}""")),
+        Event = new KubernetesEvent(type, Encoding.UTF8.GetBytes(
+            $$$"""{"kind":"Pod","apiVersion":"v1","metadata":{"name":"{{{name}}}","resourceVersion":"{{{version}}}"}}""")),
     };
 
     private static WatchMerger MergerOf(JointVersion from, params string[] sites) =>
-        new(new WatchRules { Sites = sites, Telling = [], From = from, HasOtherSites = !from.IsOf(sites), WantsBookmarks = true }, new EventWriter(Kube.SiteField, Kube.Lists.Table));
+        new(new WatchRules { Sites = sites, Telling = [], From = from, HasOtherSites = !from.IsOf(sites), WantsBookmarks = true },
+        Kube.Lists.Events!.CreateWriter(Kube.SiteField, Kube.Lists.Table));
 
     private static JointVersion Seen(params string[] sites) => sites.Aggregate(JointVersion.None, (version, site) => version.With(site, new SiteVersion(Shown.All, 10)));
 
@@ -114,11 +120,19 @@ public class EventTests
     public void All_that_was_there_is_told_to_be_so_when_each_site_has_told_it()
     {
         var merger = new WatchMerger(
-            new WatchRules { Sites = ["Site1", "Site2"], Telling = ["Site1", "Site2"], From = Seen("Site1", "Site2"), WantsBookmarks = true, TellsState = true }, new EventWriter(Kube.SiteField, Kube.Lists.Table));
+            new WatchRules
+            {
+                Sites = ["Site1", "Site2"],
+                Telling = ["Site1", "Site2"],
+                From = Seen("Site1", "Site2"),
+                WantsBookmarks = true,
+                TellsState = true
+            },
+            Kube.Lists.Events!.CreateWriter(Kube.SiteField, Kube.Lists.Table));
         merger.Take(Change("Site1", "ADDED", "a", 3) with { Kind = NewsKind.Element }, "Site1", _told);
-        merger.Take(new SiteNews("Site1", NewsKind.StateEnd) { Version = 12, Type = ("Pod", "v1") }, null, _told);
+        merger.Take(new SiteNews("Site1", NewsKind.StateEnd) { Version = 12, Frame = PodList }, null, _told);
         Assert.Equal("ADDED a@Site1 Part/10", Told());
-        merger.Take(new SiteNews("Site2", NewsKind.StateEnd) { Version = 13, Type = ("Pod", "v1") }, null, _told);
+        merger.Take(new SiteNews("Site2", NewsKind.StateEnd) { Version = 13, Frame = PodList }, null, _told);
         Assert.Contains("\"k8s.io/initial-events-end\":\"true\"", Encoding.UTF8.GetString(_told.WrittenSpan), StringComparison.Ordinal);
         Assert.Equal("BOOKMARK @ 12/13", Told());
     }
@@ -130,7 +144,8 @@ public class EventTests
         foreach (var (site, columns) in (ReadOnlySpan<(string, string)>)[("Site1", """[{"name":"Name"}]"""), ("Site2", """[{"name":"Name"}]"""), ("Site2", "null")])
         {
             var table = $$$$"""{"kind":"Table","apiVersion":"meta.k8s.io/v1","metadata":{"resourceVersion":"11"},"columnDefinitions":{{{{columns}}}},"rows":[{"cells":["a"],"object":{"metadata":{"name":"a","resourceVersion":"11"}}}]}""";
-            merger.Take(new SiteNews(site, NewsKind.Change) { Event = new SiteEvent("ADDED", Encoding.UTF8.GetBytes(table)) }, site, _told);
+            merger.Take(
+                new SiteNews(site, NewsKind.Change) { Event = new KubernetesEvent("ADDED", Encoding.UTF8.GetBytes(table)) }, site, _told);
         }
 
         var told = Encoding.UTF8.GetString(_told.WrittenSpan).Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonNode.Parse(line)!["object"]!).ToArray();

@@ -1,7 +1,8 @@
 using System.Buffers;
 using System.Numerics;
 using System.Text;
-using Cheops.Agent.Translation;
+using Cheops.Agent.Applications.Kubernetes;
+using Cheops.Agent.Translation.Resources;
 using CsCheck;
 
 namespace Cheops.Tests.Unit.Spread.Watching;

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
-using Cheops.Agent.Translation;
+using Cheops.Agent.Translation.Resources;
 using Cheops.Tests.Unit.Collaboration;
 
 namespace Cheops.Tests.Unit.Spread.Watching;

@@ -1,0 +1,30 @@
+using Cheops.Proto.Problems;
+
+namespace Cheops.Agent.Applications;
+
+/// <summary>Writes Cheops' own errors in the form that an application's clients show. Every form has all members of the problem.</summary>
+public interface IErrorFormat
+{
+    /// <summary>The <c>Content-Type</c> of an error.</summary>
+    string MediaType { get; }
+
+    /// <summary>The body of an error.</summary>
+    ReadOnlyMemory<byte> Write(Problem problem);
+}
+
+/// <summary>Errors as <c>application/problem+json</c> (RFC 9457), the default and the form of Cheops' own API.</summary>
+public sealed class ProblemErrors : IErrorFormat
+{
+    /// <summary>The only instance.</summary>
+    public static ProblemErrors Instance { get; } = new();
+
+    private ProblemErrors()
+    {
+    }
+
+    /// <inheritdoc/>
+    public string MediaType => Problem.MediaType;
+
+    /// <inheritdoc/>
+    public ReadOnlyMemory<byte> Write(Problem problem) => problem.ToJson();
+}

@@ -1,0 +1,27 @@
+using Cheops.Agent.Support;
+using Cheops.Proto.Http;
+
+namespace Cheops.Agent.Applications;
+
+/// <summary>Asserts users by headers to a service that trusts the agent's client certificate (<c>identity: frontProxy</c>).</summary>
+public interface IFrontProxy
+{
+    /// <summary>A user without special rights, as whom the agent reads what every authenticated user may read.</summary>
+    UserIdentity AnyUser { get; }
+
+    /// <summary>Adds the headers with a user's name and groups.</summary>
+    void AddUser(FieldLines headers, UserIdentity user);
+
+    /// <summary>Adds the headers with a user's other attributes, such as the limits of a token.</summary>
+    void AddAttributes(FieldLines headers, UserIdentity user);
+
+    /// <summary>Whether a header asserts a user. <paramref name="name"/> may be followed by the rest of the header's line.</summary>
+    bool IsUserHeader(string name);
+
+    /// <summary>Removes all headers that assert a user from a client's request, because the service would believe them.</summary>
+    void RemoveUserHeaders(HeadEdits edits);
+
+    /// <summary>Asks a service whose a bearer token is; null when it does not know the token.</summary>
+    /// <exception cref="IOException">The service is unreachable, or its response is invalid.</exception>
+    Task<UserIdentity?> FindUserAsync(IServiceClient client, string service, string token, CancellationToken cancellation);
+}

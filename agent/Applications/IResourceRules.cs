@@ -1,0 +1,19 @@
+using System.Text.Json;
+
+namespace Cheops.Agent.Applications;
+
+/// <summary>Interprets an application's representations of resources.</summary>
+public interface IResourceRules
+{
+    /// <summary>Whether a JSON object shows a resource that was deleted but is not gone yet.</summary>
+    bool IsTerminating(JsonElement resource);
+
+    /// <summary>Whether the JSON object in the response to a DELETE states that the resource is gone.</summary>
+    bool ConfirmsDeletion(JsonElement response);
+
+    /// <summary>
+    /// The body without the fields that controllers own in <paramref name="replica"/>, because those are no difference between sites. The
+    /// body is that replica itself, or the same resource at another site.
+    /// </summary>
+    ReadOnlyMemory<byte> WithoutControllerFields(ReadOnlyMemory<byte> body, ReadOnlyMemory<byte> replica);
+}

@@ -1,0 +1,35 @@
+using System.Text.Json;
+using Cheops.Agent.Translation.Json;
+
+namespace Cheops.Agent.Applications;
+
+/// <summary>Predicts how an application treats a change, and interprets the errors with which it refuses one.</summary>
+public interface IWriteRules
+{
+    /// <summary>
+    /// Whether a resource already has all that a body of this media type sets. The media type is in lower case without parameters.
+    /// </summary>
+    bool Covers(string mediaType, JsonElement resource, JsonElement sent);
+
+    /// <summary>Whether a PATCH with this <c>Content-Type</c> may reset a field that it omits.</summary>
+    bool ResetsOmittedFields(string contentType);
+
+    /// <summary>
+    /// The JSON body that gives a DELETE without a body a precondition on <paramref name="guard"/>; null when there is no such body.
+    /// </summary>
+    byte[]? DeleteBody(FieldPath guard, string target, string identity);
+
+    /// <summary>
+    /// The name of the dry-run option, if the service ignores it in the query of a DELETE with a body; else null.
+    /// <paramref name="deletionGuard"/> is the kind's <c>deletionGuard</c>.
+    /// </summary>
+    string? DryRunOptionIgnoredInQuery(FieldPath? deletionGuard);
+
+    /// <summary>Whether an error's body says that the resource to be created exists already.</summary>
+    bool IsAlreadyExists(string errorBody);
+
+    /// <summary>
+    /// Whether an error's body may mean that a quota or a shared value is used up, which an earlier deletion or update may free.
+    /// </summary>
+    bool MayLackCapacity(string errorBody, bool isNamedByClient);
+}

@@ -1,0 +1,70 @@
+using System.Globalization;
+using System.Text;
+using Cheops.Agent.Support;
+using Cheops.Proto.Http;
+
+namespace Cheops.Agent.Applications.Kubernetes;
+
+/// <summary>Asserts users to an API server by the headers of its <c>--requestheader-…</c> options.</summary>
+internal sealed class KubernetesFrontProxy : IFrontProxy
+{
+    private const string Prefix = "X-Remote-";
+    private const string Unreserved = "!#$&'*+-.^_`|~";
+
+    // This group may do everything. Any other would need a binding of its own to create TokenReviews.
+    private static readonly UserIdentity Reviewer = new("cheops", ["system:masters"]);
+
+    /// <summary>Where anonymous requests are turned off, even the paths that every user may read need a user.</summary>
+    public UserIdentity AnyUser { get; } = new("system:cheops", ["system:authenticated"]);
+
+    /// <inheritdoc/>
+    public void AddUser(FieldLines headers, UserIdentity user)
+    {
+        headers.Add("X-Remote-User"u8, user.Name);
+        foreach (var group in user.Groups) headers.Add("X-Remote-Group"u8, group);
+    }
+
+    /// <inheritdoc/>
+    public void AddAttributes(FieldLines headers, UserIdentity user)
+    {
+        if (user.Uid.Length > 0) headers.Add("X-Remote-Uid"u8, user.Uid);
+        foreach (var (key, value) in user.Extra)
+            headers.Add(Encoding.ASCII.GetBytes("X-Remote-Extra-" + Escaped(key)), Encoding.UTF8.GetBytes(value));
+    }
+
+    /// <inheritdoc/>
+    public bool IsUserHeader(string name) => name.StartsWith(Prefix, StringComparison.OrdinalIgnoreCase);
+
+    /// <inheritdoc/>
+    public void RemoveUserHeaders(HeadEdits edits) => edits.Removed |= KnownField.XRemote.Bit();
+
+    /// <inheritdoc/>
+    public async Task<UserIdentity?> FindUserAsync(IServiceClient client, string service, string token, CancellationToken cancellation)
+    {
+        var request = new ServiceRequest(service, "POST", TokenReview.Target) { Json = TokenReview.Ask(token), User = Reviewer };
+        var response = await client.CallAsync(request, cancellation);
+        if (response.Status is not (200 or 201))
+            throw new IOException($"the API server answered the review of a token with {response.Status}");
+        try
+        {
+            return TokenReview.Read(response.Body);
+        }
+        catch (FormatException e)
+        {
+            throw new IOException(e.Message, e);
+        }
+    }
+
+    // Like client-go, escape the percent sign and every byte that a header's name cannot have.
+    private static string Escaped(string key)
+    {
+        var escaped = new StringBuilder(key.Length);
+        foreach (var b in Encoding.UTF8.GetBytes(key))
+        {
+            if (char.IsAsciiLetterOrDigit((char)b) || Unreserved.Contains((char)b, StringComparison.Ordinal)) escaped.Append((char)b);
+            else escaped.Append('%').Append(b.ToString("X2", CultureInfo.InvariantCulture));
+        }
+
+        return escaped.ToString();
+    }
+}

@@ -1,0 +1,23 @@
+using System.Text.Json;
+using Cheops.Agent.Translation.Json;
+
+namespace Cheops.Agent.Applications.Kubernetes;
+
+/// <summary>Interprets Kubernetes objects, and leaves other representations to <paramref name="others"/>.</summary>
+internal sealed class KubernetesResources(IResourceRules others) : IResourceRules
+{
+    /// <inheritdoc/>
+    public bool IsTerminating(JsonElement resource) =>
+        JsonElements.At(resource, ObjectMeta.DeletionTimestamp).ValueKind == JsonValueKind.String || others.IsTerminating(resource);
+
+    /// <summary>
+    /// The API server responds with a <c>Status</c> when the object is gone, and with the object while it is terminating.
+    /// </summary>
+    public bool ConfirmsDeletion(JsonElement response) =>
+        (JsonElements.MemberOf(response, "kind") is { ValueKind: JsonValueKind.String } kind && kind.ValueEquals("Status"u8))
+        || others.ConfirmsDeletion(response);
+
+    /// <inheritdoc/>
+    public ReadOnlyMemory<byte> WithoutControllerFields(ReadOnlyMemory<byte> body, ReadOnlyMemory<byte> replica) =>
+        others.WithoutControllerFields(ManagedFields.Without(body, replica), replica);
+}

@@ -1,0 +1,63 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using System.Text;
+using System.Text.Json;
+using Cheops.Agent.Translation.Json;
+
+namespace Cheops.Agent.Applications.Kubernetes;
+
+/// <summary>
+/// Predicts how an API server treats a change, and leaves the media types that are not Kubernetes' own to <paramref name="others"/>.
+/// </summary>
+/// <remarks>
+/// Verified with a real API server: a representation, each kind of patch and an applied configuration may all have <c>metadata.uid</c>,
+/// also below <c>/scale</c>. With another UID than the object's they get 409 or 422, and change nothing.
+/// </remarks>
+internal sealed class KubernetesWrites(IWriteRules others) : IWriteRules
+{
+    private const string ApplyPatch = "apply-patch";
+
+    // The options of a DELETE's query. The API server ignores the query once there is a body, so they are copied into it.
+    private static readonly ImmutableArray<string> DeleteOptions = ["gracePeriodSeconds", "orphanDependents", "propagationPolicy"];
+
+    /// <inheritdoc/>
+    public bool Covers(string mediaType, JsonElement resource, JsonElement sent) =>
+        mediaType.Contains("strategic-merge", StringComparison.Ordinal) || mediaType.Contains(ApplyPatch, StringComparison.Ordinal)
+            ? StrategicMerge.Covers(resource, sent)
+            : others.Covers(mediaType, resource, sent);
+
+    /// <inheritdoc/>
+    public bool ResetsOmittedFields(string contentType) =>
+        contentType.Contains(ApplyPatch, StringComparison.Ordinal) || others.ResetsOmittedFields(contentType);
+
+    /// <inheritdoc/>
+    public byte[] DeleteBody(FieldPath guard, string target, string identity)
+    {
+        var options = new StringBuilder("""{"kind":"DeleteOptions","apiVersion":"v1",""");
+        var query = target.IndexOf('?', StringComparison.Ordinal);
+        foreach (var parameter in query >= 0 ? target[(query + 1)..].Split('&') : [])
+        {
+            if (parameter.Split('=') is not [var name, { Length: > 0 } value] || !DeleteOptions.Contains(name)) continue;
+            var isPlain = value is "true" or "false" || long.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out _);
+            options.Append(CultureInfo.InvariantCulture, $"{Quoted(name)}:{(isPlain ? value : Quoted(Uri.UnescapeDataString(value)))},");
+        }
+
+        foreach (var name in guard.Segments[..^1]) options.Append(CultureInfo.InvariantCulture, $"{Quoted(name)}:{{");
+        options.Append(CultureInfo.InvariantCulture, $"{Quoted(guard.Segments[^1])}:{Quoted(identity)}").Append('}', guard.Segments.Length);
+        return Encoding.UTF8.GetBytes(options.ToString());
+    }
+
+    /// <summary>
+    /// A kind with a precondition in the body of its DELETE is taken to use <c>DeleteOptions</c>, which replace the query.
+    /// </summary>
+    public string? DryRunOptionIgnoredInQuery(FieldPath? deletionGuard) => deletionGuard is null ? null : "dryRun";
+
+    /// <inheritdoc/>
+    public bool IsAlreadyExists(string errorBody) =>
+        ResponseText.TextIn(errorBody, "reason") == StatusErrors.AlreadyExists || others.IsAlreadyExists(errorBody);
+
+    /// <inheritdoc/>
+    public bool MayLackCapacity(string errorBody, bool isNamedByClient) => others.MayLackCapacity(errorBody, isNamedByClient);
+
+    private static string Quoted(string text) => $"\"{JsonEncodedText.Encode(text)}\"";
+}

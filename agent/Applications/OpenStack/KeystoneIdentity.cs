@@ -1,0 +1,76 @@
+using System.Text.Json;
+using Cheops.Agent.Interception;
+using Cheops.Proto.Http;
+
+namespace Cheops.Agent.Applications.OpenStack;
+
+/// <summary>Keystone's tokens (Identity API v3), and the service tokens by which a service vouches for an expired one.</summary>
+internal sealed class KeystoneIdentity : IIdentityProvider
+{
+    /// <summary>The header with the token of a request's sender.</summary>
+    public const string AuthHeader = "X-Auth-Token";
+
+    /// <summary>The header with the token that Keystone issues, or is asked about.</summary>
+    public const string SubjectHeader = "X-Subject-Token";
+
+    private const string ServiceTokenHeader = "X-Service-Token";
+
+    // Cinder lets only services detach a volume that is in use. With a service token it would take the user for one.
+    private static readonly byte[][] DetachActions = [[.. "os-detach"u8], [.. "os-force_detach"u8], [.. "os-terminate_connection"u8]];
+
+    /// <inheritdoc/>
+    public string Service => "keystone";
+
+    /// <inheritdoc/>
+    public string TokenHeader => AuthHeader;
+
+    /// <inheritdoc/>
+    public string ProjectVariable => "project";
+
+    /// <inheritdoc/>
+    public string DelegationAdvice =>
+        "it does not take the user's token beside a service token of this site: "
+        + "the credential's user needs the role service, and the token's key must still be known";
+
+    /// <inheritdoc/>
+    public async Task<bool> AcceptsAsync(IServiceClient client, string token, CancellationToken cancellation) =>
+        (await ValidateAsync(client, token, cancellation)).Status == 200;
+
+    /// <inheritdoc/>
+    public async Task<string[]> FindProjectAsync(IServiceClient client, string token, CancellationToken cancellation)
+    {
+        var response = await ValidateAsync(client, token, cancellation);
+        if (response.Status is 401 or 404) return [];
+        if (response.Status != 200) throw new IOException($"it answered {response.Status} when it was asked for the project of a token");
+        try
+        {
+            using var document = JsonDocument.Parse(response.Body);
+            return document.RootElement.GetProperty("token").TryGetProperty("project", out var project)
+                ? [project.GetProperty("id").GetString() ?? "", project.GetProperty("name").GetString() ?? ""]
+                : [];
+        }
+        catch (Exception e) when (e is JsonException or KeyNotFoundException or InvalidOperationException)
+        {
+            throw new IOException("what it tells of a token cannot be read", e);
+        }
+    }
+
+    /// <inheritdoc/>
+    public ReadOnlyMemory<byte> Delegate(ReadOnlyMemory<byte> userHeaders, ReadOnlyMemory<byte> ownHeaders) =>
+        HeaderLines.With(userHeaders.Span, ServiceTokenHeader, HeaderLines.ValueOf(ownHeaders.Span, AuthHeader));
+
+    /// <inheritdoc/>
+    public string? WhyNotDelegated(string method, string target, ReadOnlyMemory<byte> body)
+    {
+        var isAttachment = target.Split('?')[0].Split('/').Any(segment => segment.EndsWith("attachments", StringComparison.Ordinal));
+        var detaches = (isAttachment && method == "DELETE") || DetachActions.Any(action => body.Span.IndexOf(action) >= 0);
+        return detaches ? "the user's token has expired, and a volume is not detached on its behalf" : null;
+    }
+
+    // Every user may validate their own token, so this needs no credential of the site.
+    private Task<ServiceResponse> ValidateAsync(IServiceClient client, string token, CancellationToken cancellation)
+    {
+        var headers = new FieldLines().Add("X-Auth-Token"u8, token).Add("X-Subject-Token"u8, token).Written.ToArray();
+        return client.CallAsync(new ServiceRequest(Service, "GET", "/v3/auth/tokens?nocatalog") { Headers = headers }, cancellation);
+    }
+}

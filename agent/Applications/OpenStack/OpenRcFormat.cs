@@ -1,0 +1,55 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
+using Cheops.Agent.Settings;
+using Cheops.Proto;
+
+namespace Cheops.Agent.Applications.OpenStack;
+
+/// <summary>Reads a Keystone account from the variables of an openrc file. Comments and other variables are ignored.</summary>
+/// <remarks>
+/// It needs <c>OS_AUTH_URL</c>, <c>OS_USERNAME</c>, <c>OS_PASSWORD</c> and <c>OS_PROJECT_NAME</c>. A domain other than <c>Default</c> is
+/// given by <c>OS_USER_DOMAIN_NAME</c> or <c>_ID</c>, and by <c>OS_PROJECT_DOMAIN_NAME</c> or <c>_ID</c>.
+/// </remarks>
+internal sealed class OpenRcFormat : ICredentialFormat
+{
+    private static readonly string[] Needed = ["OS_AUTH_URL", "OS_USERNAME", "OS_PASSWORD", "OS_PROJECT_NAME"];
+
+    /// <inheritdoc/>
+    public bool TryRead(string text, [NotNullWhen(true)] out IServiceAccount? account, out string mistake)
+    {
+        account = null;
+        mistake = EnvironmentFile.TryParse("the file", text, out var variables, out var mistakes, isScript: true)
+            ? Read(name => variables.GetValueOrDefault(name) ?? "", out account)
+            : $"{mistakes[0]}; expected one line Authorization: …, or OS_ variables as in an openrc file";
+        return account is not null;
+    }
+
+    private static string Read(Func<string, string> valueOf, out IServiceAccount? account)
+    {
+        account = null;
+        var missing = Needed.Where(name => valueOf(name).Length == 0).ToArray();
+        if (missing.Length > 0)
+        {
+            return $"{string.Join(" and ", missing)} {(missing.Length == 1 ? "is" : "are")} missing; "
+                + "it is either OS_ variables as in an openrc file, or one line Authorization: …";
+        }
+
+        // A script from OpenStack's dashboard prompts for the password when it runs.
+        var indirect = Needed.FirstOrDefault(name => valueOf(name) is ['$', ..] value && value.Contains("OS_", StringComparison.Ordinal));
+        if (indirect is not null)
+            return $"{indirect} is to be taken from another variable, which is not known here; write its value itself";
+        if (!Uri.TryCreate(valueOf("OS_AUTH_URL"), UriKind.Absolute, out var url)
+            || url.Scheme is not ("http" or "https") || url.UserInfo.Length + url.Query.Length + url.Fragment.Length > 0)
+            return "OS_AUTH_URL is no URL such as http://127.0.1.1:5000/v3";
+        var buffer = Bounds.ExpirationBufferS;
+        if (valueOf("CHEOPS_EXPIRATION_BUFFER") is { Length: > 0 } given
+            && !(int.TryParse(given, NumberStyles.None, CultureInfo.InvariantCulture, out buffer) && buffer <= Bounds.ExpirationBufferMaxS))
+        {
+            return $"CHEOPS_EXPIRATION_BUFFER is no number of seconds up to {Bounds.ExpirationBufferMaxS}; "
+                + "it says what expiration_buffer is in the section [revoke] of keystone.conf";
+        }
+
+        account = new KeystoneAccount(url, valueOf, TimeSpan.FromSeconds(buffer));
+        return "";
+    }
+}

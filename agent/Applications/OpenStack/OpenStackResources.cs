@@ -1,0 +1,23 @@
+using System.Text.Json;
+using Cheops.Agent.Translation.Json;
+
+namespace Cheops.Agent.Applications.OpenStack;
+
+/// <summary>Interprets nova's servers, and leaves other representations to <paramref name="others"/>.</summary>
+internal sealed class OpenStackResources(IResourceRules others) : IResourceRules
+{
+    /// <summary>A server keeps its status while it is deleted, and shows the deletion as its task.</summary>
+    public bool IsTerminating(JsonElement resource)
+    {
+        if (others.IsTerminating(resource)) return true;
+        var task = JsonElements.TextOf(JsonElements.MemberOf(resource, "OS-EXT-STS:task_state"));
+        return task?.StartsWith("delet", StringComparison.OrdinalIgnoreCase) == true;
+    }
+
+    /// <inheritdoc/>
+    public bool ConfirmsDeletion(JsonElement response) => others.ConfirmsDeletion(response);
+
+    /// <inheritdoc/>
+    public ReadOnlyMemory<byte> WithoutControllerFields(ReadOnlyMemory<byte> body, ReadOnlyMemory<byte> replica) =>
+        others.WithoutControllerFields(body, replica);
+}

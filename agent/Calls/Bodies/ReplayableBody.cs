@@ -1,0 +1,140 @@
+using System.Buffers;
+using Cheops.Agent.Interception;
+using Cheops.Proto;
+using Cheops.Proto.Http;
+using Cheops.Store.Bodies;
+
+namespace Cheops.Agent.Calls.Bodies;
+
+/// <summary>
+/// A request body that may be sent to several destinations in turn. It is spooled while it is read from the client, so the next destination
+/// gets it from the start.
+/// </summary>
+/// <remarks>
+/// A destination that responds early leaves the rest unread. The next one continues to read from the client at that point.
+/// </remarks>
+internal sealed class ReplayableBody : IAsyncDisposable
+{
+    private readonly BodySource _client;
+    private readonly BodySpool _spool;
+    private readonly long _sizeMax;
+    private readonly Lock _gate = new();
+    private Task<ReadOnlyMemory<byte>>? _fetch;
+    private Reader? _current;
+    private bool _ended;
+
+    /// <summary>Spools the client's body in a store, up to <paramref name="sizeMax"/> bytes.</summary>
+    public ReplayableBody(BodySource client, IBodyStore store, long sizeMax = long.MaxValue)
+    {
+        (_client, _sizeMax) = (client, sizeMax);
+        _spool = store.Create();
+    }
+
+    /// <summary>Why the body is no longer spooled, so that it can go to no further destination; null while it is.</summary>
+    public BodyStoreException? NotKept { get; private set; }
+
+    /// <summary>The body from its start, for the next destination. The previous reader gets no more.</summary>
+    public BodySource NewReader()
+    {
+        lock (_gate)
+        {
+            _current?.Abandon();
+            return _current = new Reader(this);
+        }
+    }
+
+    // Only one read from the client is under way at a time, whichever reader began it. The current reader gets its result.
+    private Task<ReadOnlyMemory<byte>> FetchAsync()
+    {
+        lock (_gate)
+        {
+            if (_fetch is { IsCompleted: false }) return _fetch;
+            return _fetch = FetchCoreAsync();
+        }
+    }
+
+    private async Task<ReadOnlyMemory<byte>> FetchCoreAsync()
+    {
+        var piece = await _client.ReadAsync();
+        if (piece.IsEmpty)
+        {
+            _ended = true;
+            return piece;
+        }
+
+        if (NotKept is not null) return piece;
+        try
+        {
+            if (_spool.Length + piece.Length > _sizeMax)
+                throw new BodyStoreException(BodyStoreError.TooLarge, $"the body has more than {_sizeMax} bytes");
+            await _spool.AppendAsync(piece, CancellationToken.None);
+        }
+        catch (BodyStoreException e)
+        {
+            NotKept = e;
+        }
+
+        return piece;
+    }
+
+    public ValueTask DisposeAsync()
+    {
+        lock (_gate) _current?.Abandon();
+        return _spool.DisposeAsync();
+    }
+
+    private sealed class Reader(ReplayableBody body) : BodySource
+    {
+        private byte[] _buffer = [];
+        private long _offset;
+        private bool _complete;
+        private bool _abandoned;
+
+        public override BodyFraming Framing => body._client.Framing;
+
+        public override bool IsComplete => _complete;
+
+        public override bool IsTouched => body.NotKept is not null;
+
+        public override ReadOnlySpan<byte> Trailers => body._client.Trailers;
+
+        public void Abandon() => _abandoned = true;
+
+        public override async ValueTask<ReadOnlyMemory<byte>> ReadAsync()
+        {
+            if (_abandoned) throw new BodyAbandonedException();
+            if (_offset < body._spool.Length) return await ReplayAsync();
+            if (body._ended)
+            {
+                Finish();
+                return default;
+            }
+
+            var before = body._spool.Length;
+            var piece = await body.FetchAsync();
+            if (_abandoned) throw new BodyAbandonedException();
+            if (piece.IsEmpty) Finish();
+
+            // A fetch that an earlier reader began may have been spooled while this one was replaying.
+            if (_offset < before) return await ReplayAsync();
+            if (body.NotKept is null) _offset += piece.Length;
+            return piece;
+        }
+
+        private async ValueTask<ReadOnlyMemory<byte>> ReplayAsync()
+        {
+            if (_buffer.Length == 0) _buffer = ArrayPool<byte>.Shared.Rent(Bounds.LargeBufferSize);
+            var read = await body._spool.ReadAsync(_offset, _buffer, CancellationToken.None);
+            if (_abandoned) throw new BodyAbandonedException();
+            _offset += read;
+            return _buffer.AsMemory(0, read);
+        }
+
+        private void Finish()
+        {
+            _complete = true;
+            if (_buffer.Length > 0) ArrayPool<byte>.Shared.Return(_buffer);
+            _buffer = [];
+        }
+    }
+}

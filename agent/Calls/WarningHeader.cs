@@ -1,0 +1,43 @@
+using System.Text;
+using Cheops.Proto;
+
+namespace Cheops.Agent.Calls;
+
+/// <summary>Writes the value of a <c>Warning</c> header with code 299 (RFC 7234 5.5). kubectl and others show its text.</summary>
+internal static class WarningHeader
+{
+    /// <summary>A warning that names the site that it comes from. Characters other than printable ASCII become <c>?</c>.</summary>
+    public static string Of(string site, string text) =>
+        Write(site, string.Concat(text.Select(c => c is >= ' ' and <= '~' ? c : '?')), cutMark: "...");
+
+    /// <summary>A warning about replicas, which may quote any site's service: it names no site, and is one line of UTF-8.</summary>
+    public static byte[] Unattributed(string text) => Encoding.UTF8.GetBytes(Write("-", OneLine(text), cutMark: ""));
+
+    // A long text is cut between characters, never inside an escape or a surrogate pair.
+    private static string Write(string agent, string text, string cutMark)
+    {
+        var quoted = new StringBuilder();
+        var cutAt = 0;
+        foreach (var rune in text.EnumerateRunes())
+        {
+            if (rune.Value is '"' or '\\') quoted.Append('\\');
+            quoted.Append(rune.ToString());
+            if (quoted.Length <= Bounds.WarningLengthMax - cutMark.Length) cutAt = quoted.Length;
+            if (quoted.Length > Bounds.WarningLengthMax) return $"299 {agent} \"{quoted.ToString(0, cutAt)}{cutMark}\"";
+        }
+
+        return $"299 {agent} \"{quoted}\"";
+    }
+
+    private static string OneLine(string text)
+    {
+        var line = new StringBuilder(text.Length);
+        foreach (var c in text)
+        {
+            if (!char.IsControl(c) && !char.IsWhiteSpace(c)) line.Append(c);
+            else if (line.Length > 0 && line[^1] != ' ') line.Append(' ');
+        }
+
+        return line.ToString().TrimEnd();
+    }
+}

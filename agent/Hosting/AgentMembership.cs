@@ -1,0 +1,114 @@
+using Cheops.Agent.Membership;
+using Cheops.Agent.Membership.State;
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Mesh.Nats;
+using Cheops.Agent.Settings;
+using Cheops.Agent.Support;
+using Cheops.Agent.Transport;
+using Microsoft.Extensions.Logging;
+
+namespace Cheops.Agent.Hosting;
+
+/// <summary>Connects the membership of invited sites to the agent's mesh, and joins with the invitation of the settings.</summary>
+internal sealed partial class AgentMembership : IDisposable
+{
+    private readonly AgentContext _context;
+    private readonly Func<AgentSettings> _settings;
+    private readonly NatsMesh _mesh;
+    private readonly NamedPeers _named;
+    private readonly Func<Task> _openReplication;
+    private readonly ILogger _log;
+    private readonly SemaphoreSlim _meshTurn = new(1, 1);
+    private readonly CancellationTokenSource _ending = new();
+    private Task _joining = Task.CompletedTask;
+
+    /// <summary>Reads the stored membership. <paramref name="openReplication"/> runs before the mesh gets invited peers.</summary>
+    /// <exception cref="IOException">The stored membership is damaged, or another site's.</exception>
+    public AgentMembership(
+        AgentContext context,
+        Func<AgentSettings> settings,
+        NatsMesh mesh,
+        NamedPeers named,
+        Deadlines deadlines,
+        Func<Task> openReplication,
+        ILogger log,
+        Action<string> warn)
+    {
+        (_context, _settings, _mesh, _named, _openReplication, _log) = (context, settings, mesh, named, openReplication, log);
+        Members = new Members(new MembersParts
+        {
+            Site = settings().Site,
+            Data = context.Data,
+            Mesh = mesh.Node,
+            Listen = before => SiteMesh.MembersListen(settings(), before),
+            Named = () => [.. settings().Mesh.Peers.Select(peer => peer.Site)],
+            IsUnproven = named.IsUnproven,
+            EndUnproven = () => ChangeMeshAsync(EndUnprovenAsync),
+            Listed = () => settings().Mesh.Listed,
+            AllLinked = settings().Mesh.AllLinked,
+            Apply = options => ChangeMeshAsync(() => ApplyAsync(options)),
+            Know = sites => named.Show(mesh.Node, sites),
+            Missing = () => SiteMesh.Missing(settings(), Programs.SearchPath),
+            Port = () => mesh.MembersPort,
+            Measure = Distance.ToAsync,
+            Deadlines = deadlines,
+            Time = context.Time,
+            Warn = warn,
+            Tell = line => MembersChanged(log, line),
+        });
+        mesh.NewcomerHandler = Members.AnswerNewcomerAsync;
+        mesh.Node.BarOf = Members.BarOf;
+        mesh.Node.Security = (bytes, site, calls, cancellation) =>
+            LinkTls.SecureAsync(bytes, () => IdentityForAsync(site, calls), calls, cancellation);
+    }
+
+    public Members Members { get; }
+
+    /// <summary>Joins in the background, and retries until the invitation is accepted or finally refused.</summary>
+    public void StartJoining(JoinLine line) =>
+        _joining = Task.Run(() => new JoinAtStart(Members, _log, _context.Time).RunAsync(line, _ending.Token), CancellationToken.None);
+
+    /// <summary>Cancels <see cref="StartJoining"/> and waits for its end.</summary>
+    public async Task StopJoiningAsync()
+    {
+        await _ending.CancelAsync();
+        await _joining;
+    }
+
+    /// <summary>Runs one change of the mesh at a time: both settings and invitations change it.</summary>
+    public async Task ChangeMeshAsync(Func<Task> change)
+    {
+        await _meshTurn.WaitAsync();
+        try
+        {
+            await change();
+        }
+        finally
+        {
+            _meshTurn.Release();
+        }
+    }
+
+    private ValueTask<LinkIdentity> IdentityForAsync(string site, bool calls) => _named.Takes(site)
+        ? new(LinkTls.IdentityOf(_mesh.Tls, MeshTls.NameOf(site, bulk: false)))
+        : Members.Identities.OfAsync(site, calls);
+
+    private Task EndUnprovenAsync() => _named.ChooseAsync(
+        _settings(), Members.State, _mesh.Node, peers => peers.SequenceEqual(_named.Taken) ? Task.CompletedTask : _mesh.ReloadAsync(peers));
+
+    private async Task ApplyAsync(MeshOptions? members)
+    {
+        if (members is { Peers.IsEmpty: false }) await _openReplication();
+        await _mesh.SetMembersAsync(members is null ? null : members with { NatsServer = _settings().Mesh.NatsServer });
+    }
+
+    /// <summary>Frees the lock of the mesh. The agent ends <see cref="Members"/> and the mesh before, in its own order.</summary>
+    public void Dispose()
+    {
+        _ending.Dispose();
+        _meshTurn.Dispose();
+    }
+
+    [LoggerMessage(EventId = 30, EventName = "MembersChanged", Level = LogLevel.Information, Message = "{Detail}")]
+    private static partial void MembersChanged(ILogger log, string detail);
+}

@@ -1,0 +1,18 @@
+using Cheops.Agent.Applications;
+using Cheops.Agent.Applications.Kubernetes;
+using Cheops.Agent.Applications.OpenStack;
+using Cheops.Agent.Applications.Rest;
+
+namespace Cheops.Agent.Hosting;
+
+/// <summary>The applications that this executable knows. A new application is one more line in the list.</summary>
+public static class KnownApplications
+{
+    /// <summary>The catalog from which all profiles choose.</summary>
+    public static ApplicationCatalog Catalog { get; } = new(
+        RestApplication.WithGuesses(KubernetesApplication.AddTo, OpenStackApplication.AddTo),
+        [
+            KubernetesApplication.Formats,
+            OpenStackApplication.Formats,
+        ]);
+}

@@ -1,0 +1,42 @@
+using System.Buffers;
+using Cheops.Proto.Http;
+
+namespace Cheops.Agent.Interception;
+
+/// <summary>A response that is held whole in memory.</summary>
+/// <param name="Status">The status code.</param>
+/// <param name="Headers">The end-to-end headers, each with its CR LF. Neither Content-Length nor Date is among them.</param>
+/// <param name="Body">The body, decoded from its framing.</param>
+internal sealed record BufferedResponse(int Status, ReadOnlyMemory<byte> Headers, ReadOnlyMemory<byte> Body)
+{
+    private static readonly ulong Dropped =
+        KnownField.Connection.Bit() | KnownField.KeepAlive.Bit() | KnownField.ProxyConnection.Bit() | KnownField.TransferEncoding.Bit()
+        | KnownField.Upgrade.Bit() | KnownField.Trailer.Bit() | KnownField.ContentLength.Bit() | KnownField.Cheops.Bit()
+        | KnownField.Date.Bit();
+
+    /// <summary>The value of a header; empty when it is absent.</summary>
+    public string Header(string name) => HeaderLines.ValueOf(Headers.Span, name);
+
+    internal static ReadOnlyMemory<byte> HeadersOf(MessageHead head) => HeadersOf(head, Dropped);
+
+    /// <summary>The end-to-end headers of a response, with the agent's edits.</summary>
+    internal static ReadOnlyMemory<byte> HeadersOf(MessageHead head, HeadEdits edits) =>
+        (byte[])[.. HeadersOf(head, Dropped | edits.Removed).Span, .. edits.Added.Written];
+
+    /// <summary>A head's headers, without those in the mask <paramref name="removed"/> and those that <c>Connection</c> names.</summary>
+    internal static ReadOnlyMemory<byte> HeadersOf(MessageHead head, ulong removed)
+    {
+        var kept = new ArrayBufferWriter<byte>(head.Length + 1);
+        foreach (ref readonly var line in head.Fields)
+        {
+            var name = head.Name(line);
+            if ((line.Known != KnownField.Other && (line.Known.Bit() & removed) != 0) || head.ConnectionNames(name)) continue;
+            kept.Write(name);
+            kept.Write(": "u8);
+            kept.Write(head.Value(line));
+            kept.Write("\r\n"u8);
+        }
+
+        return kept.WrittenMemory;
+    }
+}

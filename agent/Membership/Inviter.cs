@@ -1,0 +1,173 @@
+using System.Collections.Immutable;
+using System.Security.Cryptography;
+using Cheops.Agent.Calls;
+using Cheops.Agent.Membership.State;
+using Cheops.Agent.Mesh;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Membership;
+
+/// <summary>Issues and withdraws invitations. <paramref name="start"/> starts the membership's loop, which the first one needs.</summary>
+internal sealed class Inviter(MembersParts parts, KeptMembership kept, MemberLinks links, Action start)
+{
+    private static readonly CallLimits InviteLimits = new(2 * Bounds.JoinLineLengthMax, 3 * Bounds.JoinConnectTimeMaxMs);
+
+    /// <summary>Invites a site.</summary>
+    /// <param name="name">Its name.</param>
+    /// <param name="life">How long the invitation is good.</param>
+    /// <param name="addresses">Where this site is reached, beside the addresses that it finds by itself.</param>
+    /// <param name="again">Whether it is known, and let in again: only with the key that it has, or one that this has signed.</param>
+    /// <param name="by">
+    /// The site behind NAT that asks for it; null for none. Where others do not reach this one, another site is asked.
+    /// </param>
+    /// <returns>The line, which is kept nowhere.</returns>
+    /// <exception cref="JoinException">It cannot be invited.</exception>
+    /// <exception cref="IOException">The port for it cannot be opened.</exception>
+    public async Task<JoinLine> InviteAsync(string name, TimeSpan life, ImmutableArray<string> addresses, bool again, string? by)
+    {
+        var known = again ? kept.State?.Other(name) : null;
+        if (again && known is null) throw new JoinException($"no invited site is called {name}: leave out --again", isFinal: true);
+        if (!again
+            && SiteNames.Mistake(name, [parts.Site, .. kept.State?.Others.Select(one => one.Site) ?? []], parts.Named()) is { } mistake)
+            throw new JoinException(mistake, isFinal: true);
+        if (parts.Listed() is { } listed && !listed.Contains(name))
+            throw new JoinException($"{name} would not be linked: {Joining.Unlisted(name)}", isFinal: true);
+        if (parts.Missing() is { } missing) throw new IOException(missing);
+        if (by is null && addresses.IsEmpty && kept.State is { Own.IsReached: false } unreached && unreached.Others.Any())
+            return await InviteElsewhereAsync(unreached, name, life, again);
+        var now = parts.Time.GetUtcNow();
+        var invitation = new Invitation
+        {
+            Id = RandomNumberGenerator.GetHexString(16, lowercase: true),
+            Site = name,
+            Until = now.Add(life).ToUnixTimeMilliseconds(),
+            UsedBy = known?.Key ?? "",
+        };
+
+        // A line that was lost is replaced by another one for the same site.
+        kept.Change(state => state with
+        {
+            GivenAddresses = [.. addresses.Concat(state.GivenAddresses).Distinct().Take(Bounds.SiteAddressesMax / 2)],
+            Invitations = [.. WithdrawnFor(name, Remembered(state.Invitations, kept.NowMs)), invitation],
+        }, founds: true);
+        try
+        {
+            await links.StepAsync();
+            await ListeningAsync();
+            if (kept.State is { Own.IsReached: false })
+                throw new JoinException(
+                    "others do not reach this machine (NAT, a firewall): invite at a site that they reach, "
+                        + "or name an address that leads here, with --address HOST:PORT",
+                    isFinal: true);
+        }
+        catch (IOException)
+        {
+            if (!kept.Change(state => state with { Invitations = state.Invitations.Remove(invitation) }).IsUsed) await links.CloseAsync();
+            throw;
+        }
+
+        start();
+        var own = kept.State?.Own ?? throw new JoinException("this site was removed meanwhile", isFinal: true);
+        if (by is not null) parts.Tell($"{name} is invited to join here, by {by}, which others do not reach");
+        var key = SiteAuthority.NewKey();
+        return new JoinLine
+        {
+            Id = invitation.Id,
+            Site = name,
+            Inviter = own.Site,
+            AskedBy = by ?? "",
+            Addresses = own.Facts.Addresses,
+            InviterKey = own.Key,
+            Key = SiteAuthority.NumberOf(key),
+            Certificate = kept.Authority.IssueForClient(
+                SiteAuthority.PublicKeyOf(key),
+                MeshDoor.OfInvitation(invitation.Id).Name,
+                now,
+                now.Add(life).AddMilliseconds(Bounds.InvitationToldMs)),
+        };
+    }
+
+    // The nearest that others reach take it, each with an invitation of its own: whoever comes to one of them ends those of the others.
+    private async Task<JoinLine> InviteElsewhereAsync(MemberState state, string name, TimeSpan life, bool again)
+    {
+        var request = new EntryWriter().Text(name).Number((long)life.TotalMilliseconds).Byte((byte)(again ? 1 : 0)).Written;
+        var up = kept.UpNow(state).Where(other => other.IsReached).Select(other => other.Site).ToHashSet();
+        var why = new List<string>();
+        JoinLine? all = null;
+        var nearest = parts.Mesh.Sites.NearestFirst().Select(site => site.Name).Where(up.Contains).Take(Bounds.InvitersAskedMax);
+        foreach (var other in nearest.Reverse().ToArray())
+        {
+            try
+            {
+                var response = await parts.CallAsync(other, MemberCalls.InvitePath, request, InviteLimits);
+                var reader = new EntryReader(response.Body);
+                var (isTaken, told) = (reader.Byte() == 1, reader.Text(Bounds.JoinLineLengthMax));
+                if (response.Status == 200 && isTaken && JoinLine.TryRead(told, out var line) is null) all = line! with { Else = all };
+                else why.Add($"{other}: {(response.Status == 200 ? told : $"answered {response.Status}")}");
+            }
+            catch (IOException e)
+            {
+                why.Add($"{other}: {e.Message}");
+            }
+        }
+
+        var reason = why.Count == 0 ? "no site is up that they reach" : string.Join("; ", why);
+        return all
+            ?? throw new JoinException(
+                $"others do not reach this machine (NAT, a firewall), and no other site takes {name} in its place ({reason}): "
+                    + "say it again later, or name an address that leads here, with --address HOST:PORT",
+                isFinal: false);
+    }
+
+    /// <summary>Invites a site for a member that others do not reach; null for a malformed request.</summary>
+    public async Task<ReadOnlyMemory<byte>?> HandleInviteAsync(string from, ReadOnlyMemory<byte> request)
+    {
+        var reader = new EntryReader(request);
+        var (name, life, again) = (reader.Text(Bounds.SiteNameLengthMax), reader.Number(), reader.Byte() == 1);
+        if (reader.Failed || life is <= 0 or > 31L * 86_400_000) return null;
+        try
+        {
+            var line = await InviteAsync(name, TimeSpan.FromMilliseconds(life), [], again, from);
+            return new EntryWriter().Byte(1).Text(line.Text()).Written;
+        }
+        catch (IOException e)
+        {
+            return JoinTalk.Refuse(e.Message);
+        }
+    }
+
+    private static IEnumerable<Invitation> Remembered(ImmutableArray<Invitation> all, long now)
+    {
+        var told = all.Where(one => one.IsTold(now)).ToArray();
+        if (told.Length < Bounds.InvitationsMax) return told;
+        var over = told.Where(one => !one.IsOpen(now)).MinBy(one => one.Until)
+            ?? throw new JoinException($"{told.Length} invitations are open; withdraw some: cheops invites withdraw SITE", isFinal: true);
+        return told.Where(one => one != over);
+    }
+
+    private async Task ListeningAsync()
+    {
+        for (var start = parts.Time.GetTimestamp(); parts.Port() is not ""; await Task.Delay(20))
+        {
+            var listen = kept.State?.Listen;
+            if (parts.Port() is { } problem)
+                throw new IOException(
+                    $"nats-server does not listen at {listen} for other sites ({problem}); "
+                        + "CHEOPS_MESH_LISTEN=ADDRESS:PORT names another address");
+            if (parts.Time.GetElapsedTime(start) > TimeSpan.FromMilliseconds(Bounds.JoinConnectTimeMaxMs))
+                throw new IOException($"nats-server does not listen at {listen} yet; the agent's log has what it says");
+        }
+    }
+
+    /// <summary>Withdraws the open invitation of a site; false when there is none.</summary>
+    public bool Withdraw(string name)
+    {
+        var isOpen = kept.State?.Invitations.Any(one => one.Site == name && one.IsOpen(kept.NowMs)) ?? false;
+        if (isOpen) kept.Change(state => state with { Invitations = [.. WithdrawnFor(name, state.Invitations)] });
+        return isOpen;
+    }
+
+    private IEnumerable<Invitation> WithdrawnFor(string name, IEnumerable<Invitation> all) =>
+        all.Select(one => one.Site == name && one.IsOpen(kept.NowMs) ? one with { EndedAt = kept.NowMs, UsedBy = "" } : one);
+}

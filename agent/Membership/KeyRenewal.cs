@@ -1,0 +1,131 @@
+using System.Collections.Immutable;
+using Cheops.Agent.Membership.State;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Membership;
+
+/// <summary>Renews this site's certificates and keys, and accepts the new keys of other members.</summary>
+internal sealed class KeyRenewal(MembersParts parts, KeptMembership kept, MemberLinks links, MemberTalk talk)
+{
+    /// <summary>Renews the certificates that this site shows, and those with which it dials others. Links stay up.</summary>
+    /// <returns>The sites that gave none now.</returns>
+    /// <exception cref="JoinException">There is nothing to renew.</exception>
+    public async Task<string[]> RenewAsync()
+    {
+        var state = Linked();
+        var missing = await talk.RenewAllAsync(state);
+        links.ShowAnew();
+        await links.StepAsync();
+        parts.Tell("the certificates of the links were renewed");
+        return missing;
+    }
+
+    /// <summary>
+    /// Has other keys from now on, as after a leak: this site is another member with the same name and place, and whoever has the former
+    /// keys is removed, for ever. Links are interrupted for a moment.
+    /// </summary>
+    /// <returns>The sites that were not asked, and learn of it from the others.</returns>
+    /// <exception cref="JoinException">No other site would know the new keys.</exception>
+    public async Task<string[]> RenewKeyAsync()
+    {
+        await links.Turn.WaitAsync();
+        try
+        {
+            var state = Linked();
+            using var authority = SiteAuthority.Make();
+            var linkKey = SiteAuthority.NewKey();
+            var facts = state.Own.Facts with
+            {
+                Authority = authority.Certificate,
+                LinkKey = SiteAuthority.PublicKeyOf(linkKey),
+                At = kept.NowMs,
+            };
+            var succession = Succession.Make(facts, SiteAuthority.PublicKeyOf(state.AuthorityKey), kept.Authority.Sign);
+            var own = SiteEntry.Make(facts with { Succession = succession }, authority.Sign);
+            var given = (await Task.WhenAll(kept.UpNow(state).Select(other => talk.SucceedAsync(other, own)))).OfType<GivenCertificates>()
+                .ToDictionary(one => one.By);
+            if (given.Count == 0)
+                throw new JoinException("no other site is up, and none would know the new keys: say it again when one is", isFinal: false);
+
+            // Kept before anybody gives up the former ones: a full disk or a crash must not leave this site with keys that are removed.
+            kept.Reopen(now => now.Learn(Catalog.Empty.With(own)) with
+            {
+                AuthorityKey = authority.PrivateKey,
+                LinkKey = linkKey,
+                Own = own,
+                Certificates = given.ToImmutableDictionary(),
+                Invitations =
+                    [.. now.Invitations.Select(one => one.IsOpen(kept.NowMs) ? one with { EndedAt = kept.NowMs, UsedBy = "" } : one)],
+            });
+            links.ShowAnew();
+            parts.Tell("this site has new keys; the former ones were removed");
+            var told = await Task.WhenAll(
+                state.Others.Where(other => given.ContainsKey(other.Key)).Select(other => TellSucceededAsync(other, own)));
+            if (!told.Contains(true))
+                throw new JoinException(
+                    "this site has new keys, but no other site has confirmed them. If its links do not come back: "
+                        + $"cheops invite {own.Site} --again, at one of them; then join here with that line",
+                    isFinal: false);
+            var unasked = state.Others.Where(other => !given.ContainsKey(other.Key));
+            return [.. unasked.Select(other => other.Site).Order(StringComparer.Ordinal)];
+        }
+        finally
+        {
+            links.Turn.Release();
+            kept.Wake();
+        }
+    }
+
+    private MemberState Linked() => kept.State is { } state && state.Others.Any() ? state : throw new JoinException(
+        "no site is linked by invitation. Certificates of CHEOPS_MESH_CERT are replaced in place, then: systemctl reload cheops",
+        isFinal: true);
+
+    private async Task<bool> TellSucceededAsync(SiteEntry other, SiteEntry own)
+    {
+        try
+        {
+            return (await parts.CallAsync(other.Site, MemberCalls.SucceededPath, own.Written)).Status == 200;
+        }
+        catch (IOException)
+        {
+            return false;
+        }
+    }
+
+    // Having a site's link is not enough to replace its keys.
+    private SiteEntry? SuccessorOf(string site, ReadOnlyMemory<byte> request) =>
+        SiteEntry.Read(request.ToArray()) is { } entry && entry.Site == site && kept.State?.Catalog is { } known
+            && (known.FormerOf(entry) ?? known.Of(entry.Key)) is not null
+            ? entry
+            : null;
+
+    /// <summary>Gives certificates to another site for the keys that it is going to have.</summary>
+    public ReadOnlyMemory<byte>? HandleSuccession(string from, ReadOnlyMemory<byte> request)
+    {
+        if (SuccessorOf(from, request) is not { } entry) return null;
+        return kept.Authority.IssueFor(entry, parts.Time.GetUtcNow()).Write(new EntryWriter()).Written;
+    }
+
+    /// <summary>Takes over the new keys of another site.</summary>
+    public ReadOnlyMemory<byte>? HandleSucceeded(string from, ReadOnlyMemory<byte> request)
+    {
+        if (SuccessorOf(from, request) is not { } entry) return null;
+        _ = LearnSoonAsync();
+        return ReadOnlyMemory<byte>.Empty;
+
+        async Task LearnSoonAsync()
+        {
+            // The response is sent before the link ends.
+            await Task.Delay(TimeSpan.FromMilliseconds(Bounds.MemberTickMs), parts.Time);
+            try
+            {
+                talk.News.Learn(Catalog.Empty.With(entry));
+            }
+            catch (IOException e)
+            {
+                parts.Warn($"the new keys of {from} could not be kept: {e.Message}");
+            }
+        }
+    }
+}

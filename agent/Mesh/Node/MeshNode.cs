@@ -1,0 +1,407 @@
+using System.Collections.Immutable;
+using Cheops.Agent.Mesh.Protocol;
+using Cheops.Agent.Mesh.Relaying;
+using Cheops.Agent.Support;
+using Cheops.Agent.Transport;
+using Cheops.Proto;
+using Cheops.Proto.Links;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Mesh.Node;
+
+/// <summary>Takes a message that another site's agent sent to a channel here.</summary>
+/// <param name="site">The site it came from, proven by the link.</param>
+/// <param name="channel">The channel.</param>
+/// <param name="message">Its bytes, valid during the call only.</param>
+public delegate void MeshMessageHandler(string site, ulong channel, ReadOnlySpan<byte> message);
+
+/// <summary>This site's end of all its links.</summary>
+public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
+{
+    private readonly MeshOptions _options;
+    private readonly TimeProvider _time;
+    private readonly Action<string> _warn;
+    private readonly Func<string, ILinkTransport> _transport;
+    private readonly Func<uint> _newSession;
+    private readonly Random _chance;
+    private readonly WindowBudget _budget = new();
+    private readonly Neighbours _neighbours = new();
+    private readonly RelayedLinks _relayed;
+    private readonly OccasionalLinks _occasional;
+    private readonly Lock _gate = new();
+    private volatile ImmutableSortedDictionary<string, LinkSession> _links;
+    private ITimer? _timer;
+    private ImmutableDictionary<string, string> _services;
+    private volatile ImmutableDictionary<string, string> _troubles = ImmutableDictionary<string, string>.Empty;
+    private ImmutableArray<SiteStatus> _sites;
+    private volatile bool _draining;
+    private HashSet<string> _partners = [];
+    private bool _toldReplicants;
+    private int _ticks;
+    private volatile SiteData _data;
+    private Func<InboundStream, Task>? _handler;
+
+    /// <summary>Makes a node with a link to each peer.</summary>
+    /// <param name="options">Its configuration.</param>
+    /// <param name="transport">Makes the transport to a peer.</param>
+    /// <param name="newSession">Draws the number of a session of this process with a peer; never 0, and never one drawn before.</param>
+    /// <param name="chance">Decides when heartbeats go.</param>
+    /// <param name="time">The clock.</param>
+    /// <param name="warn">Receives warnings for the operator.</param>
+    public MeshNode(
+        MeshOptions options, Func<string, ILinkTransport> transport, Func<uint> newSession, Random chance, TimeProvider time,
+        Action<string> warn)
+    {
+        _options = options;
+        _transport = transport;
+        _newSession = newSession;
+        _chance = chance;
+        _time = time;
+        _warn = warn;
+        _services = options.Services;
+        _data = new SiteData(options.Incarnation, "");
+        _relayed = new RelayedLinks(new RelayedParts
+        {
+            Site = options.Site,
+            Limits = options.Relay,
+            Direct = DirectTo,
+            Known = site => (object?)DirectTo(site) ?? _occasional!.KeyOf(site),
+            Connect = (peer, through, carrier) =>
+                new LinkSession(options.Site, peer, newSession(), carrier, this, _budget, time, new BeatSchedule(chance.Next))
+                {
+                    Through = through,
+                },
+            Ended = OnEnded,
+            Time = time,
+            Warn = warn,
+        });
+        _occasional = new OccasionalLinks(_relayed, this, () => Ask(static link => link.IsUp), Notice, time);
+        _links = options.Peers.ToImmutableSortedDictionary(peer => peer.Site, peer => Connect(peer.Site), StringComparer.Ordinal);
+        _sites = Snapshot();
+    }
+
+    private sealed record SiteData(string Incarnation, string SealingKey);
+
+    private LinkSession? DirectTo(string site) => _links.GetValueOrDefault(site);
+
+    private LinkSession Connect(string peer) =>
+        new(_options.Site, peer, _newSession(), _transport(peer), this, _budget, _time, new BeatSchedule(_chance.Next));
+
+    /// <inheritdoc/>
+    public ImmutableArray<SiteStatus> Sites
+    {
+        get
+        {
+            lock (_gate) return _sites;
+        }
+    }
+
+    /// <summary>
+    /// The same, made anew: <see cref="SiteStatus.HeardAt"/> by the time of day as it is now. In <see cref="Sites"/> it is as it was when
+    /// something was heard last: after a jump of the time of day, ages counted from there would be wrong.
+    /// </summary>
+    public ImmutableArray<SiteStatus> SitesNow => Snapshot();
+
+    /// <inheritdoc/>
+    public Func<InboundStream, Task> StreamHandler
+    {
+        set => _handler = value;
+    }
+
+    /// <summary>What each link carries now, for metrics.</summary>
+    public IEnumerable<(string Site, int Streams, long BulkSent, long BulkReceived, long BulkWindow)> Traffic =>
+        Sessions.Select(_relayed.Best).Concat(_occasional.Statuses.Select(site => _relayed.Of(site.Name)).OfType<LinkSession>())
+            .Select(link => (link.Peer, link.StreamCount, link.Bulk.Sent, link.Bulk.Received, link.Bulk.Window));
+
+    /// <summary>
+    /// Bytes received from other sites that wait to be read, for metrics; never past <see cref="Bounds.LinkReceivedHeldMax"/>.
+    /// </summary>
+    public long ReceivedHeld => _budget.Held;
+
+    /// <summary>The links between others that go through this site now, and the bytes that it has passed.</summary>
+    public (int Links, long Bytes) Relayed => _relayed.Relayed;
+
+    /// <summary>
+    /// Lets sites prove who they are from end to end. Without it there are no links through others. Set before the start.
+    /// </summary>
+    internal LinkSecurity? Security
+    {
+        set => _relayed.Security = value;
+    }
+
+    private IEnumerable<LinkSession> Sessions => _links.Values;
+
+    bool ILinkOwner.IsDraining => _draining;
+
+    HeartbeatStatus ILinkOwner.Status => new()
+    {
+        Draining = _draining,
+        AgentVersion = _options.AgentVersion,
+        Incarnation = _data.Incarnation,
+        SealingKey = _data.SealingKey,
+        HoldsReplicants = HoldsReplicants(),
+        EntriesRead = GroupEntry.Newest,
+        Relays = _options.Relay is not null,
+        RestMs = BeatSchedule.RestOf(_links.Count) * Bounds.LinkTickMs,
+        Services = _services,
+        Troubles = _troubles,
+        RoundTrips = Sites
+            .Where(site => site is { IsSelf: false, IsOccasional: false, RoundTrip: not null })
+            .ToImmutableDictionary(site => site.Name, site => (long)site.RoundTrip!.Value.TotalMicroseconds),
+    };
+
+    /// <summary>Announces this site's durable data from now on. Before the first peer is heard.</summary>
+    /// <param name="incarnation">Their name.</param>
+    /// <param name="sealingKey">The public key for which credentials are sealed to this site.</param>
+    public void SetData(string incarnation, string sealingKey)
+    {
+        _data = new SiteData(incarnation, sealingKey);
+        Publish();
+        if (_timer is not null) Beat();
+    }
+
+    /// <summary>Returns, for each heartbeat, whether this site holds replicas.</summary>
+    public Func<bool> HoldsReplicants { get; set; } = static () => false;
+
+    /// <summary>Returns the sites with which this one shares something: their reachability is probed.</summary>
+    public Func<IEnumerable<string>> Partners { get; set; } = static () => [];
+
+    /// <summary>Begins to receive and to send heartbeats.</summary>
+    public void Start()
+    {
+        foreach (var link in Sessions) link.Start();
+        var period = TimeSpan.FromMilliseconds(Bounds.LinkTickMs);
+        _timer = _time.CreateTimer(static state => ((MeshNode)state!).Tick(), this, period, period);
+    }
+
+    /// <summary>
+    /// Takes over other peers: links to new ones begin, those to the ones that are missing end. After the start; not at once by several.
+    /// </summary>
+    /// <param name="peers">The names of all peers.</param>
+    public void SetPeers(IReadOnlyCollection<string> peers)
+    {
+        var gone = _links.Where(link => !peers.Contains(link.Key)).ToArray();
+        var added = peers.Where(peer => !_links.ContainsKey(peer)).Select(peer => KeyValuePair.Create(peer, Connect(peer))).ToArray();
+        _links = _links.RemoveRange(gone.Select(link => link.Key)).AddRange(added);
+        foreach (var link in gone) link.Value.End("the site is no peer any more");
+        _relayed.Forget(gone.Select(link => link.Key));
+        _occasional.SetLasting(_links.ContainsKey);
+        foreach (var link in added) link.Value.Start();
+        Publish();
+    }
+
+    /// <summary>
+    /// Takes over which sites may be linked when they are needed; those among them that are peers have their links anyway.
+    /// </summary>
+    public void SetOccasional(IEnumerable<OccasionalSite> sites)
+    {
+        _relayed.Forget(_occasional.Set(sites, _links.ContainsKey).Where(site => !_links.ContainsKey(site)));
+        Publish();
+    }
+
+    /// <summary>Announces that this one takes no new requests.</summary>
+    public void Drain()
+    {
+        _draining = true;
+        Beat();
+    }
+
+    /// <summary>Changes the versions that this site's services are known to have.</summary>
+    public void SetServices(ImmutableDictionary<string, string> services)
+    {
+        _services = services;
+        Publish();
+        Beat();
+    }
+
+    /// <summary>Changes which of this site's services do not respond.</summary>
+    /// <param name="troubles">The services, each with the reason.</param>
+    public void SetTroubles(ImmutableDictionary<string, string> troubles)
+    {
+        _troubles = troubles;
+        Publish();
+        Beat();
+    }
+
+    private void Tick()
+    {
+        var isTurn = ++_ticks % BeatSchedule.Least == 0;
+        if (isTurn) LookAround();
+        foreach (var (site, link) in _links) link.Tick(_partners.Contains(site));
+        _relayed.Tick(Sessions, this);
+        if (isTurn && !_occasional.Statuses.IsEmpty) _occasional.Tick(_partners);
+    }
+
+    // Where there are few sites all links beat as often as they can, and nobody has to know which are needed.
+    private void LookAround()
+    {
+        if (_occasional.Statuses.IsEmpty && !Sessions.Any(link => link.MayRest)) return;
+        _partners = Partners().ToHashSet(StringComparer.Ordinal);
+        if (HoldsReplicants() == _toldReplicants) return;
+        _toldReplicants = !_toldReplicants;
+        Beat();
+    }
+
+    private void Ask(Func<LinkSession, bool> whom)
+    {
+        foreach (var link in Sessions.Where(whom)) _ = link.Ask(isWanted: true);
+    }
+
+    private void Beat()
+    {
+        foreach (var link in Sessions) link.Beat();
+        _relayed.Beat();
+    }
+
+    /// <summary>Explains why a site is not linked, where that is wanted, and what to do; null for nothing. Set before the start.</summary>
+    internal Func<string, string?> BarOf { get; set; } = static _ => null;
+
+    /// <inheritdoc/>
+    public ValueTask ReachAsync(string site) => ReachAsync(site, TimeSpan.FromMilliseconds(Bounds.RelayAnswerTimeMaxMs));
+
+    private ValueTask ReachAsync(string site, TimeSpan atMost) =>
+        _links.TryGetValue(site, out var link) ? _relayed.Best(link).ReachAsync() : _occasional.ReachAsync(site, atMost);
+
+    /// <inheritdoc/>
+    public Channel OpenStream(string site, StreamOpening opening)
+    {
+        try
+        {
+            return LinkTo(site).OpenStream(HeadOf(opening));
+        }
+        catch (LinkException e) when (e.Error == LinkError.SiteDown && BarOf(site) is { } reason)
+        {
+            throw new LinkException(site, LinkError.SiteDown, $"{site} is not linked: {reason}");
+        }
+    }
+
+    private static StreamHead HeadOf(StreamOpening opening) => new()
+    {
+        Service = opening.Service,
+        WorkflowId = opening.Workflow?.Id ?? "",
+        Scope = opening.Workflow?.Scope ?? "",
+        User = opening.User?.Name ?? "",
+        Groups = opening.User?.Groups ?? [],
+        Uid = opening.User?.Uid ?? "",
+        Extra = opening.User?.Extra ?? [],
+        ClientAddress = opening.ClientAddress,
+        Scheme = opening.Scheme,
+        SignedIn = opening.SignedIn,
+        Replicate = opening.Replicate,
+        Shared = opening.Shared,
+    };
+
+    void ILinkOwner.OnStream(LinkSession link, StreamHead head, Channel channel)
+    {
+        if (_relayed.Take(link, head, channel)) return;
+        if (_handler is null)
+        {
+            channel.Abort();
+            return;
+        }
+
+        var opening = new StreamOpening
+        {
+            Service = head.Service,
+            Workflow = head.Scope.Length > 0 ? new WorkflowOrigin(head.WorkflowId, head.Scope) : null,
+            User = head.User.Length > 0 ? new UserIdentity(head.User, head.Groups) { Uid = head.Uid, Extra = head.Extra } : null,
+            ClientAddress = head.ClientAddress,
+            Scheme = head.Scheme,
+            SignedIn = head.SignedIn,
+            Replicate = head.Replicate,
+            Shared = head.Shared,
+        };
+        _ = _handler(new InboundStream(link.Peer, opening, channel));
+    }
+
+    /// <summary>Receives the name of a site of which something was heard or noticed. Set before the start.</summary>
+    public Action<string>? SiteChanged { get; set; }
+
+    /// <summary>
+    /// Takes messages: the site that sent it (proven), the channel, the bytes, valid during the call only. Set before the start.
+    /// </summary>
+    public MeshMessageHandler? MessageHandler { get; set; }
+
+    /// <summary>Sends one message to a channel of another site's agent (Raft). It may be lost; it is never late or doubled.</summary>
+    /// <param name="site">The site.</param>
+    /// <param name="channel">Whom it is for there.</param>
+    /// <param name="message">At most <see cref="Bounds.FramePayloadSizeMax"/> bytes.</param>
+    /// <param name="timeToLive">After which it is not delivered any more.</param>
+    /// <exception cref="IOException">It was not sent; a <see cref="LinkException"/> says that the site is not up.</exception>
+    public async ValueTask SendMessageAsync(string site, ulong channel, ReadOnlyMemory<byte> message, TimeSpan timeToLive)
+    {
+        // What may be lost need not wait until the site is heard.
+        if (_links.TryGetValue(site, out var link)) _ = link.Ask();
+        else await _occasional.ReachAsync(site, timeToLive);
+        await LinkTo(site).SendMessageAsync(channel, message, (uint)Math.Clamp(timeToLive.TotalMilliseconds, 1, uint.MaxValue));
+    }
+
+    private LinkSession LinkTo(string site)
+    {
+        if (_links.TryGetValue(site, out var link)) return _relayed.Best(link);
+        if (_occasional.KeyOf(site) is null) throw new LinkException(site, LinkError.UnknownSite, $"no site {site} is configured");
+        return _relayed.Of(site) ?? throw new LinkException(site, LinkError.SiteDown, $"the link to {site} has ended");
+    }
+
+    void ILinkOwner.OnMessage(LinkSession link, ulong channel, ReadOnlySpan<byte> message) =>
+        MessageHandler?.Invoke(link.Peer, channel, message);
+
+    void ILinkOwner.OnChanged(LinkSession link)
+    {
+        if (_links.ContainsKey(link.Peer) || _occasional.Heard(link)) Notice(link.Peer);
+        else Publish();
+    }
+
+    private void OnEnded(LinkSession link, bool wasIdle)
+    {
+        _occasional.Ended(link, wasIdle);
+        if (_links.ContainsKey(link.Peer)) Notice(link.Peer);
+        else Publish();
+    }
+
+    private void Notice(string site)
+    {
+        Publish();
+        if (_links.TryGetValue(site, out var known) && _relayed.Best(known).Status is var status && _neighbours.Notice(status) is { } news)
+        {
+            _warn(news);
+
+            // Whoever was cut off hears one of them first.
+            if (status.State == SiteState.Up) Ask(static link => !link.IsUp);
+        }
+
+        SiteChanged?.Invoke(site);
+    }
+
+    void ILinkOwner.Warn(string message) => _warn(message);
+
+    private void Publish()
+    {
+        lock (_gate) _sites = Snapshot();
+    }
+
+    private ImmutableArray<SiteStatus> Snapshot() =>
+    [
+        new SiteStatus
+        {
+            Name = _options.Site,
+            IsSelf = true,
+            State = _draining ? SiteState.Draining : SiteState.Up,
+            Reason = Sessions.Select(link => link.Twin).FirstOrDefault(twin => twin is not null) ?? "",
+            HeardAt = _time.GetUtcNow(),
+            RoundTrip = TimeSpan.Zero,
+            RoundTripAt = _time.GetUtcNow(),
+            Services = _services,
+            Troubles = _troubles,
+            AgentVersion = _options.AgentVersion,
+            Incarnation = _data.Incarnation,
+            SealingKey = _data.SealingKey,
+            EntryVersion = GroupEntry.Newest,
+        },
+        .. Sessions.OrderBy(link => link.Peer, StringComparer.Ordinal).Select(link => _relayed.Best(link).Status),
+        .. _occasional.Statuses,
+    ];
+
+    /// <summary>Stops the heartbeats.</summary>
+    public void Dispose() => _timer?.Dispose();
+}

@@ -1,0 +1,32 @@
+namespace Cheops.Agent.Mesh;
+
+/// <summary>An ability that the agents of earlier releases lack.</summary>
+public enum PeerFeature
+{
+    /// <summary>Distinguishes its replica from another resource of the same name, and leaves that resource alone.</summary>
+    ReplicaIdentity,
+
+    /// <summary>Reads the entry that adopts an existing resource, and the header <c>Cheops-Taken</c>.</summary>
+    Adoption,
+
+    /// <summary>Replicates resources that are divided between sites.</summary>
+    Shares,
+
+    /// <summary>Sends other sites the last known state of its resources.</summary>
+    KnownResources,
+}
+
+/// <summary>Agents announce one number, the newest version of log entries that they read. This table says what it implies.</summary>
+public static class PeerFeatures
+{
+    /// <summary>Whether an agent that announces <paramref name="entryVersion"/> has a feature. A site that was never heard has 0.</summary>
+    public static bool Includes(byte entryVersion, PeerFeature feature) => entryVersion >= feature switch
+    {
+        PeerFeature.ReplicaIdentity or PeerFeature.Adoption => 2,
+        PeerFeature.Shares or PeerFeature.KnownResources => 3,
+        _ => throw new ArgumentOutOfRangeException(nameof(feature)),
+    };
+
+    /// <summary>Whether a site has announced a feature since this agent started.</summary>
+    public static bool Has(this SiteStatus site, PeerFeature feature) => Includes(site.EntryVersion, feature);
+}

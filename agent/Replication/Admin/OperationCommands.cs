@@ -1,0 +1,113 @@
+using System.Globalization;
+using Cheops.Agent.Api;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Status;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Admin;
+
+/// <summary><c>cheops operations</c>, and its <c>retry</c>, <c>skip</c> and <c>done</c>. To a person a move is an operation too.</summary>
+internal sealed class OperationCommands(ReplicationContext context, IGroupAdministration administration, ReplicationStatus status)
+{
+    private readonly string _site = context.Site;
+
+    public ApiAnswer List(ApiRequest request)
+    {
+        var activity = status.Activity(request.Flag("all"), request.Limit());
+        return ApiAnswer.Json(200, json =>
+        {
+            json.WriteString("site", _site);
+            json.WriteStartArray("operations");
+            foreach (var group in activity.Items)
+            {
+                foreach (var move in group.Moves) json.WriteObject(move, StatusJson.Move);
+                foreach (var operation in group.Operations)
+                    json.WriteObject(operation, (json, shown) => StatusJson.Operation(json, shown, _site));
+            }
+
+            json.WriteEndArray();
+            json.WriteBoolean("more", activity.HasMore);
+        });
+    }
+
+    /// <summary>Shows one operation. With <c>wait=SECONDS</c> it first waits that long for the operation to finish.</summary>
+    public async Task<ApiAnswer> ShowAsync(string text, ApiRequest request)
+    {
+        if (!OperationId.TryParse(text, out var id)) return Unknown(text);
+        if (status.FindMove(id) is { } move) return ApiAnswer.Json(200, json => StatusJson.Move(json, move));
+        if (status.FindOperation(id) is not var (group, operation)) return Unknown(text);
+
+        var wait = request.Parameter("wait").TrimEnd('s');
+        if (double.TryParse(wait, NumberStyles.Float, CultureInfo.InvariantCulture, out var seconds) && seconds > 0)
+        {
+            using var deadline = context.DeadlineIn((int)Math.Min(seconds * 1000, Bounds.OperationWaitMaxMs));
+            operation = await group.WaitAsync(operation, static now => now.IsFinished, deadline.Token);
+        }
+
+        return Show(group, operation);
+    }
+
+    /// <summary>Takes <c>site=…</c>, and for <c>done</c> <c>localId=…</c>.</summary>
+    public async Task<ApiAnswer> ResolveAsync(string text, Resolve how, ApiRequest request)
+    {
+        if (!OperationId.TryParse(text, out var id)) return Unknown(text);
+        using var deadline = context.DeadlineIn(Bounds.ApiTimeMaxMs);
+        if (status.FindMove(id) is { } move)
+        {
+            return how == Resolve.Skip
+                ? await CancelAsync(move, deadline.Token)
+                : NothingToResolve("a move goes on by itself; 'skip' calls it off");
+        }
+
+        if (status.FindOperation(id) is not var (group, operation)) return Unknown(text);
+
+        var (site, localId) = (request.Query.GetValueOrDefault("site", _site), request.Parameter("localId"));
+        if (!operation.Sites.Contains(site)) return ApiRequests.NoMember(_site, site, operation.Sites);
+        var (step, resolution) = (operation.StepAt(site), new OperationResolution(id, site, how, how == Resolve.Done ? localId : ""));
+        if (step is not (SiteStep.Failed or SiteStep.InDoubt))
+        {
+            if (!await group.TryResolveWaitingAsync(resolution, deadline.Token))
+            {
+                return NothingToResolve(
+                    $"the operation is {OperationView.NameOf(step)} at {site}; what waits, failed or is in doubt is resolved; "
+                    + "what is not decided yet can be skipped");
+            }
+        }
+        else if (localId.Length > Bounds.LocalIdSizeMax || (how == Resolve.Done && operation.Key.MetaId.Length == 0 && localId.Length == 0))
+        {
+            var advice = $"tell with localId (--local-id) which id the service at {site} gave it, of at most {Bounds.LocalIdSizeMax} bytes";
+            return ApiAnswer.Failure(_site, 422, "local-id", "The id of what was created is needed", advice);
+        }
+        else
+        {
+            await group.ResolveAsync(resolution, deadline.Token);
+        }
+
+        return Show(group, group.Find(id) ?? operation);
+    }
+
+    private async Task<ApiAnswer> CancelAsync(MoveView move, CancellationToken cancellation)
+    {
+        var isCancelled = await administration.CancelMoveAsync(move, cancellation);
+        return ApiAnswer.Json(200, json =>
+        {
+            json.WriteKey(move.Key);
+            json.WriteNames("sites", isCancelled ? move.From : move.To);
+            json.WriteBoolean("calledOff", isCancelled);
+        });
+    }
+
+    private ApiAnswer Show(ISiteGroup group, OperationView operation) =>
+        ApiAnswer.Json(200, json => StatusJson.Operation(json, status.Describe(group, operation), _site));
+
+    private ApiAnswer NothingToResolve(string detail) =>
+        ApiAnswer.Failure(_site, 409, "nothing-to-resolve", "There is nothing to resolve", detail);
+
+    private ApiAnswer Unknown(string id) => ApiAnswer.Failure(
+        _site,
+        404,
+        "no-operation",
+        "The operation is not known here",
+        $"no operation {id} is open at {_site}, nor among the last {Bounds.OperationsFinishedKept} finished ones of its groups");
+}

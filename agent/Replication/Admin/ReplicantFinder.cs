@@ -1,0 +1,58 @@
+using System.Text;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Model;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Admin;
+
+/// <summary>Finds the replicant, or the ordinary resource, that an operator names in a command.</summary>
+internal sealed class ReplicantFinder(ReplicationContext context, ReplicantSearch search)
+{
+    /// <summary>Finds a replicant by its path or its meta-id, in one service or, with an empty name, in all.</summary>
+    /// <exception cref="CommandException">The name means none, or several.</exception>
+    public ReplicantRecord Find(string name, string service) => Search(name, service) switch
+    {
+        { IsExhaustive: false } => throw new CommandException(
+            422,
+            $"there are too many replicants to find {name} among them in time; "
+            + $"give its whole path, such as /v1/orders/{name}, which 'cheops replicants' lists"),
+        { Found: [var record] } => record,
+        { Found: [] } => throw new CommandException(404, $"{context.Site} knows no replicant {name}; 'cheops replicants' lists them"),
+        { Found: var several } => throw new CommandException(
+            409, $"{name} names several: {string.Join(", ", several.Select(record => record.Key))}; give the whole path, or the service"),
+    };
+
+    /// <summary>Whether a path names a replicant that some site has a replica of.</summary>
+    public bool IsReplicant(string path, string service) => Search(path, service) is { Found: [{ LocalIds.IsEmpty: false }, ..] };
+
+    /// <summary>The key and the kind of this site's ordinary resource at a path; null when the path names no item.</summary>
+    /// <exception cref="CommandException">The path fits several services, or the resource cannot be replicated.</exception>
+    public (ReplicantKey Key, string Resource)? ResourceAt(string path, string service)
+    {
+        string[] services = service.Length > 0
+            ? [service]
+            : [.. context.Mesh.Sites.Where(site => site.IsSelf).SelectMany(site => site.Services.Keys)];
+        var bytes = Encoding.UTF8.GetBytes(path);
+
+        // A service whose profile names the path goes before those that fit it by convention only.
+        var meant = Matching(PathKind.Item) is { Length: > 0 } declared ? declared : Matching(PathKind.Convention);
+        if (meant.Length > 1) throw new CommandException(422, $"{path} may be of {string.Join(" or ", meant)}; say which with --service");
+        if (meant is not [var found] || path.LastIndexOf('/') is not (> 0 and var slash)) return null;
+        if (context.Profiles.For(found).Paths.Match(bytes).Resource is not { Visibility: Visibility.Global } resource)
+            throw new CommandException(422, $"what {path} names belongs to its site, and is not replicated");
+        return (new ReplicantKey(found, path[..slash], path[(slash + 1)..]), resource.Name);
+
+        string[] Matching(PathKind kind) => [.. services.Where(name => context.Profiles.For(name).Paths.Match(bytes).Kind == kind)];
+    }
+
+    private NamedReplicants Search(string name, string service)
+    {
+        string[] services = service.Length > 0
+            ? [service]
+            : [.. context.Mesh.Sites.SelectMany(site => site.Services.Keys).Concat(context.Profiles.ServiceNames).Distinct()];
+        var started = context.Time.GetTimestamp();
+        return search.Find(name, services, () => context.Time.GetElapsedTime(started).TotalMilliseconds < Bounds.NameSearchTimeMaxMs);
+    }
+}

@@ -1,0 +1,67 @@
+using System.Collections.Immutable;
+using Cheops.Agent.Api;
+using Cheops.Agent.Replication.Model;
+using Cheops.Proto.Operations;
+using HttpMethod = Cheops.Proto.Http.HttpMethod;
+
+namespace Cheops.Agent.Replication.Admin;
+
+/// <summary>Routes the API's requests about replication, and turns exceptions into its errors.</summary>
+internal sealed class ReplicationApi(string site, ReplicantCommands replicants, OperationCommands operations, GroupCommands groups)
+    : IApiSection
+{
+    /// <inheritdoc/>
+    public ImmutableArray<string> Paths => ReplicationPaths.All;
+
+    /// <inheritdoc/>
+    public async ValueTask<ApiAnswer> AnswerAsync(ApiRequest request)
+    {
+        var path = request.Path.Split('/', StringSplitOptions.RemoveEmptyEntries)[2..];
+        try
+        {
+            return (path, request.Method is HttpMethod.Get or HttpMethod.Head) switch
+            {
+                (["groups"], true) => groups.List(),
+                (["replicants"], true) => await replicants.ListAsync(request),
+                (["operations"], true) => operations.List(request),
+                (["operations", var id], true) => await operations.ShowAsync(id, request),
+                _ when request.Method != HttpMethod.Post => NotFound(request.Path),
+                _ when !request.MayChange => ApiAnswer.Failure(
+                    site,
+                    403,
+                    "not-from-elsewhere",
+                    "Changes are made on the machine itself",
+                    $"run the command at {site}, against the API's own address"),
+                (["operations", var id, "retry"], _) => await operations.ResolveAsync(id, Resolve.Retry, request),
+                (["operations", var id, "skip"], _) => await operations.ResolveAsync(id, Resolve.Skip, request),
+                (["operations", var id, "done"], _) => await operations.ResolveAsync(id, Resolve.Done, request),
+                (["replicants", "check"], _) => await replicants.CheckAsync(request),
+                (["replicants", var name, "sites"], _) => await replicants.ChangeSitesAsync(Uri.UnescapeDataString(name), request),
+                (["replicants", var name, "repair"], _) => await replicants.RepairAsync(Uri.UnescapeDataString(name), request),
+                (["replicants", var name, "divide"], _) => await replicants.DivideAsync(Uri.UnescapeDataString(name), request),
+                (["replicants", var name, "confirm"], _) => await replicants.ConfirmAsync(Uri.UnescapeDataString(name), request),
+                (["groups", var id, "lead", var to], _) => await groups.LeadAsync(id, Uri.UnescapeDataString(to)),
+                (["removed-sites", var name], _) => await groups.RemoveSiteAsync(Uri.UnescapeDataString(name), request),
+                _ => NotFound(request.Path),
+            };
+        }
+        catch (GroupException e)
+        {
+            return e.Error == GroupError.Full
+                ? ApiAnswer.Failure(site, 507, "disk-full", "There is no room to record it", e.Message)
+                : ApiAnswer.Failure(site, 503, "group-unavailable", "The replicas' sites cannot agree now", e.Message);
+        }
+        catch (OperationCanceledException)
+        {
+            const string Detail = "the replicas' sites or their services have not responded in time; it may be recorded still: look again";
+            return ApiAnswer.Failure(site, 504, "not-recorded", "It is not recorded yet", Detail);
+        }
+        catch (CommandException e)
+        {
+            return ApiAnswer.Failure(site, e.Status, "not-moved", "The replicant is not moved", e.Message);
+        }
+    }
+
+    private ApiAnswer NotFound(string path) => ApiAnswer.Failure(
+        site, 404, "not-found", "There is nothing here", $"{path}: see 'cheops --help' for what replication can be asked and told");
+}

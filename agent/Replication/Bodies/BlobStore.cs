@@ -1,0 +1,188 @@
+using System.Globalization;
+using System.Text;
+using Cheops.Agent.Calls;
+using Cheops.Agent.Interception;
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Transport;
+using Cheops.Proto;
+using Cheops.Proto.Http;
+using Cheops.Store.Contents;
+
+namespace Cheops.Agent.Replication.Bodies;
+
+/// <summary>Every remaining site has responded that it lacks a blob: its holders were removed, or have lost their data.</summary>
+/// <param name="detail">The blob and the sites that were asked, for a person.</param>
+internal sealed class BlobLostException(string detail) : IOException(detail);
+
+/// <summary>
+/// Stores the large bodies of operations as blobs, by the hash of their content. A missing blob is fetched once from a site that has it.
+/// Blobs are reference-counted, from before their hash is known until their operations are finished.
+/// </summary>
+internal sealed class BlobStore(string site, IContentStore store, IMesh mesh, Deadlines deadlines, TimeProvider time) : IAgentService
+{
+    /// <summary>The service by which agents fetch blobs from each other. No application's service can have this name.</summary>
+    public const string LinkService = "cheops.contents";
+
+    private readonly AgentClient _client = new(LinkService, new CallLimits(0, Bounds.BodyStallTimeMaxMs), mesh, deadlines);
+    private readonly Lock _gate = new();
+    private readonly Dictionary<ContentHash, int> _references = [];
+    private readonly Dictionary<ContentHash, Task> _fetches = [];
+    private int _completing;
+
+    /// <inheritdoc/>
+    public string Name => LinkService;
+
+    public ContentWriter Create() => store.Create();
+
+    /// <summary>Makes a blob durable, and takes a reference to it.</summary>
+    /// <exception cref="ContentException">The disk failed.</exception>
+    public async Task<ContentHash> StoreAsync(ContentWriter writer, CancellationToken cancellation)
+    {
+        // The hash is known only at the end. Until then no blob is removed, because it may be this one.
+        lock (_gate) _completing++;
+        try
+        {
+            var hash = await writer.CompleteAsync(cancellation);
+            lock (_gate) _references[hash] = _references.GetValueOrDefault(hash) + 1;
+            return hash;
+        }
+        finally
+        {
+            lock (_gate) _completing--;
+        }
+    }
+
+    /// <summary>Takes a reference to a blob for an open operation. An empty hash is ignored.</summary>
+    public void Retain(ReadOnlyMemory<byte> hash)
+    {
+        if (hash.IsEmpty) return;
+        var key = ContentHash.Read(hash.Span);
+        lock (_gate) _references[key] = _references.GetValueOrDefault(key) + 1;
+    }
+
+    /// <summary>Drops a reference. The last one removes the blob.</summary>
+    /// <param name="hash">The blob's 32 bytes of hash. An empty one is ignored.</param>
+    /// <param name="isKept">Whether a blob without references stays until it is referenced again, or swept.</param>
+    public void Release(ReadOnlyMemory<byte> hash, bool isKept = false)
+    {
+        if (hash.IsEmpty) return;
+        var key = ContentHash.Read(hash.Span);
+        lock (_gate)
+        {
+            var remaining = _references.GetValueOrDefault(key) - 1;
+            if (remaining > 0)
+            {
+                _references[key] = remaining;
+                return;
+            }
+
+            _references.Remove(key);
+            if (!isKept && _completing == 0) store.Remove(key);
+        }
+    }
+
+    /// <summary>Removes the blobs without references, such as one whose operation was never proposed.</summary>
+    /// <param name="olderThan">A younger blob may belong to a request that is under way.</param>
+    public void Sweep(TimeSpan olderThan)
+    {
+        var cutoff = time.GetUtcNow() - olderThan;
+        foreach (var blob in store.List())
+        {
+            lock (_gate)
+            {
+                if (blob.At < cutoff && _completing == 0 && !_references.ContainsKey(blob.Hash)) store.Remove(blob.Hash);
+            }
+        }
+    }
+
+    /// <summary>Opens a blob. A missing one is first fetched from one of the sites, among which this site may be.</summary>
+    /// <exception cref="BlobLostException">Every site has responded that it lacks the blob.</exception>
+    /// <exception cref="IOException">No reachable site has the blob. An unreachable one may have it, and is waited for.</exception>
+    public async Task<ContentReader> OpenAsync(ContentHash hash, long size, IEnumerable<string> sites, CancellationToken cancellation)
+    {
+        if (store.Open(hash) is { } local) return local;
+        Task fetch;
+        lock (_gate)
+        {
+            if (!_fetches.TryGetValue(hash, out fetch!) || fetch.IsCompleted)
+                _fetches[hash] = fetch = FetchAsync(hash, size, [.. sites.Where(other => other != site)], cancellation);
+        }
+
+        try
+        {
+            await fetch;
+        }
+        finally
+        {
+            lock (_gate)
+            {
+                if (_fetches.TryGetValue(hash, out var current) && current == fetch) _fetches.Remove(hash);
+            }
+        }
+
+        return store.Open(hash) ?? throw new IOException($"the body {hash} was fetched, and is gone again");
+    }
+
+    private async Task FetchAsync(ContentHash hash, long size, string[] sites, CancellationToken cancellation)
+    {
+        var reasons = new List<string>();
+        var isLost = true;
+        foreach (var from in sites)
+        {
+            try
+            {
+                await using var writer = store.Resume(hash, size);
+                if (writer.Length < size) await DownloadAsync(hash, writer, from, cancellation);
+                await writer.CompleteAsync(cancellation);
+                return;
+            }
+            catch (BlobLostException e)
+            {
+                reasons.Add(e.Message);
+            }
+            catch (IOException e)
+            {
+                isLost = false;
+                reasons.Add($"{from}: {e.Message}");
+            }
+        }
+
+        var details = reasons.Count > 0 ? $" ({string.Join("; ", reasons)})" : "";
+        if (!isLost) throw new IOException($"the body {hash} is at no site that can be reached{details}");
+        throw new BlobLostException(
+            $"no site that is left has its body {hash}{details}: it was at a site that was removed, or has lost its data");
+    }
+
+    private async Task DownloadAsync(ContentHash hash, ContentWriter writer, string from, CancellationToken cancellation)
+    {
+        var status = await _client.DownloadAsync(from, $"/{hash}", writer.Length, piece => writer.AppendAsync(piece, cancellation));
+        if (status == 404) throw new BlobLostException($"{from} has it not");
+        if (status != 206) throw new IOException($"answered {status}");
+    }
+
+    /// <summary>Sends a blob to another site's agent, from the offset that it asks for.</summary>
+    public async ValueTask ServeAsync(Exchange exchange)
+    {
+        var name = Encoding.ASCII.GetString(exchange.Target).TrimStart('/');
+        await using var content = ContentHash.TryParse(name, out var hash) ? store.Open(hash) : null;
+        if (content is null)
+        {
+            await exchange.RespondAsync(ReplicationProblems.NoContent(site, name));
+            return;
+        }
+
+        var start = Math.Clamp(RangeStartOf(exchange.Request), 0, content.Size);
+        var range = string.Create(CultureInfo.InvariantCulture, $"bytes {start}-{content.Size - 1}/{content.Size}");
+        var headers = new FieldLines().Add("Content-Range"u8, range);
+        await exchange.RespondAsync(206, headers, new ContentBody(content, start), content.Size - start);
+    }
+
+    private static long RangeStartOf(RequestHead head)
+    {
+        if (!head.TryGet("range"u8, out var line)) return 0;
+        var value = Encoding.ASCII.GetString(head.Value(line));
+        return value.StartsWith("bytes=", StringComparison.Ordinal) && value.EndsWith('-')
+            && long.TryParse(value[6..^1], NumberStyles.None, CultureInfo.InvariantCulture, out var start) ? start : 0;
+    }
+}

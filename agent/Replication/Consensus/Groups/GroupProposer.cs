@@ -1,0 +1,162 @@
+using Cheops.Agent.Interception;
+using Cheops.Agent.Replication.Consensus.State;
+using Cheops.Agent.Replication.Model;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+using Cheops.Raft;
+
+namespace Cheops.Agent.Replication.Consensus.Groups;
+
+/// <summary>Proposes entries to one group on behalf of clients, operators and background work.</summary>
+/// <remarks>Each method throws <see cref="GroupException"/> when its entry is not recorded, or not known to be.</remarks>
+internal sealed class GroupProposer(
+    GroupFounding founding,
+    GroupRunnerParts parts,
+    GuardedState group,
+    GroupMember member,
+    GroupReplicas replicas,
+    OperationDispatcher dispatcher)
+{
+    /// <summary>Proposes an operation that entered at this site, and waits until it is decided.</summary>
+    /// <remarks>
+    /// The work goes on in <see cref="GroupRunner.ApplyAsync"/> when the entry is committed. The deciding site's
+    /// <see cref="OperationDispatcher"/> executes the operation and proposes the outcome, and that entry ends the wait here.
+    /// </remarks>
+    /// <returns>The operation, and the response of this site's service if that is the one for the client.</returns>
+    /// <exception cref="OperationCanceledException">The operation is not decided yet.</exception>
+    public async Task<(OperationState State, BufferedResponse? Response)> SubmitAsync(Operation operation, CancellationToken cancellation)
+    {
+        if (group.Read(state => state.OpenCount >= Bounds.OperationsPendingMax ? DescribeBacklog(state) : null) is { } backlog)
+            throw new GroupException(GroupError.Busy, backlog);
+
+        dispatcher.Await(operation.Id);
+        try
+        {
+            await ProposeOnceAsync(operation, cancellation);
+            var state = await group.WaitAsync(
+                operation.Id, static state => state.Decision is not null || state.Steps.Contains(SiteStep.InDoubt), cancellation);
+            return (state, await IsResponseValidAsync(state, cancellation) ? dispatcher.ResponseTo(operation.Id) : null);
+        }
+        finally
+        {
+            dispatcher.StopAwaiting(operation.Id);
+        }
+    }
+
+    /// <summary>Proposes an entry that is not an operation.</summary>
+    public Task ProposeAsync(GroupEntry entry, CancellationToken cancellation) =>
+        member.ProposeAsync(entry, drawsLead: false, cancellation);
+
+    /// <inheritdoc cref="ISiteGroup.ResolveAsync"/>
+    public Task ResolveAsync(OperationResolution resolution, CancellationToken cancellation)
+    {
+        var entry = new ResolvedEntry(resolution.Id, resolution.Site, resolution.How, resolution.LocalId);
+        if (resolution.LocalId.Length > 0 && ViewOf(resolution.Id) is { Key.MetaId: "" } create)
+            entry = entry with { MetaId = parts.Shared.Instance.Ids.NewMetaId(create.Key, create.Resource, resolution.LocalId) };
+        return ProposeAsync(entry, cancellation);
+    }
+
+    /// <inheritdoc cref="ISiteGroup.TryResolveWaitingAsync"/>
+    public async Task<bool> TryResolveWaitingAsync(OperationResolution resolution, CancellationToken cancellation)
+    {
+        if (group.Read(state => state.TryFind(resolution.Id, out var operation) ? EntryFor(operation, resolution) : null) is not { } entry)
+            return false;
+        await ProposeAsync(entry, cancellation);
+        return true;
+    }
+
+    /// <summary>Has another site decide the operations that a silent site has left undecided.</summary>
+    public async Task ReplaceDeciderAsync(string silent, string preferred, IReadOnlyCollection<string> allSilent)
+    {
+        foreach (var id in group.Read(state => state.UndecidedAt(silent).Select(operation => operation.Id).ToArray()))
+        {
+            var decider = replicas.DeciderOf(id, preferred, allSilent);
+            parts.Events.Publish(new DeciderReplaced(id, silent, decider));
+            await ProposeAsync(new DeciderEntry(id, silent, decider), parts.Closing);
+        }
+    }
+
+    /// <summary>Records in the log each site that has left Raft's roster and is not recorded as removed yet.</summary>
+    public async Task RecordRemovedAsync(CancellationToken cancellation)
+    {
+        foreach (var site in member.Group!.Status.Removed.Where(founding.Sites.Contains))
+        {
+            if (!group.Read(state => state.Removed.ContainsKey(site))) await ProposeAsync(new RemovedEntry(site), cancellation);
+        }
+    }
+
+    // A leader may die with the proposal in its hands. The proposal is repeated only after a barrier has shown that it is not in the log:
+    // a site recognizes a second entry as a duplicate only while it remembers the first.
+    private async Task ProposeOnceAsync(Operation operation, CancellationToken cancellation)
+    {
+        GroupException? unknown = null;
+        while (unknown is null || !IsKnown())
+        {
+            try
+            {
+                if (unknown is not null) await member.BarrierAsync(cancellation);
+                if (unknown is null || !IsKnown()) await member.ProposeAsync(new ProposedEntry(operation), drawsLead: true, cancellation);
+                return;
+            }
+            catch (GroupException e) when (e.Error == GroupError.Unknown)
+            {
+                unknown = e;
+            }
+            catch (GroupException) when (unknown is not null)
+            {
+                // That this attempt has committed nothing says nothing of the one before.
+                if (!IsKnown()) throw unknown;
+            }
+        }
+
+        bool IsKnown() => ViewOf(operation.Id) is not null;
+    }
+
+    // If another site has decided, this one follows. Its response is valid, and its ids are known, once it has applied the operation.
+    private async Task<bool> IsResponseValidAsync(OperationState state, CancellationToken cancellation)
+    {
+        var site = parts.Site;
+        if (state.Decision != Decision.Accepted || state.Decider == site || !founding.Sites.Contains(site)) return state.Decider == site;
+        try
+        {
+            var followed = await group.WaitAsync(state.Id, now => now.StepAt(site) != SiteStep.Pending, cancellation);
+            return followed.StepAt(site) == SiteStep.Applied;
+        }
+        catch (OperationCanceledException) when (cancellation.IsCancellationRequested)
+        {
+            return false;
+        }
+    }
+
+    // A waiting operation is ended by the entry that the site itself would propose, so that agents of every version understand it.
+    private static GroupEntry? EntryFor(OperationState operation, OperationResolution resolution)
+    {
+        const string Skipped = "left out by decision of a person, while it waited";
+        var (id, site, how, localId) = resolution;
+        if (how == Resolve.Skip && operation.Decision is null)
+            return new OutcomeEntry(id, operation.Decider, Decision.NotExecuted, "", new ServiceResult(0, "", Skipped), operation.Claim);
+        if (operation.StepAt(site) != SiteStep.Pending) return null;
+        var skippedStatus = operation.Kind == OperationKind.Create ? ServiceResult.NoReplica : 0;
+        return how switch
+        {
+            Resolve.Skip => new AppliedEntry(id, site, SiteResult.Skipped, new ServiceResult(skippedStatus, "", Skipped)),
+            _ when operation.Decision != Decision.Accepted => null,
+
+            // The operation goes on waiting, but the site may use its own credential from now on.
+            Resolve.Retry => new ResolvedEntry(id, site, how, ""),
+            _ => new AppliedEntry(id, site, SiteResult.Applied, new ServiceResult(0, localId, "") { Identity = ServiceResult.Given }),
+        };
+    }
+
+    private OperationView? ViewOf(OperationId id) => group.Read(state => state.TryFind(id, out var operation) ? operation.View : null);
+
+    private string DescribeBacklog(GroupState state)
+    {
+        var oldest = state.Open.First();
+        var left = oldest.Sites.Where(site => oldest.IsOpenAt(site) || oldest.StepAt(site) == SiteStep.Failed);
+        return $"{state.OpenCount} operations of the group {string.Join(" & ", founding.Sites)} are not finished at all sites, "
+            + $"and no more are taken until some are: the oldest, {oldest.Id}, is left at {string.Join(", ", left)}. "
+            + "Bring back the site or its service, let 'cheops sites remove' leave out a site that will not come back, "
+            + "or resolve what failed or is in doubt ('cheops operations')";
+    }
+}

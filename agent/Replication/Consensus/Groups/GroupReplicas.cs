@@ -1,0 +1,83 @@
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Replication.Consensus.State;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Model;
+using Cheops.Proto.Operations;
+using Cheops.Raft;
+
+namespace Cheops.Agent.Replication.Consensus.Groups;
+
+/// <summary>Relates a group's operations to the index's records, and its members to what their agents understand.</summary>
+internal sealed class GroupReplicas(GroupFounding founding, GroupRunnerParts parts, GuardedState group)
+{
+    /// <summary>The newest version of entries that all members read. A site that was never heard may be an old one.</summary>
+    public static byte EntryVersionOf(GroupFounding founding, GroupRunnerParts parts)
+    {
+        var (version, witness) = (GroupEntry.Newest, parts.Groups.WitnessOf(founding));
+        foreach (var site in founding.Sites) Lower(site);
+        if (witness is not null) Lower(witness);
+        return Math.Max(version, (byte)1);
+
+        void Lower(string member)
+        {
+            if (member == parts.Site) return;
+            var readable = parts.Shared.EntryVersionOf(member);
+            if (readable < version && !IsRemoved(founding, parts, member)) version = readable;
+        }
+    }
+
+    /// <inheritdoc cref="ISiteGroup.MembersLacking"/>
+    public string[] MembersLacking(PeerFeature feature) =>
+    [
+        .. founding.Sites.Append(founding.Witness).OfType<string>().Where(member =>
+            member != parts.Site && !PeerFeatures.Includes(parts.Shared.EntryVersionOf(member), feature)
+            && !IsRemoved(founding, parts, member)),
+    ];
+
+    /// <summary>The record that an operation is about. If a later create has the name by now, it is the earlier replicant's.</summary>
+    public ReplicantRecord? Of(OperationState operation)
+    {
+        if (operation.Key.MetaId.Length == 0) return null;
+        var record = parts.Index.Find(founding.Id, operation.Key) ?? parts.Index.Find(operation.Key);
+        if (record is null || operation.Kind == OperationKind.Create) return record;
+        var concernsEarlier = group.Read(state => state.ConcernsEarlier(operation, record.CreatedBy));
+        return concernsEarlier ? ResourceIndex.EarlierIn(record, parts.Site) : record;
+    }
+
+    /// <summary>The site that is to decide an operation in the place of a silent one: if possible, one that has a replica.</summary>
+    public string DeciderOf(OperationId id, string preferred, IReadOnlyCollection<string> silent)
+    {
+        var operation = group.Read(state => state.TryFind(id, out var found) ? found : null);
+        var record = operation is { Kind: not OperationKind.Create } ? Of(operation) : null;
+        if (record is null || record.LocalIds.ContainsKey(preferred)) return preferred;
+        return founding.Sites.FirstOrDefault(site => record.LocalIds.ContainsKey(site) && !silent.Contains(site)) ?? preferred;
+    }
+
+    /// <summary>Frees a replicant's name when a finished operation has shown that no site has a replica or will get one.</summary>
+    public void DropIfLost(OperationState finished)
+    {
+        var (key, state) = (finished.Key, group.Now);
+        if (key.MetaId.Length == 0 || finished.Steps.All(step => step == SiteStep.Applied)) return;
+        if (parts.Index.Find(founding.Id, key) is not { LocalIds.IsEmpty: true }) return;
+
+        // A failed operation stays open, since a person may retry it.
+        if (state.QueueOf(key).Count == 0 && state.MoveOf(key) is null && !state.Open.Any(open => open.Key == key))
+            parts.Index.Remove(founding.Id, key);
+    }
+
+    /// <summary>Takes a deleted replicant out of the index, or marks it as terminating while its replica still exists.</summary>
+    /// <param name="deletion">The deletion. If this site has skipped it, the replica is the site's own resource from now on.</param>
+    /// <param name="isTerminating">Whether the replica still exists; null when the agent has restarted since the deletion.</param>
+    /// <param name="request">The deletion's request; null when it is not in memory.</param>
+    public void DropDeleted(OperationState deletion, bool? isTerminating, Operation? request)
+    {
+        var record = deletion.StepAt(parts.Site) == SiteStep.Skipped ? null : parts.Index.Find(founding.Id, deletion.Key);
+        var remains = record is not null && (isTerminating ?? parts.Index.EndsLater(deletion.Key, deletion.View.Resource));
+        if (remains) parts.Index.MarkTerminating(founding.Id, deletion.Key, record!.CreatedBy);
+        else parts.Index.Remove(founding.Id, deletion.Key);
+        if (record is not null) parts.Events.Publish(new ReplicaDeleted(record, request, remains));
+    }
+
+    private static bool IsRemoved(GroupFounding founding, GroupRunnerParts parts, string member) =>
+        parts.Groups.Host.IsCompletedSuccessfully && parts.Groups.Host.Result.Find(founding.Id)?.Status.Removed.Contains(member) == true;
+}

@@ -1,0 +1,301 @@
+using Cheops.Agent.Replication.Consensus.State;
+using Cheops.Agent.Replication.Model;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+using Cheops.Raft;
+
+namespace Cheops.Agent.Replication.Consensus.Groups;
+
+/// <summary>
+/// The state machine that Raft drives for one group at this site. A committed entry changes the <see cref="GroupState"/> and gives
+/// effects, which <see cref="EffectHandler"/> acts on. The runner also takes and restores snapshots, and says how much log it needs.
+/// </summary>
+internal sealed class GroupRunner : IGroupMachine
+{
+    private readonly GroupFounding _founding;
+    private readonly GroupRunnerParts _parts;
+    private readonly GuardedState _state;
+    private readonly GroupMember _member;
+    private readonly OperationPayloadCache _payloads;
+    private readonly GroupSnapshots _snapshots;
+    private readonly GroupStart _start;
+    private readonly OperationDispatcher _dispatcher;
+    private readonly EffectHandler _handler;
+    private readonly List<Effect> _effects = [];
+
+    // Effects without an entry: those of operations that were held until an earlier group was done.
+    private readonly List<Effect> _released = [];
+    private int _effectsDone;
+
+    // The last entry that the state has. It is ahead of AppliedIndex while the table lacks some of that entry's effects.
+    private long _stateIndex;
+    private long _replayFrom;
+
+    /// <summary>Makes a runner whose log is replayed from the first index that the table's checkpoint does not cover.</summary>
+    public GroupRunner(GroupFounding founding, GroupRunnerParts parts, long replayFrom)
+    {
+        (_founding, _parts, _replayFrom) = (founding, parts, replayFrom);
+        Func<ReplicantKey, ReplicantMoves?>? storedMoves =
+            parts.Notes.HasMoves(founding.Id) ? key => parts.Notes.MovesOf(founding.Id, key) : null;
+        _state = new GuardedState(new GroupState(parts.Site, founding.Sites, storedMoves, parts.Notes.RemovedFrom(founding.Id)));
+        _member = new GroupMember(founding, parts, _state);
+        _payloads = new OperationPayloadCache(founding, parts, _state, _member);
+        _snapshots = new GroupSnapshots(founding, parts, _state, _payloads);
+        _start = new GroupStart(founding, parts, _state, _member);
+        Replicas = new GroupReplicas(founding, parts, _state);
+        _dispatcher = new OperationDispatcher(founding, parts, _state, _member, _payloads, Replicas);
+        _handler = new EffectHandler(founding, parts, _state, _payloads, Replicas, _dispatcher);
+        Proposer = new GroupProposer(founding, parts, _state, _member, Replicas, _dispatcher);
+        _snapshots.LoadStored(replayFrom);
+        parts.Journal.ForgetBefore(founding.Id, Math.Min(replayFrom, _state.Now.OldestNeeded ?? replayFrom));
+    }
+
+    /// <summary>The group, with the witness that it has now.</summary>
+    public GroupFounding Founding => Group?.Founding ?? _founding;
+
+    /// <summary>The Raft group; null before it is open.</summary>
+    public IReplicaGroup? Group => _member.Group;
+
+    public GroupProposer Proposer { get; }
+
+    public GroupReplicas Replicas { get; }
+
+    /// <inheritdoc/>
+    public long ReplayFrom => Interlocked.Read(ref _replayFrom);
+
+    /// <summary>The index of the last entry that was applied in this run.</summary>
+    public long AppliedIndex { get; private set; }
+
+    /// <summary>The index up to which the table reflects the group's entries.</summary>
+    public long Position => Math.Max(AppliedIndex, ReplayFrom - 1);
+
+    /// <inheritdoc cref="GuardedState.Changed"/>
+    public Task Changed => _state.Changed;
+
+    /// <inheritdoc cref="OperationDispatcher.Problem"/>
+    public string Problem => _dispatcher.Problem;
+
+    /// <summary>Completes when every entry is applied that was known as committed at the start.</summary>
+    public Task Replayed => _start.Replayed;
+
+    /// <inheritdoc cref="GuardedState.Read"/>
+    public T Read<T>(Func<GroupState, T> read) => _state.Read(read);
+
+    /// <inheritdoc cref="GuardedState.WaitAsync"/>
+    public Task<OperationState> WaitAsync(OperationId id, Func<OperationState, bool> until, CancellationToken cancellation) =>
+        _state.WaitAsync(id, until, cancellation);
+
+    /// <inheritdoc cref="OperationPayloadCache.ReadAsync"/>
+    public ValueTask<Operation> ReadAsync(OperationState operation) => _payloads.ReadAsync(operation);
+
+    /// <summary>Why this site has not executed an operation yet; null when nothing is wrong.</summary>
+    public string? WhyWaiting(OperationState operation) =>
+        _dispatcher.WhyWaiting(operation.Id)
+        ?? WhyHeld(Read(state => state.WaitsFor(operation)))
+        ?? _parts.Limiters.Of(operation.Key.Service).WhyUnreachable;
+
+    // ---- entries ----
+
+    /// <inheritdoc/>
+    public ValueTask ApplyAsync(long index, ReadOnlyMemory<byte> entry, bool isReplay)
+    {
+        var decoded = GroupEntry.Decode(entry.ToArray());
+        lock (_state.Gate)
+        {
+            // A snapshot that could not be made durable still stands for its entries, should another leader send them.
+            if (index <= AppliedIndex) return default;
+            HandleReleased();
+
+            // Raft repeats an entry when the table could not take all its effects. The state has it already.
+            var isRepeated = index == _stateIndex;
+            if (!isRepeated) ApplyToState(index, decoded);
+            _state.IsAheadOfTable = true;
+            for (; _effectsDone < _effects.Count; _effectsDone++) _handler.Handle(_effects[_effectsDone], index);
+            (AppliedIndex, _state.IsAheadOfTable) = (index, false);
+            if (isRepeated) _state.Wake();
+        }
+
+        if (decoded is MovedEntry && !isReplay) ReleaseAtOnce();
+        return default;
+    }
+
+    private void ApplyToState(long index, GroupEntry? entry)
+    {
+        (_stateIndex, _effectsDone) = (index, 0);
+        _effects.Clear();
+        if (entry is null)
+        {
+            _parts.Events.Publish(new EntrySkipped(_founding.Sites, index));
+            return;
+        }
+
+        if (entry is ProposedEntry proposed && !_state.Now.TryFind(proposed.Operation.Id, out _)) _payloads.Add(proposed.Operation);
+        if (entry is ResolvedEntry { How: Resolve.Retry } retry && retry.Site == _parts.Site) _dispatcher.Retry(retry.Id, index);
+        _state.Now.Apply(index, entry, _effects);
+        if (entry is OpeningEntry opening) _payloads.AddCopies(opening.Copies, index);
+        if (entry is AdoptedEntry adopted) _payloads.AddCopies(adopted.Copies, index);
+    }
+
+    // ---- operations that wait for the group that their replicant has come from ----
+
+    /// <summary>Whether this site has executed every operation on a replicant that precedes an entry.</summary>
+    public bool IsDrained(ReplicantKey key, long before) => Read(state => Position >= before && state.IsDrained(key, before, _parts.Site));
+
+    /// <summary>Lets the held operations go on whose earlier groups are done at this site.</summary>
+    /// <exception cref="IOException">The table cannot be written. The next call goes on.</exception>
+    public void ReleaseDrained()
+    {
+        lock (_state.Gate) HandleReleased();
+        foreach (var (key, opened) in Read(state => state.Held))
+        {
+            if (!IsEarlierGroupDone(key, opened)) continue;
+            lock (_state.Gate)
+            {
+                if (_state.Now.Release(key, opened) is { } next) _dispatcher.Begin(next);
+                _state.Now.LeaveIfDone(key, _released);
+                HandleReleased();
+            }
+        }
+    }
+
+    // Each effect stays until the table has it. No later entry may overtake it, since that entry may bring the replicant back.
+    private void HandleReleased()
+    {
+        for (; _released.Count > 0; _released.RemoveAt(0)) _handler.Handle(_released[0], AppliedIndex);
+    }
+
+    // A site that is left out drops the replicant now, not at the next tick. Each round releases one move, or goes one move further
+    // back. It takes other groups' locks, so it must not run under this one's.
+    private void ReleaseAtOnce()
+    {
+        for (var round = 0; round < Bounds.FormerSitesMax && Read(static state => !state.Held.IsEmpty); round++)
+        {
+            foreach (var runner in _parts.Groups) runner.ReleaseDrained();
+        }
+    }
+
+    // A group asks nothing more of this site if the site was removed from it, or has lost it and no other member is left in the mesh.
+    private bool IsEarlierGroupDone(ReplicantKey key, MoveMark opened)
+    {
+        var last = opened.LastAt(_parts.Site)!;
+        if (_parts.Groups.Find(GroupId.Of(last.Sites.AsSpan())) is not { } earlier)
+            return !last.Sites.Any(site => site != _parts.Site && _parts.Groups.IsInMesh(site));
+        return earlier._member.IsRemoved()
+            ? earlier.Read(state => !state.QueueOf(key).Any(operation => earlier._dispatcher.IsRunning(operation.Id)))
+            : earlier.Read(state => earlier.Position >= last.ClosedAt && state.IsOver(key, opened));
+    }
+
+    private string? WhyHeld(FormerSite? last)
+    {
+        if (last is null) return null;
+        var reason = $"what was asked of {_parts.Site} in the group of {string.Join(" & ", last.Sites)}, "
+            + "where it had the replicant before, is not all done here";
+        return _parts.Groups.Find(GroupId.Of(last.Sites.AsSpan())) is not null
+            ? reason
+            : $"{reason}, and {_parts.Site} has lost what it knew of that group: bring back another site of it, "
+                + "or take out of the mesh those that will not come back";
+    }
+
+    // ---- the start ----
+
+    /// <inheritdoc/>
+    public ValueTask SeenAsync(ReadOnlyMemory<byte> entry)
+    {
+        lock (_state.Gate)
+        {
+            if (_founding.Sites.Contains(_parts.Site)) _start.NoteUncommitted(GroupEntry.Decode(entry.ToArray()));
+        }
+
+        return default;
+    }
+
+    /// <inheritdoc/>
+    /// <remarks>
+    /// This site may have executed the operations up to the index before it lost its data. So it first applies all that the group has
+    /// recorded. Then it searches for the creates, repeats the idempotent operations, and leaves the others in doubt.
+    /// </remarks>
+    public void Forgot(long until)
+    {
+        lock (_state.Gate)
+        {
+            _dispatcher.Forgot(until);
+            _member.FallBehind();
+        }
+    }
+
+    /// <inheritdoc/>
+    public ValueTask ReplayedAsync(long seenUntil)
+    {
+        lock (_state.Gate)
+        {
+            _dispatcher.Replayed(seenUntil);
+            _start.Recover();
+            _dispatcher.BeginAll();
+        }
+
+        return default;
+    }
+
+    /// <inheritdoc cref="GroupStart.WhyNotRecoveredAsync"/>
+    public Task<string?> WhyNotRecoveredAsync(TimeSpan bound) => _start.WhyNotRecoveredAsync(bound);
+
+    // ---- checkpoints and snapshots ----
+
+    /// <summary>The index from which entries must be applied again to the table as it is now.</summary>
+    /// <remarks>The log is kept from there, so the index passes an open operation only if a stored snapshot has it.</remarks>
+    /// <exception cref="IOException">The table cannot be written.</exception>
+    public long ReplayFromNow()
+    {
+        lock (_state.Gate)
+        {
+            // Effects that the table lacks can only be made again from everything that the log holds now.
+            if (_effectsDone < _effects.Count || _released.Count > 0) return _replayFrom;
+            var oldest = _state.Now.OldestNeeded;
+            _payloads.ForgetRestored(oldest);
+            return Math.Max(Math.Max(oldest ?? AppliedIndex + 1, _replayFrom), _payloads.RestoredAt + 1);
+        }
+    }
+
+    /// <summary>A checkpoint is durable, so the entries before <paramref name="index"/> are not needed again.</summary>
+    /// <remarks>
+    /// A journal note lives until its operation is not replayed any more. It must outlive the recording of the result, since the next
+    /// start may not know yet that the result is committed.
+    /// </remarks>
+    public void Checkpointed(long index)
+    {
+        Interlocked.Exchange(ref _replayFrom, index);
+        _parts.Journal.ForgetBefore(_founding.Id, Math.Min(index, Read(state => state.OldestNeeded) ?? index));
+    }
+
+    /// <inheritdoc/>
+    public IAsyncEnumerable<ReadOnlyMemory<byte>> CaptureAsync(CancellationToken cancellation = default) =>
+        _snapshots.CaptureAsync(cancellation);
+
+    /// <inheritdoc/>
+    public async ValueTask RestoreAsync(long index, IAsyncEnumerable<ReadOnlyMemory<byte>> pieces, CancellationToken cancellation = default)
+    {
+        var snapshot = await _snapshots.ReadAsync(index, pieces, cancellation);
+        lock (_state.Gate)
+        {
+            // The table comes first, since it may be full. The state is replaced only when the table has everything.
+            HandleReleased();
+            _snapshots.WriteToTable(snapshot);
+            (AppliedIndex, _state.IsAheadOfTable) = (index, false);
+            _effects.Clear();
+            _payloads.Restored(index, snapshot.PieceNumbers);
+            _state.Replace(snapshot.State);
+            _handler.WakeAll();
+            _dispatcher.Restored(index);
+        }
+
+        try
+        {
+            // Once this returns, the log drops the entries that the snapshot replaces.
+            await _parts.Groups.CheckpointAsync();
+        }
+        finally
+        {
+            lock (_state.Gate) _dispatcher.BeginAll();
+        }
+    }
+}

@@ -1,0 +1,36 @@
+using Cheops.Agent.Replication.Bodies;
+using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Model;
+using Cheops.Proto;
+
+namespace Cheops.Agent.Replication.Consensus.Groups;
+
+/// <summary>What all Raft groups of a site share.</summary>
+/// <param name="Shared">What every protocol is built on.</param>
+/// <param name="Groups">All groups. One may have to know how far another is, from which a replicant has come.</param>
+internal sealed record GroupRunnerParts(ProtocolParts Shared, ReplicaGroups Groups)
+{
+    public GroupNotes Notes { get; } = new(Shared.Table);
+
+    /// <summary>Completes when no service can still execute a request that an earlier run of the agent has sent.</summary>
+    public Task EarlierRunOver { get; } =
+        Task.Delay(TimeSpan.FromMilliseconds(Bounds.AbandonedTimeMaxMs), Shared.Context.Time, Shared.Context.Closing);
+
+    public string Site => Shared.Context.Site;
+
+    public TimeProvider Time => Shared.Context.Time;
+
+    public ReplicationEvents Events => Shared.Context.Events;
+
+    public CancellationToken Closing => Shared.Context.Closing;
+
+    public ResourceIndex Index => Shared.Index;
+
+    public Journal Journal => Shared.Journal;
+
+    public BlobStore Blobs => Shared.Blobs;
+
+    public ServiceLimiters Limiters => Shared.Instance.Limiters;
+}

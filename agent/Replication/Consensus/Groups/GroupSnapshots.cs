@@ -1,0 +1,142 @@
+using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
+using Cheops.Agent.Replication.Consensus.State;
+using Cheops.Proto.Operations;
+using Cheops.Raft;
+
+namespace Cheops.Agent.Replication.Consensus.Groups;
+
+/// <summary>Captures and restores snapshots of a group: its replicants, marks, removed sites, open moves and open operations.</summary>
+/// <remarks>
+/// No entry of this site's log has the content of a restored snapshot. So the table stores the pieces of its open operations and moves
+/// until they are over.
+/// </remarks>
+internal sealed class GroupSnapshots(GroupFounding founding, GroupRunnerParts parts, GuardedState group, OperationPayloadCache payloads)
+{
+    /// <summary>A snapshot that was read and is not in force yet.</summary>
+    /// <param name="Index">The index of the last entry that it covers.</param>
+    /// <param name="State">The state that replaces the group's.</param>
+    /// <param name="Records">The group's replicants.</param>
+    /// <param name="PieceNumbers">For each operation, the number of its piece in the table.</param>
+    /// <param name="StoredPieces">The number of pieces in the table.</param>
+    internal sealed record Snapshot(
+        long Index,
+        GroupState State,
+        IReadOnlyList<ReplicantRecord> Records,
+        IReadOnlyDictionary<OperationId, int> PieceNumbers,
+        int StoredPieces);
+
+    /// <summary>Yields the pieces of a snapshot of this moment.</summary>
+    public async IAsyncEnumerable<ReadOnlyMemory<byte>> CaptureAsync([EnumeratorCancellation] CancellationToken cancellation)
+    {
+        // All pieces show one moment. Entries that are applied while they travel follow the snapshot, and do nothing to a state that
+        // has them already.
+        ImmutableArray<(OperationState State, ReadOnlyMemory<byte> Exported)> open;
+        ImmutableArray<MoveState> moves;
+        var pieces = new List<ReadOnlyMemory<byte>>();
+        lock (group.Gate)
+        {
+            (open, moves) = ([.. group.Now.Open.Select(operation => (operation, operation.Export()))], [.. group.Now.Moving]);
+            foreach (var (site, index) in group.Now.Removed) pieces.Add(SnapshotPiece.Of(site, index));
+            parts.Index.Visit(record =>
+            {
+                if (record.Group == founding.Id) pieces.Add(SnapshotPiece.Of(record, GroupReplicas.EntryVersionOf(founding, parts)));
+                return true;
+            });
+            parts.Notes.VisitMoves(founding.Id, marks => pieces.Add(SnapshotPiece.Of(marks)));
+        }
+
+        foreach (var move in moves) pieces.Add(SnapshotPiece.Of(move.Closing, move.Index));
+        foreach (var piece in pieces) yield return piece;
+        foreach (var (operation, exported) in open)
+        {
+            cancellation.ThrowIfCancellationRequested();
+            yield return SnapshotPiece.Of(await payloads.ReadAsync(operation), exported);
+        }
+    }
+
+    /// <summary>Reads a snapshot, and stores its operations and moves. They count only after <see cref="WriteToTable"/>.</summary>
+    /// <exception cref="IOException">A piece is malformed, or the table cannot be written.</exception>
+    public async Task<Snapshot> ReadAsync(long index, IAsyncEnumerable<ReadOnlyMemory<byte>> pieces, CancellationToken cancellation)
+    {
+        var records = new List<ReplicantRecord>();
+        var notes = parts.Notes;
+        var state = new GroupState(parts.Site, founding.Sites, key => notes.MovesOf(founding.Id, key), notes.RemovedFrom(founding.Id));
+        var pieceNumbers = new Dictionary<OperationId, int>();
+        var count = 0;
+        await foreach (var piece in pieces.WithCancellation(cancellation))
+        {
+            var id = Import(piece.ToArray(), state, records);
+            if (piece.Span[0] is not ((byte)'O' or (byte)'C')) continue;
+            if (id is { } operation) pieceNumbers[operation] = count;
+            notes.SaveRestoredPiece(founding.Id, index, count++, piece.Span);
+        }
+
+        return new Snapshot(index, state, records, pieceNumbers, count);
+    }
+
+    /// <summary>Replaces the group's replicants in the table by the snapshot's. The caller holds the group's lock.</summary>
+    /// <exception cref="IOException">The table cannot be written.</exception>
+    public void WriteToTable(Snapshot snapshot)
+    {
+        var keys = snapshot.Records.Select(record => record.Key).ToHashSet();
+        var deleted = new List<ReplicantKey>();
+        parts.Index.Visit(record =>
+        {
+            if (record.Group != founding.Id || keys.Contains(record.Key)) return true;
+
+            // A replicant that is deleted elsewhere stays in the table until this site has deleted its replica.
+            if (!snapshot.State.QueueOf(record.Key).Any(operation => operation.IsOpenAt(parts.Site))) deleted.Add(record.Key);
+            return true;
+        });
+        foreach (var key in deleted) parts.Index.Remove(founding.Id, key);
+        foreach (var record in snapshot.Records) parts.Index.Import(record);
+        parts.Notes.SaveRestored(founding.Id, snapshot.Index, snapshot.StoredPieces);
+    }
+
+    /// <summary>After a start, loads the operations and moves of a snapshot that an earlier run has restored.</summary>
+    /// <remarks>Unless the replay begins right after the snapshot, it never became durable or its operations are over.</remarks>
+    public void LoadStored(long replayFrom)
+    {
+        if (parts.Notes.RestoredOf(founding.Id) is not { } restored || restored.Index + 1 != replayFrom) return;
+        var pieceNumbers = new Dictionary<OperationId, int>();
+        for (var number = 0; number < restored.Count; number++)
+        {
+            if (Import(parts.Notes.RestoredPiece(founding.Id, restored.Index, number), group.Now, []) is { } id) pieceNumbers[id] = number;
+        }
+
+        payloads.Restored(restored.Index, pieceNumbers);
+    }
+
+    // Returns the id of the operation whose request the piece carries; null for other pieces.
+    private OperationId? Import(byte[] piece, GroupState state, List<ReplicantRecord> records)
+    {
+        switch (SnapshotPiece.Decode(piece, founding.Sites))
+        {
+            case SnapshotPiece.Created created:
+                records.Add(created.Replicant);
+                return null;
+            case SnapshotPiece.MoveMarks marks:
+                parts.Index.SaveMoves(founding.Id, marks.Moves);
+                state.Import(marks.Moves);
+                return null;
+            case SnapshotPiece.Removed removed:
+                parts.Notes.SaveRemoved(founding.Id, removed.Site, removed.Index);
+                state.ImportRemoved(removed.Site, removed.Index);
+                return null;
+            case SnapshotPiece.OpenMove move:
+                state.Import(move.Index, move.Closing);
+                return move.Closing.Deletion.Id;
+            case SnapshotPiece.OpenOperation open:
+                lock (group.Gate)
+                {
+                    payloads.Add(open.Operation);
+                    state.Import(open.State);
+                    return open.State.Id;
+                }
+
+            default:
+                throw new IOException("a piece of a snapshot is not understood");
+        }
+    }
+}

@@ -1,0 +1,116 @@
+using System.Collections.Immutable;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+using Cheops.Raft;
+
+namespace Cheops.Agent.Replication.Consensus.Groups;
+
+/// <summary>
+/// Handles the end of a group's log after a start: the entries that are not known to be committed. The index expects the replicants that
+/// they may have created, until a quorum has reported how far the log is committed.
+/// </summary>
+internal sealed class GroupStart(GroupFounding founding, GroupRunnerParts parts, GuardedState group, GroupMember member)
+{
+    private readonly TaskCompletionSource _replayed = GuardedState.NewSignal();
+    private readonly Dictionary<OperationId, ReplicantKey> _creates = [];
+
+    // It is incomplete from the beginning, so that an early request does not take "not asked yet" for "nothing to ask".
+    private readonly TaskCompletionSource _recovered = GuardedState.NewSignal();
+
+    /// <summary>Completes when every entry is applied that was known as committed at the start.</summary>
+    public Task Replayed => _replayed.Task;
+
+    /// <summary>Notes an entry that is not known to be committed. The caller holds the group's lock.</summary>
+    public void NoteUncommitted(GroupEntry? entry)
+    {
+        switch (entry)
+        {
+            case ProposedEntry { Operation: { Kind: OperationKind.Create } create }:
+                _creates[create.Id] = create.Replicant;
+                break;
+            case OpeningEntry { Record: { } record } opening:
+                ExpectCopied(record, opening.Move, opening.Copies);
+                break;
+            case AdoptedEntry adopted:
+                ExpectCopied(adopted.Record, adopted.Record.CreatedBy, adopted.Copies);
+                break;
+            case OutcomeEntry { Decision: Decision.Accepted } outcome:
+                Expect(outcome.Id, outcome.MetaId, outcome.Site, outcome.Answer.LocalId);
+                break;
+            case AppliedEntry { Result: SiteResult.Applied } applied:
+                Expect(applied.Id, "", applied.Site, applied.Answer.LocalId);
+                break;
+            case AppliedManyEntry many:
+                foreach (var (id, result) in many.Applied) Expect(id, "", many.Site, result.LocalId);
+                break;
+            case ResolvedEntry { How: Resolve.Done } done:
+                Expect(done.Id, done.MetaId, done.Site, done.LocalId);
+                break;
+        }
+    }
+
+    private void ExpectCopied(ReplicantRecord record, OperationId cause, ImmutableArray<Operation> copies)
+    {
+        foreach (var copy in copies.Where(copy => copy.Kind == OperationKind.Create)) _creates[copy.Id] = record.Key;
+        _creates[cause] = record.Key;
+        parts.Index.Expected.Expect(founding.Id, record.Key, record.LocalIds.GetValueOrDefault(parts.Site) ?? "");
+    }
+
+    // A request may name the replicant by either id. Expecting a replicant that the table has already does no harm.
+    private void Expect(OperationId id, string metaId, string site, string localId)
+    {
+        if (!_creates.TryGetValue(id, out var key))
+        {
+            if (!group.Now.TryFind(id, out var known) || known.Kind != OperationKind.Create) return;
+            key = known.Key;
+        }
+
+        if (key.MetaId.Length == 0) key = key with { MetaId = metaId };
+        if (key.MetaId.Length == 0) return;
+        _creates[id] = key;
+        parts.Index.Expected.Expect(founding.Id, key, site == parts.Site ? localId : "");
+    }
+
+    /// <summary>Ends the replay, and asks a quorum about the other entries. The caller holds the group's lock.</summary>
+    public void Recover()
+    {
+        var isRecovered = _creates.Count == 0;
+        _creates.Clear();
+        if (isRecovered) _recovered.TrySetResult();
+        _replayed.TrySetResult();
+        if (!isRecovered) _ = AskQuorumAsync();
+    }
+
+    private async Task AskQuorumAsync()
+    {
+        try
+        {
+            await member.CaughtUpAsync();
+        }
+        catch (Exception) when (parts.Closing.IsCancellationRequested)
+        {
+            return;
+        }
+
+        parts.Index.Expected.Forget(founding.Id);
+        _recovered.TrySetResult();
+    }
+
+    /// <summary>Waits until it is known which entries that the log held at the start are committed.</summary>
+    /// <returns>Null when that is known within the bound; else the reason, for a person.</returns>
+    /// <exception cref="OperationCanceledException">The agent shuts down.</exception>
+    public async Task<string?> WhyNotRecoveredAsync(TimeSpan bound)
+    {
+        if (_recovered.Task.IsCompleted) return null;
+        if (member.WhyBehind is { } reason) return reason;
+        try
+        {
+            await _recovered.Task.OrCancelled(bound, parts.Time, parts.Closing);
+            return null;
+        }
+        catch (TimeoutException)
+        {
+            return member.WhyBehind ?? $"{string.Join(" & ", founding.Sites)} have not agreed yet since this agent started";
+        }
+    }
+}

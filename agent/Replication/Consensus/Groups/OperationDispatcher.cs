@@ -1,0 +1,339 @@
+using System.Collections.Concurrent;
+using Cheops.Agent.Interception;
+using Cheops.Agent.Replication.Consensus.State;
+using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Support;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+using Cheops.Raft;
+
+namespace Cheops.Agent.Replication.Consensus.Groups;
+
+/// <summary>
+/// Hands a group's committed operations to the executor, and records their outcomes in the log. The operations of one replicant run in
+/// order, and those of different replicants run concurrently. The group's lock guards this class too.
+/// </summary>
+internal sealed class OperationDispatcher
+{
+    private readonly GroupId _groupId;
+    private readonly GroupRunnerParts _parts;
+    private readonly GuardedState _group;
+    private readonly GroupMember _member;
+    private readonly OperationPayloadCache _payloads;
+    private readonly GroupReplicas _replicas;
+    private readonly EarlierOperations _earlier;
+    private readonly AppliedReports _reports;
+
+    private readonly HashSet<OperationId> _running = [];
+    private readonly HashSet<OperationId> _begun = [];
+    private readonly HashSet<OperationId> _withSiteCredential = [];
+
+    // The index of the entry by which a person has retried an operation.
+    private readonly Dictionary<OperationId, long> _retried = [];
+
+    private readonly ConcurrentDictionary<OperationId, BufferedResponse?> _awaited = new();
+    private readonly ConcurrentDictionary<OperationId, ExecutionOutcome> _outcomes = new();
+    private readonly ConcurrentDictionary<OperationId, string> _waits = new();
+    private readonly ConcurrentDictionary<OperationId, string> _problems = new();
+    private bool _isReplayed;
+    private long _seenUntil;
+    private long _forgottenUntil;
+
+    public OperationDispatcher(
+        GroupFounding founding,
+        GroupRunnerParts parts,
+        GuardedState group,
+        GroupMember member,
+        OperationPayloadCache payloads,
+        GroupReplicas replicas)
+    {
+        (_groupId, _parts, _group, _member, _payloads, _replicas) = (founding.Id, parts, group, member, payloads, replicas);
+        _earlier = new EarlierOperations(parts, group, payloads);
+        _reports = new AppliedReports(
+            parts.Site, entry => member.RecordAsync(entry, () => !entry.Applied.Any(applied => IsPendingHere(applied.Id))), parts.Time);
+    }
+
+    /// <summary>The exception that interrupted an open operation, for a person; empty when there is none.</summary>
+    public string Problem => _problems.Values.FirstOrDefault("");
+
+    /// <summary>Why the last attempt of an operation did not succeed; null when nothing is wrong.</summary>
+    public string? WhyWaiting(OperationId id) => _waits.GetValueOrDefault(id);
+
+    public bool IsRunning(OperationId id) => _running.Contains(id);
+
+    /// <summary>Whether this site knows at first hand that it has executed an open operation, and not only from the log.</summary>
+    public bool HasExecuted(OperationId id) => _outcomes.ContainsKey(id) || _parts.Journal.Find(id) is not null;
+
+    /// <summary>Whether the replica that a deletion has deleted here still exists; null when that is not remembered.</summary>
+    public bool? IsTerminating(OperationId id) => _outcomes.TryGetValue(id, out var outcome) ? outcome.IsTerminating : null;
+
+    /// <summary>The identity of a new replica. In a group with an old member the log lacks it, and this site keeps its own.</summary>
+    public string IdentityOf(OperationId create, string site, string recorded) =>
+        recorded.Length == 0 && site == _parts.Site && _outcomes.TryGetValue(create, out var outcome) ? outcome.Result.Identity : recorded;
+
+    // ---- clients that wait at this site ----
+
+    /// <summary>Keeps the service's response to an operation until <see cref="StopAwaiting"/>.</summary>
+    public void Await(OperationId id) => _awaited[id] = null;
+
+    public bool IsAwaited(OperationId id) => _awaited.ContainsKey(id);
+
+    public BufferedResponse? ResponseTo(OperationId id) => _awaited.GetValueOrDefault(id);
+
+    public void StopAwaiting(OperationId id) => _awaited.TryRemove(id, out _);
+
+    // ---- called under the group's lock ----
+
+    /// <summary>Every entry is applied that was known as committed at the start. From now on operations are begun.</summary>
+    /// <param name="seenUntil">Operations up to this index may have been begun before the start.</param>
+    public void Replayed(long seenUntil) => (_isReplayed, _seenUntil) = (true, Math.Max(seenUntil, _seenUntil));
+
+    /// <summary>A snapshot has replaced the state. Its operations may have been begun before, too.</summary>
+    public void Restored(long index) => _seenUntil = Math.Max(_seenUntil, index);
+
+    /// <summary>This site has lost its journal for the operations up to an index.</summary>
+    public void Forgot(long until) => _forgottenUntil = Math.Max(until, _forgottenUntil);
+
+    /// <summary>A person retries an operation at this site.</summary>
+    public void Retry(OperationId id, long index)
+    {
+        // An operation that only waits goes on waiting, but may use the site's credential from now on.
+        if (IsPendingHere(id))
+        {
+            _withSiteCredential.Add(id);
+            return;
+        }
+
+        _retried[id] = index;
+
+        // A retry that is replayed after a crash may have been executed since, so its journal note stands.
+        if (!_isReplayed || index <= _seenUntil) return;
+
+        // The person takes the responsibility that the operation was not executed.
+        _begun.Remove(id);
+        _outcomes.TryRemove(id, out _);
+        _parts.Journal.Forget(id);
+    }
+
+    /// <summary>An operation is finished at all sites.</summary>
+    public void Forget(OperationId id)
+    {
+        _problems.TryRemove(id, out _);
+        _outcomes.TryRemove(id, out _);
+        _begun.Remove(id);
+        _retried.Remove(id);
+        _withSiteCredential.Remove(id);
+    }
+
+    /// <summary>Wakes the operations whose predecessors are done now.</summary>
+    public void WakeBlocked() => _earlier.WakeWaiters();
+
+    /// <summary>Begins every operation that is due at this site.</summary>
+    public void BeginAll()
+    {
+        if (!_isReplayed) return;
+        foreach (var next in _group.Now.AllHere().ToArray()) Begin(next);
+    }
+
+    /// <summary>Begins an operation, unless it is running.</summary>
+    public void Begin(Execute next)
+    {
+        var id = next.Operation.Id;
+        if (!_isReplayed || _parts.Closing.IsCancellationRequested || _member.WasRemoved || !_running.Add(id)) return;
+
+        // After a crash the commit index is not known, so the end of the log is applied as if it were new. It may have been executed.
+        var mayBeExecuted = !_begun.Add(id) || next.Operation.Index <= Math.Max(_seenUntil, _forgottenUntil);
+        _ = RunAsync(new Run(this, next.Operation, next.Decides, mayBeExecuted));
+    }
+
+    private bool IsPendingHere(OperationId id) => _group.Now.TryFind(id, out var found) && found.StepAt(_parts.Site) == SiteStep.Pending;
+
+    // ---- running ----
+
+    private async Task RunAsync(Run run)
+    {
+        await Scheduling.Yield();
+        var state = run.State;
+        try
+        {
+            // This site's own result may be committed and not applied yet, and a service may still work on a request of the earlier run.
+            if (run.MayBeExecuted)
+            {
+                await _member.CaughtUpAsync();
+                await _parts.EarlierRunOver;
+            }
+
+            // A replica that the table could not take yet would pass for missing.
+            await _group.TableCaughtUpAsync(_parts.Closing);
+
+            // An outcome that an earlier run has proposed must not count once this run has read the service anew.
+            if (run.Decides && run.MayBeExecuted) await ClaimAsync(state);
+            var claim = _group.Read(_ => state.Claim);
+            if (run.IsDue)
+            {
+                if (state.IsRefused) await ReportRefusedAsync(run);
+                else await RecordAsync(state, run.Decides, await ExecuteAsync(run), claim);
+            }
+        }
+        catch (Exception) when (_parts.Closing.IsCancellationRequested)
+        {
+            return;
+        }
+        catch (OperationCanceledException)
+        {
+            // A result was recorded meanwhile, so the operation is not due any more.
+        }
+#pragma warning disable CA1031 // Whatever went wrong, this site must still execute the operation.
+        catch (Exception e)
+#pragma warning restore CA1031
+        {
+            // An exception that comes from no disk, group or service is a bug. It stays visible until the operation is finished.
+            _problems[state.Id] = $"operation {state.Id}: {e.Message}";
+            _waits[state.Id] = e.Message;
+            _parts.Events.Publish(new AttemptInterrupted(state.View, e));
+            await Task.Delay(TimeSpan.FromMilliseconds(Bounds.FollowPauseMaxMs), _parts.Time, CancellationToken.None);
+        }
+
+        BeginNext(state);
+    }
+
+    // The next may be the same operation: this site may have been replaced as its decider, or a snapshot may have replaced its state.
+    private void BeginNext(OperationState previous)
+    {
+        lock (_group.Gate)
+        {
+            _running.Remove(previous.Id);
+            _waits.TryRemove(previous.Id, out _);
+            var state = _group.Now.TryFind(previous.Id, out var current) ? current : previous;
+            if (_isReplayed && _group.Now.NextHere(state) is { } next) Begin(next);
+        }
+    }
+
+    private async Task<ExecutionOutcome> ExecuteAsync(Run run)
+    {
+        var id = run.State.Id;
+        if (_outcomes.TryGetValue(id, out var known) && known.Kind == OutcomeKind.Done) return known;
+        var outcome = await _parts.Shared.Executor.RunAsync(run);
+        if (outcome.Response is not null && _awaited.ContainsKey(id)) _awaited[id] = outcome.Response;
+        _waits.TryRemove(id, out _);
+
+        // The outcome is kept until all sites are done, which may take days. The response is not.
+        return _outcomes[id] = outcome with { Response = null };
+    }
+
+    // ---- recording ----
+
+    // Another site has refused the operation in the place of this one. What this site has executed, only a person can take back.
+    private async Task ReportRefusedAsync(Run run)
+    {
+        var (state, site) = (run.State, _parts.Site);
+        var executed = run.MayBeExecuted
+            ? await _parts.Shared.Executor.FindExecutedAsync(run, _outcomes.GetValueOrDefault(state.Id))
+            : null;
+        if (executed is not null) _parts.Events.Publish(new OperationInDoubt(state.View, executed.Excerpt));
+        var entry = executed is null
+            ? new AppliedEntry(state.Id, site, SiteResult.Skipped, new ServiceResult(0, "", ""))
+            : new AppliedEntry(state.Id, site, SiteResult.InDoubt, executed);
+        await _member.RecordAsync(entry, () => state.StepAt(site) != SiteStep.Pending);
+    }
+
+    private Task ClaimAsync(OperationState state)
+    {
+        var (site, before) = (_parts.Site, _group.Read(_ => state.Claim));
+        return _member.RecordAsync(
+            new DeciderEntry(state.Id, site, site), () => state.Claim != before || state.Decision is not null || state.Decider != site);
+    }
+
+    private Task RecordAsync(OperationState state, bool decides, ExecutionOutcome outcome, long claim)
+    {
+        // A plain success is batched with others, unless the replicant's next operation waits for it.
+        if (!decides && outcome is { Kind: OutcomeKind.Done, Result.Excerpt: "" } && _group.Read(now => now.QueueOf(state.Key).Count <= 1))
+            return _reports.AddAsync(state.Id, outcome.Result);
+
+        var site = _parts.Site;
+        GroupEntry entry = decides && outcome.Decision is { } decision
+            ? new OutcomeEntry(state.Id, site, decision, outcome.MetaId, outcome.Result, claim)
+            : new AppliedEntry(state.Id, site, outcome.SiteResult, outcome.Result);
+        return _member.RecordAsync(
+            entry, () => decides ? state.Decision is not null || state.Decider != site : state.StepAt(site) != SiteStep.Pending);
+    }
+
+    /// <summary>One operation as the executor sees it.</summary>
+    private sealed class Run(OperationDispatcher dispatcher, OperationState state, bool decides, bool mayBeExecuted) : IExecutionContext
+    {
+        private long _doneBeforeAttempt;
+        private OperationId _blockedBy;
+
+        public OperationState State => state;
+
+        public OperationView Operation => Group.Read(_ => state.View);
+
+        public bool Decides => decides;
+
+        public bool MayBeExecuted => mayBeExecuted;
+
+        public bool IsDue => Group.Read(now =>
+            !dispatcher._member.WasRemoved && now.NextHere(state) is { } next && next.Operation.Id == state.Id && next.Decides == decides);
+
+        public bool ArePredecessorsDone => dispatcher._earlier.AreDone(state.Index, decides);
+
+        public bool IsDeletionQueued => Group.Read(now => AcceptedSuccessors(now).Any(later => later.Kind == OperationKind.Delete));
+
+        public bool IsSupersededByDeletion => Group.Read(now => now.IsDeletedLater(state));
+
+        private GuardedState Group => dispatcher._group;
+
+        public async Task<ExecutionJob> NextAttemptAsync()
+        {
+            var replicant = dispatcher._replicas.Of(state);
+            var operation = await dispatcher._payloads.ReadAsync(state);
+            return Group.Read(now =>
+            {
+                _doneBeforeAttempt = now.DoneHere;
+                var forgottenUntil = dispatcher._forgottenUntil;
+                return new ExecutionJob(dispatcher._groupId, operation, state.View, replicant, decides, mayBeExecuted)
+                {
+                    MayUseSiteCredential = dispatcher._withSiteCredential.Contains(state.Id),
+                    IsConfirmed = dispatcher._retried.ContainsKey(state.Id),
+                    BodyHolders = state.Sites.RemoveAll(now.Removed.ContainsKey),
+
+                    // After a person's retry the journal is complete again.
+                    IsForgotten = mayBeExecuted && Math.Max(state.Index, dispatcher._retried.GetValueOrDefault(state.Id)) <= forgottenUntil,
+                };
+            });
+        }
+
+        public async Task<bool> IsBlockedByPredecessorAsync(Operation operation, BufferedResponse refusal)
+        {
+            var found = await dispatcher._earlier.FindCauseAsync(operation, state, refusal, decides, _doneBeforeAttempt);
+            if (found is not { } cause) return false;
+            _blockedBy = cause;
+            return true;
+        }
+
+        public Task WaitForPredecessorAsync() => dispatcher._earlier.WaitAsync(_blockedBy, decides);
+
+        public async Task<IReadOnlyList<Operation>> ReadSuccessorsAsync()
+        {
+            var operations = new List<Operation>();
+            foreach (var later in Group.Read(now => AcceptedSuccessors(now).TakeLast(Bounds.LaterCredentialsMax).Reverse().ToArray()))
+                operations.Add(await dispatcher._payloads.ReadAsync(later));
+            return operations;
+        }
+
+        // The attempt may have shown that a service is unreachable, and a deciding site does not wait for that service's operations.
+        public void OnRetry()
+        {
+            lock (Group.Gate) dispatcher.WakeBlocked();
+        }
+
+        public void ReportWaiting(string reason) => dispatcher._waits[state.Id] = reason;
+
+        public void RememberIdentity(ReplicantRecord replicant, string identity) =>
+            dispatcher._parts.Index.RememberIdentity(replicant.Group, replicant.Key, replicant.CreatedBy, identity);
+
+        private IEnumerable<OperationState> AcceptedSuccessors(GroupState now) =>
+            now.QueueOf(state.Key).Where(later => later.Index > state.Index && later.Decision == Decision.Accepted);
+    }
+}

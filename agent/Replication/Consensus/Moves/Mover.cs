@@ -1,0 +1,290 @@
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Replication.Bodies;
+using Cheops.Agent.Replication.Consensus.Groups;
+using Cheops.Agent.Replication.Consensus.State;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Support;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Consensus.Moves;
+
+/// <summary>Moves a replicant to a set of sites with one site more or less, and so to another group.</summary>
+/// <remarks>
+/// A move is three entries. A closing entry in the old group's log passes later proposals on; of two moves the first counts. An opening
+/// entry in the new group's log carries the copies for a new site, since replaying the history would need every patch for ever; the first
+/// opening counts, also one that cancels the move. A moved entry in the old log ends it. The site where the move was requested proposes
+/// all three. If that site falls silent, another site of both groups completes the move.
+/// </remarks>
+internal sealed class Mover
+{
+    private readonly GroupRunnerParts _parts;
+    private readonly MoveRpc _rpc;
+    private readonly WorkQueue<(GroupId From, OperationId Move)> _queue;
+    private readonly ConcurrentDictionary<OperationId, long> _firstSeen = new();
+    private readonly ConcurrentDictionary<OperationId, string> _reasons = new();
+    private readonly ConcurrentDictionary<OperationId, bool> _cancelled = new();
+
+    public Mover(GroupRunnerParts parts, MoveRpc rpc)
+    {
+        (_parts, _rpc) = (parts, rpc);
+        _queue = parts.Shared.Context.NewQueue<(GroupId, OperationId)>(CompleteAsync, isConcurrent: true, onError: Report);
+    }
+
+    /// <summary>What a move waits for, as far as this site knows; empty for nothing.</summary>
+    public string WhyWaiting(GroupRunner from, MoveState move) =>
+        _reasons.GetValueOrDefault(move.Id) is { Length: > 0 } reason ? reason
+        : IsResponsible(from, move) ? ""
+        : ResponsibleFor(from, move) is { } other ? $"{other} completes it, and tells what it waits for"
+        : $"none of the sites that can complete it ({string.Join(", ", move.Staying)}) is reached";
+
+    /// <inheritdoc cref="IGroupAdministration.MoveAsync"/>
+    public async Task MoveAsync(ReplicantRecord record, ImmutableArray<string> to, bool deletesReplica, CancellationToken cancellation)
+    {
+        var key = record.Key;
+        var from = _parts.Groups.Find(record.Group)
+            ?? throw new CommandException(503, $"the group of {key} is not known here yet; try again");
+        if (from.Read(state => state.MoveOf(key)) is { } underWay)
+        {
+            if (!underWay.To.SequenceEqual(to)) throw ConflictingMove(underWay.To);
+            await WaitAsync(from, underWay, cancellation);
+            return;
+        }
+
+        if (from.Read(state => state.QueueOf(key).FirstOrDefault(operation => operation.Steps.Contains(SiteStep.InDoubt))) is { } doubtful)
+        {
+            throw new CommandException(
+                409, $"operation {doubtful.Id} on it is in doubt: resolve that first, with 'cheops operations retry' or 'skip'");
+        }
+
+        foreach (var added in to.Where(site => !from.Founding.Sites.Contains(site)))
+            await WaitForFormerReplicaAsync(key, added, cancellation);
+
+        // The new group is founded before anything is closed. A group that cannot be founded then blocks nobody, and a site that is lost
+        // later can be removed from it. A site that leaves has another one found it.
+        if (to.Contains(_parts.Site)) await _parts.Groups.FoundAsync(to, cancellation);
+        else await _rpc.FoundElsewhereAsync(to, cancellation);
+
+        var operation = _parts.Shared.Instance.Operations.Read(Principal.CreatorOf(record), record) with
+        {
+            Kind = OperationKind.Move,
+            Operator = record.Operator,
+            Method = deletesReplica ? "DELETE" : "GET",
+        };
+        await from.Proposer.ProposeAsync(new ClosingEntry(operation, to, deletesReplica), cancellation);
+
+        // When two ask for the same move, or one asks again after a crash, the first entry counts for both.
+        var (begun, last) = from.Read(state => (state.MoveOf(key), state.LastMarkOf(key)));
+        var first = begun?.To ?? (last is { Kind: MoveMarkKind.Closed } ? last.OtherSites : []);
+        if (!first.SequenceEqual(to)) throw ConflictingMove(first);
+        if (begun is not null) await WaitAsync(from, begun, cancellation);
+    }
+
+    /// <inheritdoc cref="IGroupAdministration.CancelMoveAsync"/>
+    public async Task<bool> CancelAsync(MoveView move, CancellationToken cancellation)
+    {
+        var (from, staying) = (_parts.Groups.Find(move.Group)!, move.From.RemoveAll(site => !move.To.Contains(site)));
+        if (!staying.Contains(_parts.Site))
+            throw new CommandException(409, $"{_parts.Site} has no say in it: run the command at {string.Join(" or ", staying)}");
+
+        _cancelled[move.Id] = true;
+        while (from.Read(state => state.MoveOf(move.Key)?.Id == move.Id)) await AdvanceAsync(from, move.Id, cancellation);
+        return from.Read(state => state.LastMarkOf(move.Key)) is { Kind: MoveMarkKind.Returned };
+    }
+
+    /// <summary>Goes on with the moves that this site is responsible for.</summary>
+    public void Tick()
+    {
+        var (open, own) = (new HashSet<OperationId>(), new List<(GroupId, OperationId)>());
+        foreach (var runner in _parts.Groups)
+        {
+            runner.ReleaseDrained();
+            foreach (var move in runner.Read(state => state.Moving.ToArray()))
+            {
+                open.Add(move.Id);
+                if (IsResponsible(runner, move)) own.Add((runner.Founding.Id, move.Id));
+            }
+        }
+
+        _queue.Sync(own);
+        _queue.Tick();
+        foreach (var ended in _firstSeen.Keys.Where(id => !open.Contains(id)))
+        {
+            _firstSeen.TryRemove(ended, out _);
+            _reasons.TryRemove(ended, out _);
+            _cancelled.TryRemove(ended, out _);
+        }
+    }
+
+    private static CommandException ConflictingMove(ImmutableArray<string> to) => new(
+        409,
+        to.IsDefaultOrEmpty
+            ? "it was moved meanwhile; look again"
+            : $"another move of it, to {string.Join(" & ", to)}, came first; wait until it is over and look again");
+
+    // At an added site, the copy waits for the operations on a replica that the site had before (GroupState.IsOver). Those that are known
+    // here are reported before anything is closed, since a person may have to resolve them.
+    private async Task WaitForFormerReplicaAsync(ReplicantKey key, string added, CancellationToken cancellation)
+    {
+        foreach (var runner in _parts.Groups.ToArray())
+        {
+            for (var isCaughtUp = false; ; isCaughtUp = true)
+            {
+                var changed = runner.Changed;
+                if (runner.Read(state => state.QueueOf(key).FirstOrDefault(operation => operation.IsOpenAt(added))) is not { } left) break;
+                if (!isCaughtUp)
+                {
+                    await TryCatchUpAsync(runner, cancellation);
+                    continue;
+                }
+
+                if (cancellation.IsCancellationRequested || left.StepAt(added) == SiteStep.InDoubt)
+                {
+                    throw new CommandException(
+                        409,
+                        $"{added} had a replica of it before, and has not done yet what was asked of it then (operation {left.Id}): "
+                        + "wait until it has, or resolve it with 'cheops operations'");
+                }
+
+                await changed.OrCancelled(cancellation).IgnoringErrors();
+            }
+        }
+    }
+
+    // A sleeping group updates a site that was away only when it is asked.
+    private static async Task TryCatchUpAsync(GroupRunner runner, CancellationToken cancellation)
+    {
+        try
+        {
+            if (runner.Group is { } group) await group.BarrierAsync(cancellation);
+        }
+        catch (Exception e) when (e is GroupException or OperationCanceledException)
+        {
+            // Then this site's own knowledge counts.
+        }
+    }
+
+    private async Task WaitAsync(GroupRunner from, MoveState move, CancellationToken cancellation)
+    {
+        while (true)
+        {
+            var changed = from.Changed;
+            if (from.Read(state => state.MoveOf(move.Key)?.Id != move.Id)) break;
+            if (IsResponsible(from, move)) await AdvanceAsync(from, move.Id, cancellation);
+            else await changed.OrCancelled(cancellation);
+        }
+
+        if (from.Read(state => state.LastMarkOf(move.Key)) is { Kind: MoveMarkKind.Returned } mark && mark.Move == move.Id)
+            throw new CommandException(409, $"the move was called off: {_reasons.GetValueOrDefault(move.Id)}");
+    }
+
+    // A person waits, so the attempt does not wait for a tick.
+    private async Task AdvanceAsync(GroupRunner from, OperationId move, CancellationToken cancellation)
+    {
+        _queue.Add((from.Founding.Id, move));
+        if (!await _queue.RunNowAsync((from.Founding.Id, move)).WaitAsync(cancellation))
+            await Task.Delay(TimeSpan.FromMilliseconds(Bounds.FollowPauseMinMs), _parts.Time, cancellation);
+    }
+
+    // After a long time every staying site tries, in case the responsible one is up and stuck.
+    private bool IsResponsible(GroupRunner from, MoveState move)
+    {
+        if (!move.Staying.Contains(_parts.Site)) return false;
+        var age = _parts.Time.GetElapsedTime(_firstSeen.GetOrAdd(move.Id, _ => _parts.Time.GetTimestamp()));
+        return age > TimeSpan.FromMilliseconds(Bounds.MoverSilentMaxMs) || ResponsibleFor(from, move) == _parts.Site;
+    }
+
+    // The copy is read at that site, so a site whose replica is intact is preferred.
+    private string? ResponsibleFor(GroupRunner from, MoveState move)
+    {
+        var record = _parts.Index.Find(from.Founding.Id, move.Key);
+        string[] intact = [.. move.Staying.Where(IsIntactAt)];
+        IEnumerable<string> candidates = intact.Length > 0 ? intact : move.Staying;
+        return ResponsibleSite.ForMove(_parts.Shared.Context.Mesh.Sites, _parts.Site, move.Closing.Move.Origin, candidates);
+
+        bool IsIntactAt(string site) =>
+            record?.LocalIds.ContainsKey(site) != false && !from.Read(state => state.HasDiverged(move.Key, site));
+    }
+
+    private (GroupRunner From, MoveState Move)? Find((GroupId From, OperationId Move) key) =>
+        _parts.Groups.Find(key.From) is { } from
+        && from.Read(state => state.Moving.FirstOrDefault(move => move.Id == key.Move)) is { } found
+            ? (from, found)
+            : null;
+
+    private void Report((GroupId From, OperationId Move) key, Exception error)
+    {
+        if (_parts.Closing.IsCancellationRequested || _reasons.GetValueOrDefault(key.Move) == error.Message) return;
+        if (Find(key) is not var (_, move)) return;
+        _reasons[move.Id] = error.Message;
+        _parts.Events.Publish(new MoveWaiting(move.Key, move.To, error.Message));
+    }
+
+    private async Task<WorkResult> CompleteAsync((GroupId From, OperationId Move) key)
+    {
+        if (Find(key) is not var (from, move)) return WorkResult.Done;
+        if (!_cancelled.ContainsKey(move.Id) && !from.IsDrained(move.Key, move.Index))
+        {
+            foreach (var runner in _parts.Groups) runner.ReleaseDrained();
+            _reasons[move.Id] = $"{_parts.Site} has not done yet what was proposed before";
+            return WorkResult.Poll;
+        }
+
+        var to = await _parts.Groups.FoundAsync(move.To, _parts.Closing);
+        var settled = to.Read(state => state.SettledOf(move.Key, move.Id)) ?? await OpenAsync(from, to, move);
+        var openedAt = settled.Kind == MoveMarkKind.Opened ? settled.Index : 0;
+        await from.Proposer.ProposeAsync(new MovedEntry(move.Id, move.Key, openedAt), _parts.Closing);
+        if (settled.Kind == MoveMarkKind.Opened) _reasons.TryRemove(move.Id, out _);
+        return WorkResult.Done;
+    }
+
+    private async Task<MoveMark> OpenAsync(GroupRunner from, GroupRunner to, MoveState move)
+    {
+        // An entry is written without what an old member cannot read, and the replicant would lose its division.
+        if (_parts.Index.Find(from.Founding.Id, move.Key) is { Shares.Length: > 0 }
+            && to.Replicas.MembersLacking(PeerFeature.Shares) is { Length: > 0 } old)
+        {
+            throw new IOException($"{string.Join(" and ", old)} has not said yet that it understands what is divided between sites");
+        }
+
+        using var lease = new BlobLease(_parts.Blobs);
+        await to.Proposer.ProposeAsync(await MakeOpeningAsync(from, move, lease), _parts.Closing);
+        lease.Complete();
+        return to.Read(state => state.SettledOf(move.Key, move.Id)) ?? throw new IOException("the opening entry does not count yet");
+    }
+
+    private async Task<OpeningEntry> MakeOpeningAsync(GroupRunner from, MoveState move, BlobLease lease)
+    {
+        if (_cancelled.ContainsKey(move.Id)) return Cancellation("called off by decision of a person");
+        if (_parts.Index.Find(from.Founding.Id, move.Key) is not { } record) return Cancellation("it was deleted before");
+
+        string[] added = [.. move.To.Except(move.From)];
+        var (copies, refusal) = added.Length == 0
+            ? new CopyResult([], "")
+            : await _parts.Shared.Instance.Copier.CopyAsync(move.Closing.Move with { Origin = _parts.Site }, record, lease, _parts.Closing);
+        if (refusal.Length > 0) return Cancellation(refusal);
+
+        var moved = record with
+        {
+            Group = GroupId.Of(move.To.AsSpan()),
+            LocalIds = record.LocalIds.RemoveRange([.. record.LocalIds.Keys.Except(move.Staying)]),
+            Shares = Division.Parse(record.Shares) is { } division
+                ? added.Aggregate(division, static (now, site) => now.AddedAgain(site)).ToString()
+                : record.Shares,
+            Moves = record.Moves + 1,
+        };
+        return new OpeningEntry(move.Id, move.Key, from.Founding.Id, move.From, move.Index, moved, "", copies)
+        {
+            Former = from.Read(state => state.FormerAfter(move)),
+        };
+
+        OpeningEntry Cancellation(string reason)
+        {
+            _reasons[move.Id] = reason;
+            return new OpeningEntry(move.Id, move.Key, from.Founding.Id, move.From, move.Index, null, Excerpts.Of(reason), []);
+        }
+    }
+}

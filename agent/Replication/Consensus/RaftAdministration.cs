@@ -1,0 +1,76 @@
+using System.Collections.Immutable;
+using Cheops.Agent.Replication.Consensus.Groups;
+using Cheops.Agent.Replication.Consensus.Moves;
+using Cheops.Agent.Replication.Model;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Consensus;
+
+/// <summary>An operator's view of the Raft groups, and the commands on their membership.</summary>
+internal sealed class RaftAdministration(string site, ReplicaGroups groups, Mover mover, SiteRemover remover) : IGroupAdministration
+{
+    /// <inheritdoc/>
+    public IEnumerable<string> Members => groups.All.SelectMany(runner => runner.Founding.Voters);
+
+    /// <inheritdoc/>
+    public ImmutableArray<string> RemovableSites => remover.Removable;
+
+    /// <inheritdoc/>
+    /// <remarks>A witness that another site has replaced has no part in its group any more.</remarks>
+    public ImmutableArray<GroupView> DescribeGroups() =>
+        [.. groups.Where(runner => runner.Founding.Sites.Contains(site) || !runner.Group!.Status.Removed.Contains(site)).Select(Describe)];
+
+    /// <inheritdoc/>
+    public ImmutableArray<MoveView> DescribeMoves(GroupId group) => groups.Find(group) is not { } runner ? [] :
+    [
+        .. runner.Read(state => state.Moving.ToArray()).Select(move => new MoveView(move.Id, group, move.Key, move.From, move.To)
+        {
+            Position = move.Index,
+            Origin = move.Closing.Move.Origin,
+            AtUnixMs = move.Closing.Move.AtUnixMs,
+            Problem = mover.WhyWaiting(runner, move),
+        }),
+    ];
+
+    /// <inheritdoc/>
+    public async Task LeadAsync(GroupId group, string site, CancellationToken cancellation) =>
+        await groups.Find(group)!.Group!.LeadAsync(site, cancellation);
+
+    /// <inheritdoc/>
+    public bool IsLeaving(GroupId group, ReplicantKey key) =>
+        groups.Find(group)?.Read(state => state.MoveOf(key) is not null || state.LastMarkOf(key) is { Kind: MoveMarkKind.Closed }) == true;
+
+    /// <inheritdoc/>
+    public Task MoveAsync(ReplicantRecord record, ImmutableArray<string> to, bool deletesReplica, CancellationToken cancellation) =>
+        mover.MoveAsync(record, to, deletesReplica, cancellation);
+
+    /// <inheritdoc/>
+    public Task<bool> CancelMoveAsync(MoveView move, CancellationToken cancellation) => mover.CancelAsync(move, cancellation);
+
+    /// <inheritdoc/>
+    public Task<SiteRemovalReport> RemoveSiteAsync(string site, bool evenIfUp) => remover.RemoveAsync(site, evenIfUp);
+
+    /// <inheritdoc/>
+    public Task<string> LeaveAsync() => remover.LeaveAsync();
+
+    private GroupView Describe(GroupRunner runner)
+    {
+        var status = runner.Group!.Status;
+        var (open, diverged) = runner.Read(state => (state.OpenCount, state.Open.Count(operation => operation.IsDiverged)));
+        string[] problems = [status.Problem, runner.Problem, groups.RiskOf(runner.Founding)];
+        return new GroupView(runner.Founding.Id, runner.Founding.Sites)
+        {
+            Witness = runner.Group.Witness,
+            Leader = status.Leader,
+            IsAwake = status.IsAwake,
+            Generation = status.Generation,
+            Term = status.Term,
+            LastIndex = status.LastIndex,
+            CommitIndex = status.CommitIndex,
+            AppliedIndex = status.AppliedIndex,
+            OpenOperations = open,
+            DivergedOperations = diverged,
+            Problem = problems.FirstOrDefault(problem => problem.Length > 0, ""),
+        };
+    }
+}

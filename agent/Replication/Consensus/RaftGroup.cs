@@ -1,0 +1,102 @@
+using System.Collections.Immutable;
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Replication.Consensus.Groups;
+using Cheops.Agent.Replication.Consensus.Moves;
+using Cheops.Agent.Replication.Consensus.State;
+using Cheops.Agent.Replication.Model;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Consensus;
+
+/// <summary>A Raft group as the layers above the protocol use it.</summary>
+/// <remarks>Views are taken under the group's lock, and no state object leaves.</remarks>
+internal sealed class RaftGroup(GroupRunner runner, MoveRpc moves, Func<GroupRunner, RaftGroup> groupOf) : ISiteGroup
+{
+    /// <inheritdoc/>
+    public GroupId Id { get; } = runner.Founding.Id;
+
+    /// <inheritdoc/>
+    public ImmutableArray<string> Sites { get; } = runner.Founding.Sites;
+
+    /// <inheritdoc/>
+    public ImmutableArray<string> RemainingSites => runner.Read(state => Sites.RemoveRange(state.Removed.Keys));
+
+    /// <inheritdoc/>
+    public bool IsReady => runner.Group is not null;
+
+    /// <inheritdoc/>
+    public string? Coordinator => runner.Group?.Status.Leader;
+
+    /// <inheritdoc/>
+    public int OpenCount => runner.Read(static state => state.OpenCount);
+
+    /// <inheritdoc/>
+    public string[] MembersLacking(PeerFeature feature) => runner.Replicas.MembersLacking(feature);
+
+    /// <inheritdoc/>
+    public ReplicantBacklog BacklogOf(ReplicantKey key) =>
+        runner.Read(state => new ReplicantBacklog(ViewsOf(state.QueueOf(key)), state.MoveOf(key)?.To ?? []));
+
+    /// <inheritdoc/>
+    public OperationView? Find(OperationId id) => runner.Read(state => state.TryFind(id, out var operation) ? operation.View : null);
+
+    /// <inheritdoc/>
+    public ImmutableArray<OperationView> Open(Func<OperationView, bool> filter) =>
+        runner.Read(state => ViewsOf(state.Open.Where(operation => filter(operation.View))));
+
+    /// <inheritdoc/>
+    public ImmutableArray<OperationView> History() => runner.Read(static state => ViewsOf(state.RecentlyFinished.Concat(state.Open)));
+
+    /// <inheritdoc/>
+    public string? WhyWaiting(OperationId id) => StateOf(id) is { } operation ? runner.WhyWaiting(operation) : null;
+
+    /// <inheritdoc/>
+    public async Task<Submission> SubmitAsync(Operation operation, Reissue? reissue, CancellationToken cancellation)
+    {
+        for (var current = runner; ;)
+        {
+            var (state, response) = await current.Proposer.SubmitAsync(operation, cancellation);
+            if (state.Decision != Decision.Moved || reissue is null)
+                return new(groupOf(current), current.Read(_ => state.View), response);
+            current = await moves.FollowAsync(current, operation, cancellation);
+            operation = await reissue(current.Founding.Sites);
+        }
+    }
+
+    /// <inheritdoc/>
+    public async Task<OperationView> WaitAsync(OperationView operation, Func<OperationView, bool> until, CancellationToken cancellation)
+    {
+        if (StateOf(operation.Id) is not { } state) return operation;
+        try
+        {
+            // A snapshot may replace the state object meanwhile.
+            state = await runner.WaitAsync(operation.Id, now => until((state = now).View), cancellation);
+        }
+        catch (Exception e) when (e is OperationCanceledException or GroupException)
+        {
+            // The time is over, or the operation has finished and is forgotten. Its state object has the latest view either way.
+        }
+
+        return runner.Read(_ => state.View);
+    }
+
+    /// <inheritdoc/>
+    public async Task BarrierAsync(CancellationToken cancellation) => await runner.Group!.BarrierAsync(cancellation);
+
+    /// <inheritdoc/>
+    public Task AdoptAsync(ReplicantRecord record, ImmutableArray<Operation> copies, CancellationToken cancellation) =>
+        runner.Proposer.ProposeAsync(new AdoptedEntry(record, copies), cancellation);
+
+    /// <inheritdoc/>
+    public Task ResolveAsync(OperationResolution resolution, CancellationToken cancellation) =>
+        runner.Proposer.ResolveAsync(resolution, cancellation);
+
+    /// <inheritdoc/>
+    public Task<bool> TryResolveWaitingAsync(OperationResolution resolution, CancellationToken cancellation) =>
+        runner.Proposer.TryResolveWaitingAsync(resolution, cancellation);
+
+    private OperationState? StateOf(OperationId id) => runner.Read(state => state.TryFind(id, out var operation) ? operation : null);
+
+    private static ImmutableArray<OperationView> ViewsOf(IEnumerable<OperationState> states) =>
+        [.. states.Select(static state => state.View)];
+}

@@ -1,0 +1,124 @@
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
+using Cheops.Agent.Calls;
+using Cheops.Agent.Replication.Consensus.Groups;
+using Cheops.Agent.Replication.Consensus.Moves;
+using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Model;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+using Cheops.Raft;
+
+namespace Cheops.Agent.Replication.Consensus;
+
+/// <summary>Orders the operations of each set of sites with a Raft group of those sites, and with a witness for a pair.</summary>
+internal sealed class RaftProtocol : IReplicationProtocol
+{
+    private readonly GroupRunnerParts _parts;
+    private readonly Func<Func<GroupFounding, IGroupMachine>, ValueTask<IGroupHost>> _openHost;
+    private readonly ConcurrentDictionary<GroupRunner, RaftGroup> _groups = new();
+    private readonly MoveRpc _moveRpc;
+    private readonly SiteRemover _remover;
+    private readonly WitnessSearch _witnesses;
+    private int _ticks;
+    private bool _isDiskReported;
+
+    /// <param name="parts">What every protocol is built on.</param>
+    /// <param name="openHost">Opens this site's stored Raft groups, given the factory of their state machines.</param>
+    /// <param name="goneSites">The sites that were removed from the mesh for good, and whose names no other site has.</param>
+    public RaftProtocol(
+        ProtocolParts parts,
+        Func<Func<GroupFounding, IGroupMachine>, ValueTask<IGroupHost>> openHost,
+        Func<IEnumerable<string>> goneSites)
+    {
+        var context = parts.Context;
+        Runners = new ReplicaGroups(context.Site, context.Mesh, parts.Table, context.Events);
+        (_parts, _openHost) = (new GroupRunnerParts(parts, Runners), openHost);
+        _moveRpc = new MoveRpc(context, Runners, parts.Index);
+        Mover = new Mover(_parts, _moveRpc);
+        _remover = new SiteRemover(context, Runners, goneSites);
+        _witnesses = new WitnessSearch(_parts);
+        Recovery = new TableRecovery(parts.Index, Runners, context.Time, context.Closing);
+        Administration = new RaftAdministration(context.Site, Runners, Mover, _remover);
+    }
+
+    public ReplicaGroups Runners { get; }
+
+    public Mover Mover { get; }
+
+    public TableRecovery Recovery { get; }
+
+    /// <inheritdoc/>
+    public IGroupAdministration Administration { get; }
+
+    /// <inheritdoc/>
+    public IEnumerable<ISiteGroup> Groups => Runners.Select(GroupOf);
+
+    /// <inheritdoc/>
+    public IEnumerable<IAgentService> Services => [_moveRpc];
+
+    // A group without a leader is everybody's: proposing wakes it.
+    private IEnumerable<GroupRunner> LedHere => Runners.Where(runner => (runner.Group!.Status.Leader ?? _parts.Site) == _parts.Site);
+
+    /// <inheritdoc/>
+    public ISiteGroup? Find(GroupId id) => Runners.Find(id) is { } runner ? GroupOf(runner) : null;
+
+    /// <inheritdoc/>
+    public async Task<ISiteGroup> OpenAsync(ImmutableArray<string> sites, CancellationToken cancellation) =>
+        GroupOf(await Runners.FoundAsync(sites, cancellation));
+
+    /// <inheritdoc/>
+    public async Task StartAsync()
+    {
+        await Runners.OpenAsync(_openHost, _parts);
+        Recovery.Begin();
+    }
+
+    /// <inheritdoc/>
+    public async Task TickAsync()
+    {
+        Mover.Tick();
+        _witnesses.Tick();
+        _remover.Tick();
+        await ReplaceSilentDecidersAsync();
+        foreach (var runner in LedHere) await _remover.TryRecordAsync(runner);
+
+        // Once the table is durable, hardly any of the log is needed.
+        var host = Runners.Host.Result;
+        var isCheckpointDue = ++_ticks % Bounds.CheckpointTicks == 0;
+        var isRoomShort = !isCheckpointDue && host.IsRoomShort;
+        if (isCheckpointDue) _parts.Index.Store.AddCommonPaths();
+        if (isCheckpointDue || isRoomShort) await Runners.CheckpointAsync();
+        if (isRoomShort) await host.ReclaimAsync();
+
+        var diskProblem = host.DiskProblem;
+        if (diskProblem.Length > 0 && !_isDiskReported) _parts.Events.Publish(new HousekeepingFailed(diskProblem));
+        _isDiskReported = diskProblem.Length > 0;
+    }
+
+    /// <inheritdoc/>
+    public Task CheckpointAsync() => Runners.CheckpointAsync();
+
+    /// <inheritdoc/>
+    public Task<string?> WaitForRecoveryAsync(string service, ReadOnlyMemory<byte> path, bool isRead) =>
+        Recovery.WaitAsync(service, path, isRead);
+
+    /// <inheritdoc/>
+    public ValueTask DisposeAsync() => Runners.DisposeAsync();
+
+    private RaftGroup GroupOf(GroupRunner runner) =>
+        _groups.TryGetValue(runner, out var group) ? group : _groups.GetOrAdd(runner, new RaftGroup(runner, _moveRpc, GroupOf));
+
+    private async Task ReplaceSilentDecidersAsync()
+    {
+        var silent = _parts.Shared.Silent.For(TimeSpan.FromMilliseconds(Bounds.DeciderSilentMaxMs));
+        if (silent.Length == 0) return;
+        foreach (var runner in LedHere)
+        {
+            var sites = runner.Founding.Sites;
+            var preferred = sites.Contains(_parts.Site) ? _parts.Site : sites.FirstOrDefault(site => !silent.Contains(site));
+            if (preferred is null) continue;
+            foreach (var site in silent.Where(sites.Contains)) await runner.Proposer.ReplaceDeciderAsync(site, preferred, silent);
+        }
+    }
+}

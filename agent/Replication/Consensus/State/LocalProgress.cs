@@ -1,0 +1,53 @@
+using System.Collections.Immutable;
+using Cheops.Agent.Replication.Model;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Consensus.State;
+
+/// <summary>Tracks which accepted operations this site has yet to execute, and which have ended here lately.</summary>
+/// <remarks>
+/// An operation that the service refuses may build on an earlier one of another replicant. The refusal counts only when that one is done.
+/// </remarks>
+internal sealed class LocalProgress(string self, OperationQueues queues)
+{
+    private readonly Dictionary<string, SortedSet<(long Index, int Part)>> _pendingByService = new(StringComparer.Ordinal);
+    private readonly Queue<OperationState> _recentlyDone = [];
+
+    /// <summary>The number of accepted operations that have ended at this site, with any result.</summary>
+    public long DoneCount { get; private set; }
+
+    /// <summary>Whether this site is done with the included services' accepted operations that precede an index.</summary>
+    public bool IsCaughtUp(long before, Func<string, bool> includesService) =>
+        !_pendingByService.Any(pending => pending.Value.Count > 0 && pending.Value.Min.Index < before && includesService(pending.Key));
+
+    /// <summary>The included services' accepted operations that precede an index and are pending at this site.</summary>
+    public IEnumerable<OperationState> PendingBefore(long before, Func<string, bool> includesService) => _pendingByService
+        .Where(pending => includesService(pending.Key))
+        .SelectMany(pending => pending.Value.TakeWhile(place => place.Index < before))
+        .Select(queues.OpenAt)
+        .OfType<OperationState>();
+
+    public IEnumerable<OperationState> DoneSince(long count) =>
+        _recentlyDone.TakeLast((int)Math.Min(DoneCount - count, _recentlyDone.Count));
+
+    public bool IsPending(OperationState operation) =>
+        _pendingByService.GetValueOrDefault(operation.Key.Service)?.Contains(operation.Place) == true;
+
+    /// <summary>Must follow every change of an operation's decision, or of its step at this site.</summary>
+    public void Track(OperationState operation)
+    {
+        var service = operation.Key.Service;
+        if (!_pendingByService.TryGetValue(service, out var pending)) _pendingByService[service] = pending = [];
+        if (operation.Decision == Decision.Accepted && operation.StepAt(self) == SiteStep.Pending)
+        {
+            pending.Add(operation.Place);
+            return;
+        }
+
+        if (!pending.Remove(operation.Place)) return;
+        DoneCount++;
+        _recentlyDone.Enqueue(operation);
+        if (_recentlyDone.Count > Bounds.DoneLatelyKept) _recentlyDone.Dequeue();
+    }
+}

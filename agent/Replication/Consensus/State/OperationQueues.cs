@@ -1,0 +1,141 @@
+using System.Collections.Immutable;
+using System.Diagnostics.CodeAnalysis;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Consensus.State;
+
+/// <summary>Holds a group's open operations, in log order and in a queue for each replicant, and the last finished ones.</summary>
+/// <remarks>
+/// An operation is in its replicant's queue until it is finished at all sites. If it has failed at a site, it has diverged: it leaves
+/// the queue, so that later operations pass, but stays open for a person.
+/// </remarks>
+internal sealed class OperationQueues
+{
+    private readonly Dictionary<OperationId, OperationState> _byId = [];
+    private readonly Dictionary<ReplicantKey, List<OperationState>> _queues = [];
+    private readonly SortedDictionary<(long Index, int Part), OperationState> _open = [];
+    private readonly Dictionary<ReplicantKey, List<OperationState>> _diverged = [];
+    private readonly Queue<OperationState> _finished = [];
+
+    public IEnumerable<OperationState> Open => _open.Values;
+
+    public int OpenCount => _open.Count;
+
+    /// <summary>The index of the oldest open operation; null for none.</summary>
+    public long? OldestOpen => _open.Count == 0 ? null : _open.First().Key.Index;
+
+    public IEnumerable<OperationState> RecentlyFinished => _finished;
+
+    /// <summary>The first operation of each queue.</summary>
+    public IEnumerable<OperationState> Heads => _queues.Values.Select(static queue => queue[0]);
+
+    public bool Contains(OperationId id) => _byId.ContainsKey(id);
+
+    public bool TryFind(OperationId id, [NotNullWhen(true)] out OperationState? operation) => _byId.TryGetValue(id, out operation);
+
+    public OperationState? OpenAt((long Index, int Part) place) => _open.GetValueOrDefault(place);
+
+    public IReadOnlyList<OperationState> Of(ReplicantKey key) =>
+        _queues.TryGetValue(key, out var queue) ? queue : Array.Empty<OperationState>();
+
+    /// <summary>The queue that an operation belongs to, whether or not it is in it.</summary>
+    public IReadOnlyList<OperationState> Of(OperationState operation) => Of(QueueKey(operation));
+
+    /// <summary>Opens and queues an operation that the entry at <paramref name="index"/> brings.</summary>
+    public void Add(OperationState operation, long index)
+    {
+        _byId[operation.Id] = _open[operation.Place] = operation;
+        var queue = QueueFor(operation);
+
+        // The deletion that the end of a move brings has its place where the move began, since the replicant may be back by then.
+        var at = operation.Index < index ? IndexOfFirstAfter(queue, operation.Index) : -1;
+        if (at < 0) queue.Add(operation);
+        else queue.Insert(at, operation);
+    }
+
+    /// <summary>Remembers an operation that was never open.</summary>
+    public void AddFinished(OperationState operation)
+    {
+        _byId[operation.Id] = operation;
+        Remember(operation);
+    }
+
+    /// <summary>Keeps a finished operation open because it has failed at a site.</summary>
+    public void AddDiverged(OperationState operation)
+    {
+        if (!_diverged.TryGetValue(operation.Key, out var diverged)) _diverged[operation.Key] = diverged = [];
+        if (!diverged.Contains(operation)) diverged.Add(operation);
+    }
+
+    /// <summary>Opens a diverged operation from a snapshot.</summary>
+    public void ImportDiverged(OperationState operation)
+    {
+        _byId[operation.Id] = _open[operation.Place] = operation;
+        AddDiverged(operation);
+    }
+
+    public OperationState[] DivergedBefore(ReplicantKey key, long index) =>
+        _diverged.TryGetValue(key, out var diverged) ? [.. diverged.Where(operation => operation.Index < index)] : [];
+
+    public void RemoveDiverged(ReplicantKey key, OperationState operation)
+    {
+        var diverged = _diverged[key];
+        diverged.Remove(operation);
+        if (diverged.Count == 0) _diverged.Remove(key);
+    }
+
+    /// <summary>Gives a create the meta-id that its outcome brings, and moves it to that replicant's queue.</summary>
+    public void AssignMetaId(OperationState create, string metaId)
+    {
+        var waiting = _queues.Remove(QueueKey(create), out var alone) ? alone : [create];
+        create.Key = create.Key with { MetaId = metaId };
+        if (_queues.TryGetValue(create.Key, out var queue)) queue.AddRange(waiting);
+        else _queues[create.Key] = waiting;
+    }
+
+    /// <summary>Appends an operation to its queue, unless it is in it.</summary>
+    public void Requeue(OperationState operation)
+    {
+        var queue = QueueFor(operation);
+        if (!queue.Contains(operation)) queue.Add(operation);
+    }
+
+    /// <summary>Takes an operation out of its queue.</summary>
+    /// <returns>The first operation that is left in the queue; null for none.</returns>
+    public OperationState? Dequeue(OperationState operation)
+    {
+        var key = QueueKey(operation);
+        if (!_queues.TryGetValue(key, out var queue)) return null;
+        queue.Remove(operation);
+        if (queue.Count > 0) return queue[0];
+        _queues.Remove(key);
+        return null;
+    }
+
+    /// <summary>Moves an operation from the open ones to the finished ones.</summary>
+    public void Close(OperationState operation)
+    {
+        _open.Remove(operation.Place);
+        Remember(operation);
+    }
+
+    private void Remember(OperationState finished)
+    {
+        _finished.Enqueue(finished);
+        if (_finished.Count > Bounds.OperationsFinishedKept) _byId.Remove(_finished.Dequeue().Id);
+    }
+
+    private List<OperationState> QueueFor(OperationState operation)
+    {
+        var key = QueueKey(operation);
+        if (!_queues.TryGetValue(key, out var queue)) _queues[key] = queue = [];
+        return queue;
+    }
+
+    private static int IndexOfFirstAfter(List<OperationState> queue, long index) => queue.FindIndex(queued => queued.Index > index);
+
+    // A create whose id the service chooses has a queue of its own, since no request can name its replicant yet.
+    private static ReplicantKey QueueKey(OperationState operation) =>
+        operation.Key.MetaId.Length > 0 ? operation.Key : operation.Key with { MetaId = $"\0{operation.Id}" };
+}

@@ -1,0 +1,162 @@
+using System.Collections.Immutable;
+using Cheops.Agent.Replication.Model;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Consensus.State;
+
+/// <summary>
+/// An operation that is open in a group. Each change replaces its immutable <see cref="View"/>, so code outside the group's lock can keep
+/// a view without copying it. The request itself stays in the log.
+/// </summary>
+public sealed class OperationState
+{
+    internal OperationState(Operation operation, long index, string decider, ImmutableArray<string> sites) =>
+        View = new OperationView(operation, index, decider, sites);
+
+    /// <summary>The operation's progress now.</summary>
+    public OperationView View { get; private set; }
+
+    /// <inheritdoc cref="OperationView.Id"/>
+    public OperationId Id => View.Id;
+
+    /// <summary>The index of the operation's entry in the group's log.</summary>
+    public long Index => View.Position;
+
+    /// <inheritdoc cref="OperationView.Kind"/>
+    public OperationKind Kind => View.Kind;
+
+    /// <inheritdoc cref="OperationView.Sites"/>
+    public ImmutableArray<string> Sites => View.Sites;
+
+    /// <inheritdoc cref="OperationView.Steps"/>
+    public ImmutableArray<SiteStep> Steps => View.Steps;
+
+    /// <inheritdoc cref="OperationView.IsRefused"/>
+    public bool IsRefused => View.IsRefused;
+
+    /// <inheritdoc cref="OperationView.IsFinished"/>
+    public bool IsFinished => View.IsFinished;
+
+    /// <inheritdoc cref="OperationView.IsDiverged"/>
+    public bool IsDiverged => View.IsDiverged;
+
+    /// <inheritdoc cref="OperationView.Key"/>
+    public ReplicantKey Key
+    {
+        get => View.Key;
+        internal set => View = View with { Key = value };
+    }
+
+    /// <inheritdoc cref="OperationView.Makes"/>
+    public OperationId Makes
+    {
+        get => View.Makes;
+        internal set => View = View with { Makes = value };
+    }
+
+    /// <inheritdoc cref="OperationView.Decider"/>
+    public string Decider
+    {
+        get => View.Decider;
+        internal set => View = View with { Decider = value, IsTakenOver = IsTakenOver(value, Claim) };
+    }
+
+    /// <summary>The index of the entry that made <see cref="Decider"/> the deciding site; 0 for the proposal itself.</summary>
+    public long Claim
+    {
+        get;
+        internal set => (field, View) = (value, View with { IsTakenOver = IsTakenOver(Decider, value) });
+    }
+
+    /// <inheritdoc cref="OperationView.Decision"/>
+    public Decision? Decision
+    {
+        get => View.Decision;
+        internal set
+        {
+            if (Invariants.AreChecked && Decision is not null)
+                throw new InvariantException($"operation {Id} is decided a second time: {Decision}, then {value}");
+            View = View with { Decision = value };
+        }
+    }
+
+    /// <summary>The operation's number among those that one entry brings; 0 for the first.</summary>
+    internal int Part { get; set; }
+
+    /// <summary>The operation's place in the group's order.</summary>
+    internal (long Index, int Part) Place => (Index, Part);
+
+    /// <inheritdoc cref="OperationView.StepAt"/>
+    public SiteStep StepAt(string site) => View.StepAt(site);
+
+    /// <inheritdoc cref="OperationView.IsOpenAt"/>
+    public bool IsOpenAt(string site) => View.IsOpenAt(site);
+
+    /// <inheritdoc cref="OperationView.ResultAt"/>
+    public ServiceResult? ResultAt(string site) => View.ResultAt(site);
+
+    internal void Set(string site, SiteStep step, ServiceResult? result)
+    {
+        if (Invariants.AreChecked && Sites.Contains(site)
+            && StepAt(site) is SiteStep.Applied or SiteStep.Skipped or SiteStep.Removed && step != StepAt(site))
+        {
+            throw new InvariantException(
+                $"operation {Id} is {OperationView.NameOf(StepAt(site))} at {site}, and goes back to {OperationView.NameOf(step)}");
+        }
+
+        View = View.With(site, step, result);
+    }
+
+    internal void SetAll(SiteStep step) => SetEach(_ => step);
+
+    // A replaced deciding site may have executed the operation, so a refusal stays open until that site has reported.
+    internal void SetRefused() => SetEach(static step => step == SiteStep.Replaced ? SiteStep.Pending : SiteStep.Skipped);
+
+    internal void SetAccepted()
+    {
+        if (Steps.Contains(SiteStep.Replaced)) SetEach(static step => step == SiteStep.Replaced ? SiteStep.Pending : step);
+    }
+
+    private void SetEach(Func<SiteStep, SiteStep> next) => View = View with { Steps = ImmutableArray.CreateRange(Steps, next) };
+
+    private bool IsTakenOver(string decider, long claim) => claim > 0 && decider != (Sites.Contains(View.Origin) ? View.Origin : Sites[0]);
+
+    /// <summary>The state as a snapshot stores it.</summary>
+    internal ReadOnlyMemory<byte> Export()
+    {
+        var writer = new EntryWriter().Number(Index).Small(Part).Id(Makes).Text(Decider).Number(Claim);
+        writer.Byte((byte)(Decision ?? 0)).Text(Key.MetaId).Small(Sites.Length);
+        for (var i = 0; i < Sites.Length; i++)
+        {
+            var result = View.Results[i];
+            writer.Text(Sites[i]).Byte((byte)Steps[i]).Byte(result is null ? (byte)0 : (byte)1);
+            writer.Small(result?.Status ?? 0).Text(result?.LocalId ?? "").Text(result?.Excerpt ?? "");
+        }
+
+        return writer.Written;
+    }
+
+    /// <summary>Reads what <see cref="Export"/> wrote; null when it is malformed.</summary>
+    internal static OperationState? Import(ref EntryReader reader, Operation operation, ImmutableArray<string> sites)
+    {
+        var (index, part, makes) = (reader.Number(), reader.Small(), reader.Id());
+        var state = new OperationState(operation, index, reader.Text(Bounds.SiteNameLengthMax), sites) { Part = part, Makes = makes };
+        state.Claim = reader.Number();
+        var decision = (Decision)reader.Byte();
+        if (decision != 0 && !Enum.IsDefined(decision)) return null;
+        if (decision != 0) state.Decision = decision;
+        state.Key = operation.Replicant with { MetaId = reader.Text(Bounds.LocalIdSizeMax) };
+
+        var count = reader.Count(Bounds.GroupSitesMax);
+        for (var i = 0; i < count; i++)
+        {
+            var (site, step, hasResult) = (reader.Text(Bounds.SiteNameLengthMax), (SiteStep)reader.Byte(), reader.Byte() != 0);
+            var result = new ServiceResult(reader.Small(), reader.Text(Bounds.LocalIdSizeMax), reader.Text(Bounds.ResponseExcerptSizeMax));
+            if (!Enum.IsDefined(step)) return null;
+            state.Set(site, step, hasResult ? result : null);
+        }
+
+        return reader.Failed ? null : state;
+    }
+}

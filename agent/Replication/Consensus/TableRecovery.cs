@@ -1,0 +1,60 @@
+using Cheops.Agent.Replication.Consensus.Groups;
+using Cheops.Agent.Replication.Index;
+using Cheops.Proto;
+
+namespace Cheops.Agent.Replication.Consensus;
+
+/// <summary>After a start, holds up those requests that may name a replicant which the table does not have yet.</summary>
+/// <remarks>
+/// The table may be as old as its last checkpoint. First the entries that are known as committed are replayed, and meanwhile every item of
+/// a kind that may be shared is held up. Then only the replicants in the rest of the logs are, until a quorum has reported how far those
+/// are committed. A request waits for <see cref="Bounds.RecoveryTimeMaxMs"/>, and then gets 503 with <c>Retry-After</c>.
+/// </remarks>
+internal sealed class TableRecovery(ResourceIndex index, ReplicaGroups groups, TimeProvider time, CancellationToken closing)
+{
+    private static readonly TimeSpan Bound = TimeSpan.FromMilliseconds(Bounds.RecoveryTimeMaxMs);
+
+    private Task _replayed = Task.CompletedTask;
+
+    /// <summary>Awaits the replay of the groups that existed before the start.</summary>
+    public void Begin()
+    {
+        var replays = groups.All.Select(runner => runner.Replayed).Where(replay => !replay.IsCompleted).ToArray();
+        if (replays.Length == 0) return;
+        index.Expected.IsReplaying = true;
+        _replayed = ReplayAsync(replays);
+    }
+
+    private async Task ReplayAsync(Task[] replays)
+    {
+        foreach (var replay in replays) await replay;
+        index.Expected.IsReplaying = false;
+    }
+
+    /// <summary>Waits until it is known whether a path names a replicant.</summary>
+    /// <remarks>A read goes on without a quorum, so that a site that is cut off serves what it has.</remarks>
+    /// <returns>Null when the request may go on; else the reason, for a person.</returns>
+    public async Task<string?> WaitAsync(string service, ReadOnlyMemory<byte> path, bool isRead)
+    {
+        try
+        {
+            await _replayed.OrCancelled(Bound, time, closing);
+            if (index.ExpectedAt(service, path.Span) is not { } expected || groups.Find(expected.Group) is not { } runner) return null;
+            var reason = await runner.WhyNotRecoveredAsync(Bound);
+
+            // If the service knows the replica by another id than the path has, it would respond that the resource does not exist.
+            var goesOn = isRead && (!expected.HasAnotherId || index.Find(service, path.Span) is not null);
+            return goesOn || reason is null
+                ? null
+                : $"what was created just before this agent started is not known as agreed on yet: {reason}";
+        }
+        catch (TimeoutException)
+        {
+            return "what was agreed on before this agent started is still being taken in";
+        }
+        catch (OperationCanceledException)
+        {
+            return "the agent ends";
+        }
+    }
+}

@@ -1,0 +1,58 @@
+using System.Collections.Immutable;
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Replication.Consensus.Groups;
+using Cheops.Agent.Support;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Consensus;
+
+/// <summary>
+/// Gives a pair of sites a witness when a third site is up: a pair that was founded without one, or whose witness was removed or has long
+/// been silent. It handles a few groups at a time, since each may have to be woken.
+/// </summary>
+internal sealed class WitnessSearch
+{
+    private readonly GroupRunnerParts _parts;
+    private readonly WorkQueue<GroupId> _queue;
+
+    // Removed witnesses that have been away since. They may come back as new ones.
+    private readonly HashSet<(GroupId Group, string Site)> _departed = [];
+    private int _ticks;
+
+    public WitnessSearch(GroupRunnerParts parts) => (_parts, _queue) = (parts, parts.Shared.Context.NewQueue<GroupId>(AddWitnessAsync));
+
+    public void Tick()
+    {
+        if (++_ticks % Bounds.WitnessTicks != 0) return;
+        _queue.Sync(_parts.Groups.Where(LacksWitness).Select(runner => runner.Founding.Id));
+        _queue.Tick(Bounds.WitnessesAtOnceMax);
+    }
+
+    private bool LacksWitness(GroupRunner runner) =>
+        runner.Founding.Sites is { Length: 2 } sites && sites.Contains(_parts.Site)
+        && (runner.Group!.Witness is not { } witness
+            || _parts.Shared.Silent.IsSilent(witness, TimeSpan.FromMilliseconds(Bounds.WitnessSilentMaxMs)));
+
+    private async Task<WorkResult> AddWitnessAsync(GroupId id)
+    {
+        if (CandidatesFor(_parts.Groups.Find(id)!) is not { IsEmpty: false } candidates) return WorkResult.Poll;
+        if (await _parts.Groups.Host.Result.AddWitnessAsync(id, candidates, _parts.Closing) is not { } witness) return WorkResult.Poll;
+        _departed.Remove((id, witness));
+        return WorkResult.Done;
+    }
+
+    private ImmutableArray<string> CandidatesFor(GroupRunner runner)
+    {
+        var (founding, removed, shared) = (runner.Founding, runner.Group!.Status.Removed, _parts.Shared);
+        foreach (var site in removed.Where(site => shared.Silent.IsSilent(site))) _departed.Add((founding.Id, site));
+        var version = GroupReplicas.EntryVersionOf(founding, _parts);
+        return
+        [
+            .. from site in shared.Context.Mesh.Sites.WitnessesFor(founding.Sites)
+               where site.State == SiteState.Up && shared.EntryVersionOf(site.Name) >= version
+               where !removed.Contains(site.Name) || _departed.Contains((founding.Id, site.Name))
+               select site.Name,
+        ];
+    }
+}

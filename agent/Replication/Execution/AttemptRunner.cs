@@ -1,0 +1,237 @@
+using Cheops.Agent.Interception;
+using Cheops.Agent.Replication.Bodies;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Model;
+using Cheops.Proto;
+using Cheops.Proto.Http;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Execution;
+
+/// <summary>
+/// Makes one attempt: resolves what may have been executed, checks the replica's identity, sends the request, and judges the response.
+/// A deciding site accepts the first refusal. A following site retries until the operation is done, refused for good, or in doubt.
+/// </summary>
+/// <remarks>
+/// The two sets of rules look alike and differ where it matters. They stand in one file because the meaning of a response depends on
+/// everything that was sent before it: the rules by which no request is executed twice must be read together. A request that may have
+/// been executed is sent again only if it is idempotent, or if a read or the journal has shown that it was not executed.
+/// </remarks>
+internal sealed class AttemptRunner(
+    ReplicationContext context,
+    InstanceClient client,
+    RequestBuilder requests,
+    OperationSender sender,
+    OutcomeResolver resolver,
+    CreateLookup creates,
+    OutcomeBuilder outcomes,
+    ReplicaIdentityCheck identity,
+    NameConflictResolver conflicts,
+    ReadinessWait readiness,
+    JobReader replicas)
+{
+    /// <exception cref="IOException">The service cannot be asked what is in doubt, or the body cannot be had now.</exception>
+    /// <exception cref="OperationCanceledException">The operation is not due any more.</exception>
+    public async Task<AttemptResult> RunAsync(Attempt attempt)
+    {
+        var job = attempt.Job with { Namesakes = attempt.Retry.Namesakes, DropsPreferences = attempt.Retry.DropsPreferences };
+        attempt = attempt with { Job = job };
+        client.SetFallback(job.Operation.Id, new FallbackOptions(job.MayUseSiteCredential, attempt.Context.ReadSuccessorsAsync));
+        try
+        {
+            return await (job.Decides ? DecideAsync(attempt) : readiness.FollowUntilReadyAsync(attempt, FollowAsync));
+        }
+        catch (BlobLostException e)
+        {
+            // Without its body the request was never sent, unless this site has lost its data since.
+            context.Events.Publish(new BodyLost(job.View, e.Message));
+            return new(ExecutionOutcome.Without(job.IsForgotten ? OutcomeKind.InDoubt : OutcomeKind.NotExecuted, 0, e.Message));
+        }
+        finally
+        {
+            client.ClearFallback(job.Operation.Id);
+        }
+    }
+
+    // ---- the deciding site ----
+
+    private async Task<AttemptResult> DecideAsync(Attempt attempt)
+    {
+        var (job, execution, retry, cancellation) = attempt;
+        if (retry.MayBeExecuted && await resolver.ResolveAsync(job, cancellation) is { } resolved) return new(resolved);
+        var isRepetition = retry.MayBeExecuted && job.Operation.RetrySafety == RetrySafety.Idempotent;
+        var arePredecessorsDone = execution.ArePredecessorsDone;
+        var check = await identity.CheckAsync(attempt);
+        if (identity.OutcomeOf(job, check) is { } absent) return new(absent);
+
+        (job, var reply) = await SendAsync(attempt, check);
+        var isDone = reply.Response is { } response && IsSuccess(response, job, isRepetition: retry.MayBeExecuted);
+        var isBlocked = !arePredecessorsDone && !isDone && reply.Response is { Status: >= 400 and < 500 } refusal
+            && await execution.IsBlockedByPredecessorAsync(job.Operation, refusal);
+        switch (reply.Kind)
+        {
+            case ReplyKind.Unreachable when job.View.IsTakenOver:
+                return AttemptResult.RetryLater;
+            case ReplyKind.Unreachable when !isRepetition:
+                return new(ExecutionOutcome.Without(OutcomeKind.NotExecuted, 503, reply.Detail));
+            case ReplyKind.Responded when isDone:
+                return new(await DoneAsync(job, reply.Response!));
+            case ReplyKind.Responded when isBlocked:
+                retry.MayBeExecuted = isRepetition;
+                return AttemptResult.RetryAfterPredecessor;
+            case ReplyKind.Responded when reply.Response!.Status < 500 && !isRepetition:
+                return new(await identity.ExplainRefusalAsync(job, reply.Response, isFinal: true, cancellation)
+                    ?? await resolver.ResolveConflictAsync(job, reply.Response, job.MayBeExecuted, cancellation)
+                    ?? ExecutionOutcome.Refused(reply.Response));
+        }
+
+        var outcome = await resolver.ResolveReplyAsync(job, reply, cancellation);
+        if (outcome.Kind == OutcomeKind.Refused
+            && await identity.ExplainRefusalAsync(job, reply.Response!, isFinal: true, cancellation) is { } gone)
+        {
+            return new(gone);
+        }
+
+        if (!ShouldDecideAgain(job, retry, reply, outcome.Kind)) return new(outcome);
+        retry.MayBeExecuted = true;
+        return AttemptResult.RetryLater;
+    }
+
+    private bool ShouldDecideAgain(ExecutionJob job, RetryState retry, ServiceReply reply, OutcomeKind observed)
+    {
+        if (observed == OutcomeKind.Done) return false;
+        var isIdempotent = job.Operation.RetrySafety == RetrySafety.Idempotent;
+
+        // The site that this one replaces may have executed the operation. So this site goes on until it is done or refused for good.
+        var isSafeToRepeat = isIdempotent || observed != OutcomeKind.InDoubt;
+        if (job.View.IsTakenOver && reply.Response is not { Status: < 500 } && isSafeToRepeat) return true;
+
+        // An idempotent request is retried until the client's deadline. A read that does not show the change proves nothing, because the
+        // service may have normalized the body. A server error that comes a second time goes to the client.
+        var isFirstServerError = reply.Response is { Status: >= 500 } && !retry.MayBeExecuted;
+        return isIdempotent && context.Time.GetElapsedTime(retry.StartedAt) < TimeSpan.FromMilliseconds(Bounds.OperationWaitMaxMs)
+            && (observed == OutcomeKind.InDoubt || reply.Kind == ReplyKind.Lost || isFirstServerError);
+    }
+
+    // ---- a following site ----
+
+    private async Task<AttemptResult> FollowAsync(Attempt attempt)
+    {
+        var (job, execution, retry, cancellation) = attempt;
+        if (retry.MayBeExecuted && await resolver.ResolveAsync(job, cancellation) is { } resolved) return new(resolved);
+        if (CheckPrerequisites(attempt) is { } unmet) return unmet;
+
+        // A 404 from an API version that is not served here would pass for a completed deletion.
+        if (requests.ByRecordedPath(job) is { } byRecordedPath && !await replicas.IsTargetServedAsync(job.Operation, cancellation))
+            attempt = attempt with { Job = job = byRecordedPath };
+
+        var arePredecessorsDone = execution.ArePredecessorsDone;
+        var check = await identity.CheckAsync(attempt);
+        if (check.Presence == ReplicaPresence.NameInUse && await conflicts.ResolveAsync(job, cancellation) is { } adopted)
+            return new(adopted);
+        if (identity.OutcomeOf(job, check) is { } absent) return new(absent);
+
+        (job, var reply) = await SendAsync(attempt, check);
+        if (reply.Response is { } response && IsSuccess(response, job, isRepetition: true)) return new(await DoneAsync(job, response));
+
+        // A 401 is no refusal here: the site goes on trying, with the credentials that the operation may fall back to.
+        var isRefused = reply.Response is { } refusal && ServiceStatus.IsRefusal(refusal.Status);
+        var isBlocked = isRefused && !arePredecessorsDone && await execution.IsBlockedByPredecessorAsync(job.Operation, reply.Response!);
+        if (isRefused && !isBlocked && TryDropPreferences(job, retry, reply.Response!)) return AttemptResult.RetryLater;
+        if (isRefused && !isBlocked && await JudgeRefusalAsync(job, retry, reply, cancellation) is { } outcome) return new(outcome);
+
+        // Some services fail on every repetition of a change that they have made.
+        var isServerError = reply.Response is { } error && ServiceStatus.IsServerError(error.Status);
+        if (retry.MayBeExecuted && job.Operation.RetrySafety == RetrySafety.Idempotent && isServerError
+            && await resolver.ObserveAsync(job, cancellation) is { Executed: true } evidence)
+        {
+            return new(await outcomes.DoneAsync(job, evidence));
+        }
+
+        execution.ReportWaiting(reply.Describe());
+        if (isBlocked) return AttemptResult.RetryAfterPredecessor;
+        if (!isRefused) retry.ResetRefusals();
+        if (retry.ShouldReport()) context.Events.Publish(new OperationWaiting(job.View, reply.Describe()));
+        if (reply.Kind == ReplyKind.Lost || isServerError) retry.MayBeExecuted = true;
+        return AttemptResult.RetryLater;
+    }
+
+    // Null when the request can be built.
+    private AttemptResult? CheckPrerequisites(Attempt attempt)
+    {
+        // A resource whose owner does not exist would be garbage-collected at once.
+        if (requests.WhyOwnerIsAwaited(attempt.Operation) is { } awaited)
+        {
+            attempt.Context.ReportWaiting(awaited);
+            return AttemptResult.RetryLater;
+        }
+
+        if (requests.WhyNotReproducible(attempt.Job) is not { } reason) return null;
+        context.Events.Publish(new OperationFailed(attempt.Job.View, reason));
+        return new(ExecutionOutcome.Without(OutcomeKind.Refused, 409, reason));
+    }
+
+    // A preferred address that is in use here, or outside this site's range, is no reason to go without a replica.
+    private bool TryDropPreferences(ExecutionJob job, RetryState retry, BufferedResponse refusal)
+    {
+        if (refusal.Status != 422 || retry.DropsPreferences || !requests.HasPreferences(job.Operation)) return false;
+        retry.DropsPreferences = true;
+        context.Events.Publish(new PreferenceDropped(job.View, Excerpts.Of(refusal)));
+        return true;
+    }
+
+    // Null while the refusal may pass. The refusal of a repetition does not prove that the operation was refused: the first request may
+    // have been executed or may still be under way, and services accept some requests only once.
+    private async Task<ExecutionOutcome?> JudgeRefusalAsync(
+        ExecutionJob job, RetryState retry, ServiceReply reply, CancellationToken cancellation)
+    {
+        var refusal = reply.Response!;
+        var isRepetition = retry.MayBeExecuted && job.Operation.RetrySafety == RetrySafety.Idempotent;
+        var refusedFor = context.Time.GetElapsedTime(retry.NoteRefusal(context.Time.GetTimestamp()));
+        var isLasting = refusedFor > TimeSpan.FromMilliseconds(Bounds.FollowRefusedMs);
+        var mayPass = !isLasting && MayPass(refusal, job.Operation);
+        if (await identity.ExplainRefusalAsync(job, refusal, isFinal: !mayPass, cancellation) is { } absent) return absent;
+        if (mayPass && !isRepetition) return null;
+        if (refusal.Status == 409 && await identity.IsPredecessorTerminatingAsync(job, cancellation)) return null;
+        if (refusal.Status is 400 or 409 && await readiness.IsBusyAsync(job, cancellation)) return null;
+        if (refusal.Status == 409 && await conflicts.ResolveAsync(job, cancellation) is { } adopted) return adopted;
+
+        var outcome = isRepetition
+            ? await resolver.ResolveReplyAsync(job, reply, cancellation)
+            : await resolver.ResolveConflictAsync(job, refusal, retry.MayBeExecuted, cancellation) ?? ExecutionOutcome.Refused(refusal);
+        if (outcome.Kind == OutcomeKind.Done) return outcome;
+        if (mayPass || (outcome.Kind == OutcomeKind.InDoubt && !isLasting)) return null;
+        context.Events.Publish(new OperationRefused(job.View, refusal.Status, outcome.Kind == OutcomeKind.InDoubt));
+        return outcome;
+    }
+
+    // The deciding site's acceptance proves that the user is allowed and that the resource exists. A service that says otherwise may have
+    // just started, and not know its users and kinds yet. A replica that the body was fitted to may have changed since it was read.
+    private bool MayPass(BufferedResponse refusal, Operation operation) =>
+        refusal.Status is 403 or 404
+        || (refusal.Status is 409 or 412 && requests.NeedsReplica(operation))
+        || context.ProfileOf(operation.Replicant).Trial?.MayPass(refusal.Body.Span) == true;
+
+    // ---- both ----
+
+    private async Task<(ExecutionJob Job, ServiceReply Reply)> SendAsync(Attempt attempt, IdentityCheckResult check)
+    {
+        var (job, execution, retry, cancellation) = attempt;
+
+        // Listed once, before the first request: a resource that existed then cannot be what the create has made.
+        if (retry.Namesakes is null && !retry.MayBeExecuted) retry.Namesakes = await creates.ListNamesakesAsync(job, cancellation);
+        job = job with { Precondition = check.Precondition, Namesakes = retry.Namesakes };
+        return check.Presence == ReplicaPresence.Unknown
+            ? (job, new ServiceReply(ReplyKind.Unreachable, null, check.Reason))
+            : (job, await sender.SendAsync(job, execution, cancellation));
+    }
+
+    // A terminating resource may vanish with the very change that is repeated, such as the removal of its last finalizer.
+    private static bool IsSuccess(BufferedResponse response, ExecutionJob job, bool isRepetition) =>
+        response.Status is >= 200 and < 400
+        || (isRepetition && response.Status is 404 or 410
+            && job is { Operation.Kind: OperationKind.Delete } or { Operation.Kind: OperationKind.Update, Replicant.IsTerminating: true });
+
+    private ValueTask<ExecutionOutcome> DoneAsync(ExecutionJob job, BufferedResponse response) =>
+        outcomes.DoneAsync(job, response.Status < 400 ? response : null);
+}

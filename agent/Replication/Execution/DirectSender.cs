@@ -1,0 +1,25 @@
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Model;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Execution;
+
+/// <summary>Sends an operation's request to this site's service outside any group: once, as its user, and without a record.</summary>
+internal sealed class DirectSender(ReplicationContext context, InstanceClient client, RequestBuilder requests)
+{
+    /// <summary>Sends the request as the client sent it.</summary>
+    public Task<ServiceReply> SendAsync(Operation operation, ReplicantRecord? replicant) =>
+        SendAsync(ExecutionJob.Direct(operation, context.Site, replicant), static request => request, context.Closing);
+
+    /// <summary>Sends a job's request after a last edit.</summary>
+    public Task<ServiceReply> SendAsync(ExecutionJob job, Func<InstanceRequest, InstanceRequest> edit, CancellationToken cancellation)
+    {
+        return client.SendAsync(job.Operation, mayFallBack: false, BuildAsync, cancellation);
+
+        async Task<(InstanceRequest, IAsyncDisposable?)> BuildAsync(Caller caller)
+        {
+            var (request, body) = await requests.BuildAsync(job, caller, default, cancellation);
+            return (edit(request), body);
+        }
+    }
+}

@@ -1,0 +1,44 @@
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Model;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Execution;
+
+/// <summary>The data of one attempt to execute an operation at this site.</summary>
+/// <param name="Group">The operation's group. With the view's position, it says how long the journal keeps its notes.</param>
+/// <param name="Operation">The request, with meta-ids.</param>
+/// <param name="View">The operation's progress when the attempt began.</param>
+/// <param name="Replicant">The index's record; null while the replicant is not created.</param>
+/// <param name="Decides">Whether this site decides. The deciding site's service gets the request as the client sent it.</param>
+/// <param name="MayBeExecuted">Whether an earlier run may have executed the operation here.</param>
+internal sealed record ExecutionJob(
+    GroupId Group, Operation Operation, OperationView View, ReplicantRecord? Replicant, bool Decides, bool MayBeExecuted)
+{
+    /// <summary>A job for a request that belongs to no group: a dry run, or a write that stays at this site.</summary>
+    public static ExecutionJob Direct(Operation operation, string site, ReplicantRecord? replicant, bool asSent = true) =>
+        new(default, operation, new OperationView(operation, 0, site, [site]), replicant, asSent, MayBeExecuted: false);
+
+    /// <summary>Whether this site has lost its journal since the operation was ordered, so that a missing note proves nothing.</summary>
+    public bool IsForgotten { get; init; }
+
+    /// <summary>Whether a person has said that the resource under the replica's name is the replica.</summary>
+    public bool IsConfirmed { get; init; }
+
+    /// <summary>Whether a person has allowed the site's own credential, should the user's be refused.</summary>
+    public bool MayUseSiteCredential { get; init; }
+
+    /// <summary>The sites that may have the operation's large body.</summary>
+    public IReadOnlyList<string> BodyHolders { get; init; } = [];
+
+    /// <summary>The replica's identity, sent as a precondition so that the service refuses another resource; empty for none.</summary>
+    public string Precondition { get; init; } = "";
+
+    /// <inheritdoc cref="RetryState.Namesakes"/>
+    public IReadOnlyCollection<string>? Namesakes { get; init; }
+
+    /// <inheritdoc cref="RetryState.DropsPreferences"/>
+    public bool DropsPreferences { get; init; }
+
+    /// <summary>The path of the replica at a site, or of whatever has the replicant's name there.</summary>
+    public string ItemPathAt(string site) => View.Key.ItemPath(Replicant?.LocalIds.GetValueOrDefault(site) ?? View.Key.MetaId);
+}

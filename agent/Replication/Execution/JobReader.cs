@@ -1,0 +1,41 @@
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Model;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Execution;
+
+/// <summary>Makes the executor's reads, with the same credential as the write: the resource may be hidden from another user.</summary>
+internal sealed class JobReader(ReplicationContext context, ReplicaReader reader, ReplicaIds ids)
+{
+    /// <summary>A deletion's body says nothing of the resource, so only other bodies choose the encoding.</summary>
+    public static ReadOptions OptionsFor(Operation operation) =>
+        ReadOptions.WithFallback | (operation.Method == "DELETE" ? ReadOptions.None : ReadOptions.InBodyEncoding);
+
+    public Task<ServiceReply> ReadAsync(
+        Operation operation, string target, CancellationToken cancellation, Func<ReadOnlyMemory<byte>, ValueTask>? receive = null) =>
+        reader.GetAsync(operation, target, OptionsFor(operation), cancellation, receive);
+
+    /// <summary>Reads the path that the operation writes to.</summary>
+    public Task<ServiceReply> ReadTargetAsync(Operation operation, CancellationToken cancellation) =>
+        ReadAsync(operation, ids.LocalPath(operation), cancellation);
+
+    /// <summary>Reads the job's replica, or whatever has its name.</summary>
+    public Task<ServiceReply> ReadItemAsync(ExecutionJob job, CancellationToken cancellation) =>
+        ReadAsync(job.Operation, job.ItemPathAt(context.Site), cancellation);
+
+    /// <summary>Whether the service serves the operation's kind of resource. A starting service may not know all kinds yet.</summary>
+    public async Task<bool> IsKindServedAsync(Operation operation, CancellationToken cancellation)
+    {
+        var collection = operation.Replicant.ItemPath("x")[..^2];
+        return context.RulesOf(operation).Discovery?.KindProbe(collection, context.ResourceOf(operation)?.Guard) is not { } probe
+            || (await ReadAsync(operation, probe, cancellation)).Response is { Status: 200 or 403 };
+    }
+
+    /// <summary>Whether the service serves the collection in the operation's own path. Sites may serve different API versions.</summary>
+    public async Task<bool> IsTargetServedAsync(Operation operation, CancellationToken cancellation)
+    {
+        var path = ids.LocalPath(operation).TrimEnd('/');
+        return (await ReadAsync(operation, $"{path[..path.LastIndexOf('/')]}?limit=1", cancellation)).Response is not { Status: 404 };
+    }
+}

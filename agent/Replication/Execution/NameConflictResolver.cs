@@ -1,0 +1,69 @@
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Json;
+using Cheops.Agent.Translation.Resources;
+using Cheops.Proto.Http;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Execution;
+
+/// <summary>Applies a create's <see cref="NameConflictPolicy"/> at a following site where its name is in use.</summary>
+internal sealed class NameConflictResolver(
+    ReplicationContext context, OperationSender sender, RequestBuilder requests, JobReader replicas, OutcomeBuilder outcomes)
+{
+    /// <returns>The outcome; null when the existing resource stays the site's own.</returns>
+    /// <exception cref="IOException">The service did not respond to the replacement.</exception>
+    public async Task<ExecutionOutcome?> ResolveAsync(ExecutionJob job, CancellationToken cancellation)
+    {
+        var (operation, policy) = (job.Operation, OperationHeaders.NameConflictPolicyOf(job.Operation));
+        if (operation.Kind != OperationKind.Create || policy == NameConflictPolicy.Fail || !operation.BodyHash.IsEmpty) return null;
+        if ((await replicas.ReadItemAsync(job, cancellation)).Response is not { } existing) return null;
+        if (existing.Status is 404 or 410) return await CreateWithNewIdAsync(job, cancellation);
+        if (existing.Status != 200 || context.IsTerminating(operation, existing)) return null;
+
+        // A copy is another site's whole resource. A client's create says only the fields that it cares about.
+        var isCopy = job.View.Makes != job.View.Id;
+        var differences = ResourceDiff.Differences(context.ResourceOf(operation), existing.Body, requests.Desired(operation), isCopy);
+        if (differences is { IsEmpty: true }) return await outcomes.DoneAsync(job, existing, job.View.Key.MetaId);
+        if (policy != NameConflictPolicy.Replace) return null;
+
+        var reply = await sender.ReplaceAsync(job, existing.Body, cancellation);
+        return reply.Response switch
+        {
+            { Status: < 300 } response => await outcomes.DoneAsync(job, response, job.View.Key.MetaId),
+            { } response => ExecutionOutcome.Refused(response),
+            null => throw new IOException(reply.Describe()),
+        };
+    }
+
+    // Some services never reuse the id of a deleted resource. The replica then gets an id of its own.
+    private async Task<ExecutionOutcome?> CreateWithNewIdAsync(ExecutionJob job, CancellationToken cancellation)
+    {
+        if (WithoutId(job.Operation) is not { } create) return null;
+        var withoutId = job with { Operation = create };
+        var reply = await sender.ResendAsync(withoutId, cancellation);
+        return reply.Response is { Status: < 300 } response ? await outcomes.DoneAsync(job, response) : null;
+    }
+
+    // Null where ids are names that people choose, or the body has no id.
+    private Operation? WithoutId(Operation create)
+    {
+        if (create.Method != "POST") return null;
+        if (context.ResourceOf(create) is not { IdChosenBy: IdChooser.Client, Id: { Segments: [.., "id" or "uuid"] } id }) return null;
+        try
+        {
+            var body = JsonTree.Parse(create.Body.Span);
+            var holder = body as JsonObject;
+            foreach (var segment in id.Segments[..^1]) holder = holder?[segment] as JsonObject;
+            return holder?.Remove(id.Segments[^1]) == true ? create.WithBody(Encoding.UTF8.GetBytes(body!.ToJsonString())) : null;
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,125 @@
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Model;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Execution;
+
+/// <summary>
+/// Executes an operation against this site's service, attempt after attempt, until there is an outcome. It knows nothing of how
+/// operations are ordered: a protocol calls it with an <see cref="IExecutionContext"/>, and records what it returns.
+/// </summary>
+internal sealed class OperationExecutor
+{
+    private readonly ReplicationContext _context;
+    private readonly ServiceLimiters _limiters;
+    private readonly IReplicaVariant _variants;
+    private readonly OutcomeResolver _resolver;
+
+    public OperationExecutor(
+        ReplicationContext context, LocalInstance instance, RequestBuilder requests, Journal journal, IReplicaVariant variants)
+    {
+        (_context, _limiters, _variants) = (context, instance.Limiters, variants);
+        var replicas = new JobReader(context, instance.Reader, instance.Ids);
+        var outcomes = new OutcomeBuilder(context, instance.Ids, replicas);
+        var creates = new CreateLookup(context, instance, requests, replicas, variants);
+        _resolver = new OutcomeResolver(context, instance.Ids, requests, replicas, creates, outcomes, journal);
+        var sender = new OperationSender(instance, requests, replicas, journal);
+        Attempts = new AttemptRunner(
+            context,
+            instance.Client,
+            requests,
+            sender,
+            _resolver,
+            creates,
+            outcomes,
+            new ReplicaIdentityCheck(context, requests, replicas, creates),
+            new NameConflictResolver(context, sender, requests, replicas, outcomes),
+            new ReadinessWait(context, replicas, journal),
+            replicas);
+    }
+
+    /// <summary>Makes the single attempts.</summary>
+    public AttemptRunner Attempts { get; }
+
+    /// <summary>Runs an operation to its outcome.</summary>
+    /// <exception cref="IOException">The body or the service cannot be had now. The protocol calls again later.</exception>
+    /// <exception cref="OperationCanceledException">The operation is not due any more, or the agent shuts down.</exception>
+    public async Task<ExecutionOutcome> RunAsync(IExecutionContext execution)
+    {
+        var limiter = _limiters.Of(execution.Operation.Key.Service);
+        var retry = new RetryState(_context.Time.GetTimestamp(), execution.MayBeExecuted);
+        while (true)
+        {
+            // No client waits here for an operation that this site decides in the place of another.
+            var isAwaited = execution.Decides && !execution.Operation.IsTakenOver;
+            AttemptResult result;
+
+            // A permit is held only while a request is under way, never during a pause.
+            using (var permit = isAwaited ? await limiter.AcquireDecidingAsync() : await limiter.AcquireFollowingAsync())
+            {
+                if (!execution.IsDue) return retry.Accepted ?? throw new OperationCanceledException();
+                if (permit is null && retry.MayBeExecuted) continue;
+                result = permit is null
+                    ? new AttemptResult(NoPermit(execution.Operation))
+                    : await Attempts.RunAsync(new Attempt(await NextJobAsync(execution), execution, retry, _context.Closing));
+            }
+
+            if ((result.Outcome ?? SkipIfDeleted(execution, retry)) is { } outcome) return outcome;
+            execution.OnRetry();
+
+            // While the service is unreachable, the limiter paces the operations that follow.
+            if (result.AfterPredecessor) await execution.WaitForPredecessorAsync();
+            else if (isAwaited || limiter.WhyUnreachable is null) await limiter.BackOffAsync(retry.NextPauseMs());
+        }
+    }
+
+    /// <summary>Finds out whether this site has executed an operation that another site has refused in its place.</summary>
+    /// <param name="execution">The operation.</param>
+    /// <param name="known">The outcome of this site's own run; null when it is not known.</param>
+    /// <returns>What may have been executed; null when nothing was.</returns>
+    /// <exception cref="IOException">The service cannot be asked now.</exception>
+    public async Task<ServiceResult?> FindExecutedAsync(IExecutionContext execution, ExecutionOutcome? known)
+    {
+        using var permit = await _limiters.Of(execution.Operation.Key.Service).AcquireFollowingAsync();
+        return await FindExecutedAsync(await NextJobAsync(execution), known);
+    }
+
+    /// <inheritdoc cref="FindExecutedAsync(IExecutionContext, ExecutionOutcome?)"/>
+    internal async Task<ServiceResult?> FindExecutedAsync(ExecutionJob job, ExecutionOutcome? known)
+    {
+        if (known is null or { Kind: OutcomeKind.InDoubt }) known = await _resolver.ResolveRefusedAsync(job, _context.Closing);
+        if (known is not { Kind: OutcomeKind.Done or OutcomeKind.InDoubt }) return null;
+        var reason = $"it may have been carried out here before {job.View.Decider}, "
+            + $"which decided in the place of {_context.Site}, had it refused";
+        return known.Result with { Excerpt = Excerpts.Of(reason) };
+    }
+
+    private async Task<ExecutionJob> NextJobAsync(IExecutionContext execution)
+    {
+        var job = await execution.NextAttemptAsync();
+        job = job with { Operation = _variants.ForThisSite(job.Operation, job.Replicant, isDecided: !job.Decides) };
+        if (job.Replicant is { } replicant) _context.Events.Publish(new AttemptStarted(job.Operation, replicant));
+        return job;
+    }
+
+    private static ExecutionOutcome NoPermit(OperationView operation) => ExecutionOutcome.Without(
+        OutcomeKind.NotExecuted,
+        503,
+        $"{operation.Key.Service} at {operation.Decider} has {Bounds.OperationsInFlightMax} operations under way, "
+        + $"and none was over within {Bounds.PermitWaitMaxMs / 1000} s");
+
+    // A deleted replicant must leave nothing open, so an operation that has been stuck for a while gives way to the deletion.
+    // A create that may have been executed does not: the deletion needs its id.
+    private ExecutionOutcome? SkipIfDeleted(IExecutionContext execution, RetryState retry)
+    {
+        var isStuck = _context.Time.GetElapsedTime(retry.StartedAt) > TimeSpan.FromMilliseconds(Bounds.FollowRefusedMs);
+        if (execution.Decides || !isStuck || !execution.IsSupersededByDeletion) return null;
+        var isCreate = execution.Operation.Kind == OperationKind.Create;
+        if (isCreate && retry.MayBeExecuted) return null;
+        var reason = retry.MayBeExecuted
+            ? "it may have been carried out; it was deleted before that could be told"
+            : "it was deleted before this could be carried out";
+        return ExecutionOutcome.Without(OutcomeKind.Absent, isCreate ? ServiceResult.NoReplica : 0, reason);
+    }
+}

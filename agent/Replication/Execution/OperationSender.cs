@@ -1,0 +1,68 @@
+using Cheops.Agent.Replication.Instance;
+using Cheops.Proto.Http;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Execution;
+
+/// <summary>Sends a job's request once. A request that no read can verify is journalled first, and its response after.</summary>
+internal sealed class OperationSender(LocalInstance instance, RequestBuilder requests, JobReader replicas, Journal journal)
+{
+    /// <exception cref="IOException">The journal cannot be written, or the body cannot be had now. Nothing was sent.</exception>
+    /// <exception cref="OperationCanceledException">The operation is not due any more. Nothing was sent.</exception>
+    public async Task<ServiceReply> SendAsync(ExecutionJob job, IExecutionContext execution, CancellationToken cancellation)
+    {
+        var operation = job.Operation;
+        ReadOnlyMemory<byte> replica = default;
+        if (!job.Decides && requests.NeedsReplica(operation))
+        {
+            var read = await replicas.ReadTargetAsync(operation, cancellation);
+            if (read.Response is not { Status: 200 or 404 })
+                return new ServiceReply(ReplyKind.Unreachable, null, $"what is to be replaced cannot be read: {read.Describe()}");
+            if (read.Response.Status == 200) replica = read.Response.Body;
+        }
+
+        var isJournalled = operation.RetrySafety == RetrySafety.JournalFirst;
+        if (isJournalled) await journal.NoteSendingAsync(job.Group, job.View.Position, operation.Id);
+
+        // A client that waits gets its own 401. Only work that goes on without the client may fall back to another credential.
+        var mayFallBack = !job.Decides || job.View.IsTakenOver;
+        var reply = await instance.Client.SendAsync(operation, mayFallBack, BuildAsync, cancellation);
+        if (!isJournalled) return reply;
+        if (reply.Kind == ReplyKind.Unreachable)
+            journal.Forget(operation.Id);
+        else if (reply.Response is { } response)
+            await journal.NoteResponseAsync(operation.Id, response.Status, instance.Ids.LocalIdIn(operation, response));
+        return reply;
+
+        async Task<(InstanceRequest, IAsyncDisposable?)> BuildAsync(Caller caller)
+        {
+            try
+            {
+                var built = await requests.BuildAsync(job, caller, replica, cancellation);
+
+                // Building may have fetched a body for long, and the group may have recorded a result meanwhile.
+                if (execution.IsDue) return built;
+                if (built.Body is not null) await built.Body.DisposeAsync();
+                throw new OperationCanceledException();
+            }
+            catch (Exception)
+            {
+                // Nothing was sent.
+                journal.Forget(operation.Id);
+                throw;
+            }
+        }
+    }
+
+    /// <summary>Overwrites an existing resource with a create's body. A PUT is idempotent, so it needs no note.</summary>
+    public Task<ServiceReply> ReplaceAsync(ExecutionJob create, ReadOnlyMemory<byte> existing, CancellationToken cancellation) =>
+        instance.Client.SendAsync(
+            create.Operation,
+            mayFallBack: true,
+            caller => Task.FromResult((requests.BuildReplacement(create, existing, caller), (IAsyncDisposable?)null)),
+            cancellation);
+
+    /// <summary>Sends another form of a create that the service has just refused. A look-up verifies such a create.</summary>
+    public Task<ServiceReply> ResendAsync(ExecutionJob create, CancellationToken cancellation) => instance.Client.SendAsync(
+        create.Operation, mayFallBack: true, caller => requests.BuildAsync(create, caller, default, cancellation), cancellation);
+}

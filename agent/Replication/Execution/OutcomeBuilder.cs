@@ -1,0 +1,50 @@
+using Cheops.Agent.Interception;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Resources;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Execution;
+
+/// <summary>Makes the outcome of an executed operation: the replica's id and identity, and whether it is terminating.</summary>
+internal sealed class OutcomeBuilder(ReplicationContext context, ReplicaIds ids, JobReader replicas)
+{
+    /// <summary>The outcome of an operation that a read has shown to be executed.</summary>
+    public ValueTask<ExecutionOutcome> DoneAsync(ExecutionJob job, OutcomeEvidence evidence) =>
+        DoneAsync(job, evidence.Resource, evidence.LocalId);
+
+    /// <param name="job">The job.</param>
+    /// <param name="response">The service's response; null when it was lost, and the client gets a bare success instead.</param>
+    /// <param name="localId">The id of what a create has made; empty to take it from the response.</param>
+    public async ValueTask<ExecutionOutcome> DoneAsync(ExecutionJob job, BufferedResponse? response, string localId = "")
+    {
+        response ??= new BufferedResponse(job.Operation.Kind == OperationKind.Delete ? 204 : 200, default, default);
+        var outcome = Done(job, response.Status, localId.Length > 0 ? localId : ids.LocalIdIn(job.Operation, response), response);
+        return await IsTerminatingAsync(job, response) ? outcome with { IsTerminating = true } : outcome;
+    }
+
+    /// <summary>The outcome of an operation whose response is known, at least from the journal.</summary>
+    public ExecutionOutcome Done(ExecutionJob job, int status, string localId, BufferedResponse? response)
+    {
+        var (operation, key) = (job.Operation, job.View.Key);
+        if (operation.Kind != OperationKind.Create) return new(OutcomeKind.Done, new ServiceResult(status, "", ""), "", response);
+
+        var metaId = key.MetaId.Length > 0 ? ""
+            : localId.Length > 0 ? ids.NewMetaId(key, operation.Resource, localId)
+            : job.View.Id.ToString();
+        var identity = response is { Status: < 400 } ? ResourceIdentity.Of(context.ResourceOf(operation), response.Body.Span) : "";
+        var result = new ServiceResult(status, localId.Length > 0 ? localId : key.MetaId, "") { Identity = identity };
+        return new(OutcomeKind.Done, result, metaId, response);
+    }
+
+    private async ValueTask<bool> IsTerminatingAsync(ExecutionJob job, BufferedResponse response)
+    {
+        if (job.Operation.Kind != OperationKind.Delete || job.Replicant is null || response.Status >= 400) return false;
+        if (Termination.IsGone(context.RulesOf(job.Operation).Resources, response.Body)) return false;
+
+        // Some services respond with the last state of a resource that is gone, so a read has the last word.
+        var mayRemain = response.Status == 202 || context.IsTerminating(job.Operation, response)
+            || context.ResourceOf(job.Operation) is { EndsLater: true };
+        return mayRemain && (await replicas.ReadItemAsync(job, CancellationToken.None)).Response is { Status: 200 };
+    }
+}

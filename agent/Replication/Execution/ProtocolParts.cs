@@ -1,0 +1,31 @@
+using Cheops.Agent.Replication.Bodies;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Model;
+using Cheops.Proto.Operations;
+using Cheops.Store.Table;
+
+namespace Cheops.Agent.Replication.Execution;
+
+/// <summary>What an <see cref="IReplicationProtocol"/> is built on. All protocols of a site share these.</summary>
+internal sealed record ProtocolParts
+{
+    public required ReplicationContext Context { get; init; }
+
+    public required IReplicantTable Table { get; init; }
+
+    public required ResourceIndex Index { get; init; }
+
+    public required BlobStore Blobs { get; init; }
+
+    public required LocalInstance Instance { get; init; }
+
+    public required OperationExecutor Executor { get; init; }
+
+    public required Journal Journal { get; init; }
+
+    public required SilentSites Silent { get; init; }
+
+    /// <inheritdoc cref="PeerVersions.Of"/>
+    public Func<string, byte> EntryVersionOf { get; init; } = static _ => GroupEntry.Newest;
+}

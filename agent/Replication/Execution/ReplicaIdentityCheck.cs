@@ -1,0 +1,169 @@
+using Cheops.Agent.Interception;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Resources;
+using Cheops.Proto;
+using Cheops.Proto.Http;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Execution;
+
+/// <summary>What is known of the replica before a request is sent.</summary>
+internal enum ReplicaPresence
+{
+    /// <summary>The request may be sent.</summary>
+    Here,
+
+    /// <summary>This site has no replica. A resource of that name is the site's own.</summary>
+    Absent,
+
+    /// <summary>The resource of that name may or may not be the replica. A person decides.</summary>
+    Unconfirmed,
+
+    /// <summary>The create would overwrite a resource of the site's own.</summary>
+    NameInUse,
+
+    /// <summary>The service cannot be asked now.</summary>
+    Unknown,
+}
+
+/// <summary>The result of <see cref="ReplicaIdentityCheck.CheckAsync"/>.</summary>
+/// <param name="Presence">What is known.</param>
+/// <param name="Reason">For a person; empty when the request may be sent.</param>
+/// <param name="Precondition">The identity that the service is to check; empty when the agent has checked it.</param>
+internal readonly record struct IdentityCheckResult(ReplicaPresence Presence, string Reason = "", string Precondition = "")
+{
+    public static readonly IdentityCheckResult Here = new(ReplicaPresence.Here);
+}
+
+/// <summary>
+/// Keeps operations away from resources that only have a replica's name. The index says whether this site has a replica. The replica's
+/// identity goes with the request as a precondition where the service supports one, and is read just before the request otherwise.
+/// </summary>
+internal sealed class ReplicaIdentityCheck(ReplicationContext context, RequestBuilder requests, JobReader replicas, CreateLookup creates)
+{
+    private static readonly TimeSpan ClockSlack = TimeSpan.FromMilliseconds(Bounds.CreationSlackMs);
+
+    private readonly string _site = context.Site;
+
+    private string HasNoReplica => $"{_site} has no replica of it: what has that name there is the site's own";
+
+    private string IsAnotherResource => $"the replica at {_site} is gone, and what has its name there now is another thing: the site's own";
+
+    public ValueTask<IdentityCheckResult> CheckAsync(Attempt attempt)
+    {
+        var (job, operation) = (attempt.Job, attempt.Operation);
+        var hasReplica = job.Replicant?.LocalIds.ContainsKey(_site) == true;
+        if (operation.Kind == OperationKind.Create)
+        {
+            var mayOverwrite = !job.Decides && !hasReplica && operation.Method != "POST";
+            return mayOverwrite ? new(CheckNameIsFreeAsync(attempt)) : new(IdentityCheckResult.Here);
+        }
+
+        // The client itself has named a resource that no group knows. At its own site, that is an ordinary request.
+        if (job.Replicant is null && job.Decides) return new(IdentityCheckResult.Here);
+        if (!hasReplica) return new(new IdentityCheckResult(ReplicaPresence.Absent, HasNoReplica));
+
+        var known = job.Replicant!.Identities.GetValueOrDefault(_site, "");
+        if (known == ResourceIdentity.ByName || ReplicaIds.IsUnique(context.ResourceOf(operation), job.Replicant.LocalIds[_site]))
+            return new(IdentityCheckResult.Here);
+        if (known.Length > 0 && known != ServiceResult.Given && requests.CanCarryPrecondition(job, known))
+            return new(IdentityCheckResult.Here with { Precondition = known });
+        return new(ReadIdentityAsync(attempt, known));
+    }
+
+    /// <summary>The outcome of an operation that must not be sent; null when it may be sent, or must be retried.</summary>
+    public ExecutionOutcome? OutcomeOf(ExecutionJob job, IdentityCheckResult check)
+    {
+        switch (check.Presence)
+        {
+            case ReplicaPresence.Absent:
+                return ExecutionOutcome.NoReplica(check.Reason);
+            case ReplicaPresence.NameInUse:
+                context.Events.Publish(new OperationFailed(job.View, check.Reason));
+                return ExecutionOutcome.Without(OutcomeKind.Refused, 409, check.Reason);
+            case ReplicaPresence.Unconfirmed when job.Decides && !job.View.IsTakenOver:
+                return ExecutionOutcome.Without(
+                    OutcomeKind.Refused, 409, $"{check.Reason}; 'cheops replicants confirm' says that it is the replica");
+            case ReplicaPresence.Unconfirmed:
+                context.Events.Publish(new ReplicaUnconfirmed(job.View, check.Reason));
+                return ExecutionOutcome.InDoubt($"{check.Reason}; retry takes it for the replica, skip leaves it alone");
+            default:
+                return null;
+        }
+    }
+
+    /// <summary>The outcome when a refusal only means that the replica is gone; null when it means something else.</summary>
+    /// <param name="job">The job.</param>
+    /// <param name="refusal">The service's response.</param>
+    /// <param name="isFinal">Whether no retry follows. Before that, a 404 may come from a service that is still starting.</param>
+    /// <param name="cancellation">Aborts the reads.</param>
+    public async Task<ExecutionOutcome?> ExplainRefusalAsync(
+        ExecutionJob job, BufferedResponse refusal, bool isFinal, CancellationToken cancellation)
+    {
+        if (job.Operation.Kind == OperationKind.Create || job.Replicant is null) return null;
+        if (refusal.Status is not (404 or 410) && !(job.Precondition.Length > 0 && refusal.Status is 409 or 412 or 422)) return null;
+        var item = (await replicas.ReadItemAsync(job, cancellation)).Response;
+        if (item is { Status: 200 })
+        {
+            var isAnother = ResourceIdentity.AreSame(job.Precondition, IdentityOf(job, item)) == false;
+            return isAnother ? ExecutionOutcome.NoReplica(IsAnotherResource) : null;
+        }
+
+        return isFinal && item is { Status: 404 or 410 } && await replicas.IsKindServedAsync(job.Operation, cancellation)
+            ? ExecutionOutcome.NoReplica($"the replica at {_site} is gone")
+            : null;
+    }
+
+    /// <summary>Whether a create conflicts only with the replica of an earlier replicant, which is still terminating.</summary>
+    public async Task<bool> IsPredecessorTerminatingAsync(ExecutionJob job, CancellationToken cancellation) =>
+        job is { Operation.Kind: OperationKind.Create, Replicant.Earlier: not null }
+        && (await replicas.ReadItemAsync(job, cancellation)).Response is { Status: 200 } item
+        && context.IsTerminating(job.Operation, item);
+
+    private async Task<IdentityCheckResult> ReadIdentityAsync(Attempt attempt, string known)
+    {
+        var job = attempt.Job;
+        var reply = await replicas.ReadItemAsync(job, attempt.Cancellation);
+        if (reply.Response is not { } item || ServiceStatus.IsTransient(item.Status))
+            return new(ReplicaPresence.Unknown, $"the replica cannot be looked at: {reply.Describe()}");
+
+        // The service will refuse the request in its own words.
+        if (item.Status != 200) return IdentityCheckResult.Here;
+
+        var identity = IdentityOf(job, item);
+        if (known.Length > 0 && known != ServiceResult.Given)
+        {
+            var isAnother = ResourceIdentity.AreSame(known, identity) == false;
+            return isAnother ? new(ReplicaPresence.Absent, IsAnotherResource) : IdentityCheckResult.Here;
+        }
+
+        // No identity is on record. The first read establishes it, if the resource is young enough to come from the replicant's create.
+        var isVouchedFor = known == ServiceResult.Given || job.IsConfirmed;
+        if (identity is not ("" or ResourceIdentity.ByName) && !isVouchedFor && !IsYoungEnough(job, item))
+        {
+            var reason = $"what has its name at {_site} is older than the replicant, or does not tell: it may be another thing";
+            return new(ReplicaPresence.Unconfirmed, reason);
+        }
+
+        if (identity.Length > 0) attempt.Context.RememberIdentity(job.Replicant!, identity);
+        return IdentityCheckResult.Here;
+    }
+
+    // A create by PUT or PATCH would overwrite an existing resource instead of failing.
+    private async Task<IdentityCheckResult> CheckNameIsFreeAsync(Attempt attempt)
+    {
+        var reply = await replicas.ReadItemAsync(attempt.Job, attempt.Cancellation);
+        if (reply.Response is not { } item || ServiceStatus.IsTransient(item.Status))
+            return new(ReplicaPresence.Unknown, $"whether its name is taken cannot be told: {reply.Describe()}");
+        if (item.Status != 200 || creates.MayHaveMade(attempt.Job, item) == true) return IdentityCheckResult.Here;
+        return new(ReplicaPresence.NameInUse, $"{_site} has another thing of that name, which is not replaced");
+    }
+
+    private string IdentityOf(ExecutionJob job, BufferedResponse item) =>
+        ResourceIdentity.Of(context.ResourceOf(job.Operation), item.Body.Span);
+
+    private bool IsYoungEnough(ExecutionJob job, BufferedResponse item) =>
+        ResourceIdentity.CreatedAt(context.ResourceOf(job.Operation), item.Body.Span) is { } createdAt
+        && createdAt + ClockSlack >= DateTimeOffset.FromUnixTimeMilliseconds(job.Replicant!.CreatedUnixMs);
+}

@@ -1,0 +1,60 @@
+using System.Collections.Immutable;
+using System.Text;
+using Cheops.Agent.Profiles;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Index;
+
+/// <summary>A replicant that a path may name once the index has recovered.</summary>
+/// <param name="Group">The group whose log has the replicant.</param>
+/// <param name="HasAnotherId">Whether this site's service knows the replica by another id than the path has.</param>
+internal sealed record Expectation(GroupId Group, bool HasAnotherId);
+
+/// <summary>The paths of replicants that the table may still lack after a start, since it is only as new as its last checkpoint.</summary>
+/// <remarks>
+/// While committed entries are replayed, every item of a kind that may be shared is expected. After that, only the replicants in the
+/// rest of the logs are, until a quorum has said how far those are committed.
+/// </remarks>
+internal sealed class ExpectedReplicants(ProfileSet profiles)
+{
+    private ImmutableDictionary<string, Expectation> _expected = ImmutableDictionary.Create<string, Expectation>(StringComparer.Ordinal);
+    private volatile bool _isReplaying;
+
+    /// <summary>Whether entries that were committed before the start are still being applied.</summary>
+    public bool IsReplaying
+    {
+        get => _isReplaying;
+        set => _isReplaying = value;
+    }
+
+    /// <summary>Whether the table has everything that it had before the start.</summary>
+    public bool IsRecovered => !_isReplaying && Volatile.Read(ref _expected).IsEmpty;
+
+    /// <summary>Expects a replicant by its meta-id and by its replica's id here, which is empty when it is not known.</summary>
+    public void Expect(GroupId group, ReplicantKey key, string localId)
+    {
+        var byMetaId = new Expectation(group, HasAnotherId: localId.Length > 0 && localId != key.MetaId);
+        ImmutableInterlocked.AddOrUpdate(
+            ref _expected, NameOf(key, key.MetaId), byMetaId, (_, known) => localId.Length > 0 ? byMetaId : known with { Group = group });
+        if (!byMetaId.HasAnotherId) return;
+        var byLocalId = new Expectation(group, HasAnotherId: false);
+        ImmutableInterlocked.Update(ref _expected, expected => expected.SetItem(NameOf(key, localId), byLocalId));
+    }
+
+    /// <summary>Ends the expectations of a group: its replicants are in the table, or will not come.</summary>
+    public void Forget(GroupId group) => ImmutableInterlocked.Update(
+        ref _expected, expected => expected.RemoveRange(expected.Where(pair => pair.Value.Group == group).Select(pair => pair.Key)));
+
+    /// <summary>The replicant that is expected at an item's path; null for none.</summary>
+    public Expectation? At(string service, ReadOnlySpan<byte> item) =>
+        Volatile.Read(ref _expected).GetValueOrDefault(NameOf(service, item));
+
+    /// <summary>Whether an item's path may name a replicant that the table still lacks.</summary>
+    public bool MayBeAt(string service, ReadOnlySpan<byte> item) =>
+        (_isReplaying && profiles.For(service).Paths.Match(item).Resource is { Visibility: Visibility.Global })
+        || Volatile.Read(ref _expected).ContainsKey(NameOf(service, item));
+
+    private static string NameOf(ReplicantKey key, string id) => NameOf(key.Service, IndexKeys.ItemPath(key, id));
+
+    private static string NameOf(string service, ReadOnlySpan<byte> item) => $"{service}\0{Encoding.Latin1.GetString(item)}";
+}

@@ -1,0 +1,80 @@
+using System.Buffers;
+using System.Text;
+using Cheops.Agent.Translation.Text;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Index;
+
+/// <summary>The index's keys in the table. Their first letters are a stored format.</summary>
+/// <remarks>
+/// The value of an alias is the key of a record. A resource with several paths has each of its path aliases under the common path too.
+/// <list type="table">
+/// <item><term>R</term><description>A record, by its group and key.</description></item>
+/// <item><term>I</term><description>An alias by the item's path, where no local id differs from the meta-id.</description></item>
+/// <item><term>M, L</term><description>Otherwise, aliases by the path with the meta-id and with the local id.</description></item>
+/// <item><term>m, l</term><description>Aliases by the bare ids, where a kind does not determine its collection.</description></item>
+/// <item><term>T, C</term><description>Flags for a service and a collection that have ids to translate.</description></item>
+/// <item><term>D</term><description>The sites that have, or had, shares of a service's resources.</description></item>
+/// <item><term>P</term><description>A service's <see cref="DividedContainers"/>.</description></item>
+/// <item><term>E</term><description>A flag: some replica has been terminating.</description></item>
+/// <item><term>A</term><description>A flag: the records of earlier agents have their aliases by common path.</description></item>
+/// </list>
+/// </remarks>
+internal static class IndexKeys
+{
+    // An id of only these characters needs neither escaping nor normalizing.
+    private static readonly SearchValues<byte> Unreserved =
+        SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_~"u8);
+
+    public static ReadOnlySpan<byte> Records => "R"u8;
+
+    public static ReadOnlySpan<byte> Terminating => "E"u8;
+
+    public static ReadOnlySpan<byte> CommonPathsAdded => "A"u8;
+
+    /// <summary>The normalized, percent-encoded path of the item with an id in a replicant's collection.</summary>
+    public static byte[] ItemPath(ReplicantKey key, string id)
+    {
+        var path = Encoding.UTF8.GetBytes($"{key.Collection}/{Uri.EscapeDataString(id)}");
+        return PathNormalizer.Normalize(path, new byte[PathNormalizer.SizeMax(path.Length)]).ToArray();
+    }
+
+    /// <summary>The alias by an item's path, under the letter <paramref name="space"/>.</summary>
+    public static byte[] Path(char space, string service, ReadOnlySpan<byte> item)
+    {
+        var key = new byte[2 + service.Length + item.Length];
+        WritePath(key, space, service, item);
+        return key;
+    }
+
+    public static void WritePath(Span<byte> key, char space, string service, ReadOnlySpan<byte> item)
+    {
+        key[0] = (byte)space;
+        Encoding.ASCII.GetBytes(service, key[1..]);
+        key[1 + service.Length] = 0;
+        item.CopyTo(key[(2 + service.Length)..]);
+    }
+
+    /// <summary>The alias by the path of the item with an id in a collection.</summary>
+    public static byte[] Item(char space, string service, string collection, ReadOnlySpan<byte> id) => id.ContainsAnyExcept(Unreserved)
+        ? Path(space, service, ItemPath(new ReplicantKey(service, collection, ""), Encoding.UTF8.GetString(id)))
+        : [(byte)space, .. Encoding.ASCII.GetBytes(service), 0, .. Encoding.UTF8.GetBytes(collection), (byte)'/', .. id];
+
+    /// <summary>The alias by an id without a path.</summary>
+    public static byte[] Id(char space, string service, string resource, ReadOnlySpan<byte> id) =>
+        [(byte)space, .. Encoding.ASCII.GetBytes(service), 0, .. Encoding.ASCII.GetBytes(resource), 0, .. id];
+
+    public static byte[] Service(string service) => [(byte)'T', .. Encoding.ASCII.GetBytes(service)];
+
+    public static byte[] Collection(string service, ReadOnlySpan<byte> path) =>
+        [(byte)'C', .. Encoding.ASCII.GetBytes(service), 0, .. path];
+
+    public static byte[] Divided(string service) => [(byte)'D', .. Encoding.ASCII.GetBytes(service)];
+
+    /// <returns>The key's length.</returns>
+    public static int WriteContainers(Span<byte> key, string service)
+    {
+        key[0] = (byte)'P';
+        return 1 + Encoding.ASCII.GetBytes(service, key[1..]);
+    }
+}

@@ -1,0 +1,303 @@
+using System.Collections.Immutable;
+using Cheops.Agent.Replication.Model;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Index;
+
+/// <summary>Changes the records of replicants as the entries of their groups are applied.</summary>
+/// <remarks>
+/// Every change is idempotent, whatever was applied before it in any group. After a start the table is as old as its last checkpoint,
+/// and the groups apply their entries again in any order among each other. An entry that a full table refused is applied again too.
+/// </remarks>
+internal sealed class RecordUpdater(string site, ReplicantStore store, GroupNotes notes, IGroupProgress groups)
+{
+    private static readonly ImmutableSortedDictionary<string, string> NoSites =
+        ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal);
+
+    private int _rebalanceCauses;
+
+    /// <summary>Counts the divided replicants that have moved in, and the shares that were taken over. Both may need rebalancing.</summary>
+    public int RebalanceCauses => Volatile.Read(ref _rebalanceCauses);
+
+    // ---- creation ----
+
+    /// <summary>Records a new replicant with the replica of its deciding site.</summary>
+    public void Create(GroupId group, OperationView create, string atSite, string localId, string identity)
+    {
+        lock (store.Gate)
+        {
+            var existing = store.Find(group, create.Key);
+            if (Newest(group, create.Key) is { Moves: > 0 } moved && moved.CreatedBy == create.Id) return;
+
+            // A PUT that entered where the replicant was not known yet has created nothing, so the replicas keep their ids.
+            if (existing is not null && create.Method != "POST")
+            {
+                var changed = existing with { Shares = Division.Changed(existing.Shares, create.Shares) };
+                store.Write(WithReplica(changed, atSite, localId, identity), updatesAliases: atSite == site);
+                return;
+            }
+
+            var isReplay = existing is not null && existing.CreatedBy == create.Id;
+            var created = new ReplicantRecord
+            {
+                Key = create.Key,
+                Resource = create.Resource,
+                Group = group,
+                Operator = create.Operator,
+                Shares = create.Shares,
+                CreatedBy = create.Id,
+                CreatedUnixMs = create.AtUnixMs,
+                Method = create.Method,
+                User = create.User,
+                UserGroups = create.UserGroups,
+                LocalIds = isReplay ? existing!.LocalIds : NoSites,
+                Identities = isReplay ? existing!.Identities : NoSites,
+                Earlier = isReplay ? existing!.Earlier : EarlierOf(existing),
+            };
+            store.Write(WithReplica(created, atSite, localId, identity), updatesAliases: true);
+        }
+    }
+
+    /// <summary>Records the id of a site's replica.</summary>
+    /// <remarks>
+    /// A site reads the logs of its groups in any order, so a report can be outdated. <paramref name="reportedAt"/> is the index of the
+    /// report's entry. It is null for a replica that this site has just created, whose id the site needs for the operations that follow.
+    /// </remarks>
+    public void AddReplica(GroupId group, OperationView create, string atSite, string localId, string identity, long? reportedAt)
+    {
+        lock (store.Gate)
+        {
+            if (Newest(group, create.Key) is not { } record) return;
+            var replaces = record.LocalIds.TryGetValue(atSite, out var known) && known != localId;
+            if (replaces && reportedAt is { } index && !notes.CanBeNewer(group, index, atSite, record)) return;
+
+            // A replica that was created late belongs to the group that the replicant has moved to, if its site is a member.
+            var isOfRecord = record.CreatedBy == create.Makes || create.Method != "POST";
+            if (isOfRecord && (record.Group == group || MayBeMember(record.Group, atSite, group, create.Key)))
+                store.Write(WithReplica(record, atSite, localId, identity), updatesAliases: atSite == site);
+            else if (record.CreatedBy != create.Makes && atSite == site && !record.LocalIds.ContainsKey(site))
+                store.Write(record with { Earlier = new EarlierReplica(create.Makes, localId, identity) }, updatesAliases: false);
+        }
+    }
+
+    /// <summary>Records that an existing resource becomes a replicant, or that sites which lost their replicas get new ones.</summary>
+    public void Adopt(GroupId group, ReplicantRecord record)
+    {
+        lock (store.Gate)
+        {
+            var existing = Newest(group, record.Key);
+            if (existing is not null && existing.CreatedBy == record.CreatedBy)
+            {
+                // The replicant has moved on since.
+                if (existing.Moves > record.Moves) return;
+
+                // The identity and the state of a lost replica say nothing of the new one.
+                if (!record.LocalIds.ContainsKey(site))
+                    existing = existing with { Identities = existing.Identities.Remove(site), IsTerminating = false };
+            }
+
+            store.Write(WithLocalState(record with { Group = group }, existing), updatesAliases: true);
+        }
+    }
+
+    /// <summary>Stores a record from a snapshot.</summary>
+    public void Import(ReplicantRecord record)
+    {
+        lock (store.Gate)
+        {
+            var existing = WithoutFormerReplica(store.Find(record.Group, record.Key), record);
+            store.Write(WithLocalState(record, existing), updatesAliases: true);
+        }
+    }
+
+    // ---- changes ----
+
+    /// <summary>Records the identity by which this site's replica differs from other resources of its name.</summary>
+    public void RememberIdentity(GroupId group, ReplicantKey key, OperationId createdBy, string identity)
+    {
+        lock (store.Gate)
+        {
+            if (store.Find(group, key) is { } record && record.CreatedBy == createdBy && record.LocalIds.ContainsKey(site))
+                store.Update(record with { Identities = record.Identities.SetItem(site, identity) });
+        }
+    }
+
+    /// <summary>Records how an operation has divided a replicant's numbers.</summary>
+    public void Divide(GroupId group, OperationView change)
+    {
+        if (Division.ParseChange(change.Shares) is { Away.IsEmpty: false }) Interlocked.Increment(ref _rebalanceCauses);
+        lock (store.Gate)
+        {
+            if (Newest(group, change.Key) is { Shares.Length: > 0 } record && record.Group == group)
+                store.Update(record with { Shares = Division.Changed(record.Shares, change.Shares) });
+        }
+    }
+
+    // ---- deletion ----
+
+    /// <summary>Records that a site has no replica, or none any more.</summary>
+    /// <remarks><paramref name="isEarlier"/> says whether the report is about an earlier replicant of the name than the record's.</remarks>
+    public void DropReplica(GroupId group, ReplicantKey key, string atSite, Func<ReplicantRecord, bool> isEarlier)
+    {
+        lock (store.Gate)
+        {
+            if (store.Find(group, key) is not { } record) return;
+            if (isEarlier(record))
+            {
+                if (atSite == site) store.Update(record with { Earlier = null });
+            }
+            else if (record.LocalIds.ContainsKey(atSite))
+            {
+                store.Update(record with
+                {
+                    LocalIds = record.LocalIds.Remove(atSite),
+                    Identities = record.Identities.Remove(atSite),
+                    IsTerminating = record.IsTerminating && atSite != site,
+                });
+            }
+        }
+    }
+
+    /// <summary>Records that this site's replica was deleted, and still exists.</summary>
+    public void MarkTerminating(GroupId group, ReplicantKey key, OperationId createdBy)
+    {
+        lock (store.Gate)
+        {
+            if (store.Find(group, key) is { } record && record.CreatedBy == createdBy) store.MarkTerminating(record);
+        }
+    }
+
+    /// <summary>Removes a replicant whose terminating replica is gone, unless it was created anew meanwhile.</summary>
+    public void RemoveTerminated(GroupId group, ReplicantKey key, OperationId createdBy)
+    {
+        lock (store.Gate)
+        {
+            if (store.Find(group, key) is { IsTerminating: true } record && record.CreatedBy == createdBy) store.Remove(group, key);
+        }
+    }
+
+    /// <summary>Removes a replicant from a group.</summary>
+    public void Remove(GroupId group, ReplicantKey key)
+    {
+        lock (store.Gate) store.Remove(group, key);
+    }
+
+    // ---- moves ----
+
+    /// <summary>Stores the marks of a replicant that has come to a group, or has left it.</summary>
+    public void SaveMoves(GroupId group, ReplicantMoves moves)
+    {
+        notes.SaveMoves(group, moves);
+
+        // After a start, the next group's record may have got a replica before the marks showed again that its site was left out.
+        lock (store.Gate)
+        {
+            if (store.Find(moves.Key) is not { } record || record.Group == group) return;
+            if (notes.SitesMovedTo(group, moves.Key, record.Group) is not { } sites) return;
+            string[] leftOut = [.. record.LocalIds.Keys.Where(holder => !sites.Contains(holder))];
+            if (leftOut.Length > 0) store.Write(record with { LocalIds = record.LocalIds.RemoveRange(leftOut) }, updatesAliases: false);
+        }
+    }
+
+    /// <summary>Records a replicant that has come from another group, unless it is known to have moved on since.</summary>
+    public void MoveIn(GroupId group, ReplicantRecord record, GroupId from)
+    {
+        lock (store.Gate) StoreMoved(group, record, from);
+        if (record.Shares.Length > 0) Interlocked.Increment(ref _rebalanceCauses);
+    }
+
+    /// <summary>Removes a replicant from the group that it has left for another group of this site, which has recorded it before.</summary>
+    public void HandOver(GroupId from, GroupId to, ReplicantKey key)
+    {
+        // The aliases are rewritten before the old record goes. A write that found no alias would be executed at this site alone.
+        lock (store.Gate)
+        {
+            if (store.Find(from, key) is not { } left) return;
+            if (store.Find(to, key) is { } record)
+            {
+                // A site that has lost its data may learn only now, from the first log, of the replica of an earlier replicant.
+                var inheritsEarlier = record.Earlier is null && record.CreatedBy == left.CreatedBy && !record.LocalIds.ContainsKey(site);
+                store.Write(inheritsEarlier ? record with { Earlier = left.Earlier } : record, updatesAliases: true);
+            }
+
+            store.Remove(from, key);
+        }
+    }
+
+    private void StoreMoved(GroupId group, ReplicantRecord record, GroupId from)
+    {
+        var key = record.Key;
+        var existing = WithoutFormerReplica(Newest(from, key) ?? store.Find(group, key), record);
+        var isSame = existing is not null && existing.CreatedBy == record.CreatedBy;
+        if (isSame && existing!.Moves > record.Moves)
+        {
+            // The replicant has moved on. A record that predates this move is out of date in the group that it came from.
+            if (store.Find(from, key) is { } left && left.CreatedBy == record.CreatedBy && left.Moves < record.Moves)
+                store.Remove(from, key);
+            return;
+        }
+
+        var localIds = !isSame ? record.LocalIds : record.LocalIds.SetItems(existing!.LocalIds.Where(replica =>
+            groups.SitesOf(group).Contains(replica.Key) && (replica.Key == site || !record.LocalIds.ContainsKey(replica.Key))));
+
+        // After a start, the former group may have a later replicant of the name already. The aliases then stay with that one.
+        var isNameReused = from != group && !isSame && store.Find(from, key) is { } later && later.CreatedUnixMs > record.CreatedUnixMs;
+        store.Write(WithLocalState(record with { Group = group, LocalIds = localIds }, existing), updatesAliases: !isNameReused);
+        if (from != group && !isNameReused) store.RemoveRecordOnly(from, key);
+    }
+
+    // The sites of a group that is not open yet are known only from the marks.
+    private bool MayBeMember(GroupId group, string candidate, GroupId from, ReplicantKey key)
+    {
+        var sites = groups.SitesOf(group);
+        return GroupId.Of(sites.AsSpan()) == group
+            ? sites.Contains(candidate)
+            : notes.SitesMovedTo(from, key, group)?.Contains(candidate) != false;
+    }
+
+    // While entries are applied again, the table may be ahead of one group's log and behind another's.
+    private ReplicantRecord? Newest(GroupId group, ReplicantKey key) => (store.Find(group, key), store.Find(key)) switch
+    {
+        ({ } inGroup, { } byPath) => byPath.Moves > inGroup.Moves ? byPath : inGroup,
+        var (inGroup, byPath) => inGroup ?? byPath,
+    };
+
+    // ---- merging records ----
+
+    private ReplicantRecord WithReplica(ReplicantRecord record, string atSite, string localId, string identity) => record with
+    {
+        LocalIds = record.LocalIds.SetItem(atSite, localId),
+        Identities = identity.Length > 0 ? record.Identities.SetItem(atSite, identity) : record.Identities,
+        Earlier = atSite == site ? null : record.Earlier,
+        IsTerminating = atSite != site && record.IsTerminating,
+    };
+
+    // A site that is added again gets a new replica. The terminating one from its former membership is not that replica.
+    private ReplicantRecord? WithoutFormerReplica(ReplicantRecord? own, ReplicantRecord received) =>
+        own is { IsTerminating: true } && own.CreatedBy == received.CreatedBy && own.Moves < received.Moves
+            ? own with { LocalIds = own.LocalIds.Remove(site), Identities = own.Identities.Remove(site), IsTerminating = false }
+            : own;
+
+    // A record from another site lacks what only this site knows: an earlier replica, the terminating state, and perhaps the identity.
+    private ReplicantRecord WithLocalState(ReplicantRecord received, ReplicantRecord? existing)
+    {
+        if (existing is null) return received;
+        if (existing.CreatedBy != received.CreatedBy)
+            return received with { Earlier = received.LocalIds.ContainsKey(site) ? null : EarlierOf(existing) };
+        return received with
+        {
+            Earlier = existing.Earlier,
+            IsTerminating = existing.IsTerminating,
+            Identities = !received.Identities.ContainsKey(site) && existing.Identities.TryGetValue(site, out var identity)
+                ? received.Identities.SetItem(site, identity)
+                : received.Identities,
+        };
+    }
+
+    // An operation concerns the resource of the last create before it in the log. So the replica of the replicant that had the name
+    // before stays on record while this site still has operations on it.
+    private EarlierReplica? EarlierOf(ReplicantRecord? previous) =>
+        previous is not null && previous.LocalIds.TryGetValue(site, out var localId)
+            ? new EarlierReplica(previous.CreatedBy, localId, previous.Identities.GetValueOrDefault(site, ""))
+            : previous?.Earlier;
+}

@@ -1,0 +1,17 @@
+using System.Text;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Index;
+
+/// <summary>The paths of replicants as text.</summary>
+internal static class ReplicantPaths
+{
+    /// <summary>The request path of the item with an id, in a replicant's collection.</summary>
+    public static string ItemPath(this ReplicantKey key, string id) => Encoding.ASCII.GetString(IndexKeys.ItemPath(key, id));
+
+    /// <summary>The request path of a replicant by its meta-id.</summary>
+    public static string ItemPath(this ReplicantKey key) => key.ItemPath(key.MetaId);
+
+    /// <summary>The path as people see and type it, without percent-encoding.</summary>
+    public static string DisplayPath(this ReplicantKey key) => $"{key.Collection}/{key.MetaId}";
+}

@@ -1,0 +1,354 @@
+using System.Buffers;
+using System.Collections.Concurrent;
+using System.Text;
+using Cheops.Agent.Calls;
+using Cheops.Agent.Profiles;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+using Cheops.Store.Table;
+
+namespace Cheops.Agent.Replication.Index;
+
+/// <summary>
+/// Stores the records of replicants in this site's table, with the aliases by which they are found. <see cref="IndexKeys"/> has the layout.
+/// </summary>
+/// <remarks>
+/// Readers take no lock. A path is looked up as a local id first, since a resource that exists here owns its name. An alias leaves
+/// <c>I</c> only after it is under <c>M</c>, and readers try the two in that order, so they never miss it in between.
+/// </remarks>
+internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplicantTable table) : IReplicaIds
+{
+    private const int KeyOnStackMax = 512;
+
+    private static readonly (char ByPath, char ByResource) OfMetaIds = ('M', 'm'), OfLocalIds = ('L', 'l');
+
+    // The collections whose flags under T and C this process has written. Those flags are never removed.
+    private readonly ConcurrentDictionary<(string Service, string Collection), bool> _flagged = new();
+
+    public DividedContainers Containers { get; } = new(profiles, table);
+
+    /// <summary>Held while records change. Groups apply their entries concurrently, and a moving replicant is in two of them.</summary>
+    public Lock Gate { get; } = new();
+
+    /// <summary>Whether a replica may be terminating; false is certain.</summary>
+    public bool MayHaveTerminating => table.MayHold(IndexKeys.Terminating);
+
+    // In the order in which a path is looked up.
+    private static ReadOnlySpan<byte> PathSpaces => "LIM"u8;
+
+    private static ReadOnlySpan<byte> MetaIdSpaces => "IM"u8;
+
+    // ---- look-ups by key and by path ----
+
+    /// <summary>Finds a replicant in one group.</summary>
+    public ReplicantRecord? Find(GroupId group, ReplicantKey key) => Read(ReplicantRecord.TableKey(group, key));
+
+    /// <summary>Finds a replicant in whichever group it is now.</summary>
+    public ReplicantRecord? Find(ReplicantKey key) => AtItemByMetaId(key.Service, IndexKeys.ItemPath(key, key.MetaId));
+
+    /// <summary>Visits all replicants until the visitor returns false.</summary>
+    public void Visit(Func<ReplicantRecord, bool> visitor) =>
+        table.Visit(IndexKeys.Records, (_, value) => ReplicantRecord.Decode(value.ToArray()) is not { } record || visitor(record));
+
+    /// <summary>Scans the whole table for the replicants that pass a filter.</summary>
+    public List<ReplicantRecord> FindAll(Func<ReplicantRecord, bool> filter)
+    {
+        var found = new List<ReplicantRecord>();
+        Visit(record =>
+        {
+            if (filter(record)) found.Add(record);
+            return true;
+        });
+        return found;
+    }
+
+    /// <summary>Whether a replicant may be at an item's path; false is certain.</summary>
+    public bool MayBeAt(string service, ReadOnlySpan<byte> item)
+    {
+        var size = 2 + service.Length + item.Length;
+        if (size > Bounds.TableKeySizeMax) return false;
+        var rented = size > KeyOnStackMax ? ArrayPool<byte>.Shared.Rent(size) : null;
+        var key = rented is null ? stackalloc byte[KeyOnStackMax] : rented;
+        IndexKeys.WritePath(key, 'I', service, item);
+        var mayHold = HasAny(service) ? table.MayHoldAny(key[..size], PathSpaces) : table.MayHold(key[..size]);
+        if (rented is not null) ArrayPool<byte>.Shared.Return(rented);
+        return mayHold || MayBeAtCommonPath(service, item);
+    }
+
+    /// <summary>The replicant that an item's path means here. This site's local ids take precedence over meta-ids.</summary>
+    public ReplicantRecord? AtItem(string service, ReadOnlySpan<byte> item) => AtPath(PathSpaces, service, item);
+
+    /// <summary>The replicant whose meta-id is in an item's path.</summary>
+    public ReplicantRecord? AtItemByMetaId(string service, ReadOnlySpan<byte> item) => AtPath(MetaIdSpaces, service, item);
+
+    /// <summary>The path that stands for all paths of one resource, such as its API versions; null when it has only one.</summary>
+    public byte[]? CommonPathOf(string service, ReadOnlySpan<byte> path) => CommonPath.Of(profiles.For(service).Paths.Match(path));
+
+    /// <summary>The sites that have, or had, shares of a service's resources.</summary>
+    public string[] SitesWithShares(string service)
+    {
+        var sites = new ArrayBufferWriter<byte>(128);
+        return table.TryGet(IndexKeys.Divided(service), sites) ? Encoding.ASCII.GetString(sites.WrittenSpan).Split(',') : [];
+    }
+
+    private bool MayBeAtCommonPath(string service, ReadOnlySpan<byte> item)
+    {
+        if (CommonPathOf(service, item) is not { } common) return false;
+        var key = IndexKeys.Path('I', service, common);
+        return HasAny(service) ? table.MayHoldAny(key, PathSpaces) : table.MayHold(key);
+    }
+
+    private ReplicantRecord? AtPath(ReadOnlySpan<byte> spaces, string service, ReadOnlySpan<byte> item)
+    {
+        if (AtExactPath(spaces, service, item) is { } record) return record;
+        return CommonPathOf(service, item) is { } common ? AtExactPath(spaces, service, common) : null;
+    }
+
+    private ReplicantRecord? AtExactPath(ReadOnlySpan<byte> spaces, string service, ReadOnlySpan<byte> item)
+    {
+        var alias = IndexKeys.Path(' ', service, item);
+        foreach (var space in spaces)
+        {
+            alias[0] = space;
+            if (Resolve(alias) is { } record) return record;
+        }
+
+        return null;
+    }
+
+    private ReplicantRecord? Resolve(ReadOnlySpan<byte> alias)
+    {
+        if (alias.Length > Bounds.TableKeySizeMax || !table.MayHold(alias)) return null;
+        var recordKey = new ArrayBufferWriter<byte>(128);
+        if (!table.TryGet(alias, recordKey)) return null;
+        if (Read(recordKey.WrittenSpan) is { } record) return record;
+
+        // The record has just moved to another group, or is gone. Under the lock, alias and record agree.
+        lock (Gate)
+        {
+            recordKey.Clear();
+            return table.TryGet(alias, recordKey) ? Read(recordKey.WrittenSpan) : null;
+        }
+    }
+
+    private ReplicantRecord? Read(ReadOnlySpan<byte> recordKey)
+    {
+        var value = new ArrayBufferWriter<byte>(256);
+        return table.TryGet(recordKey, value) ? ReplicantRecord.Decode(value.WrittenMemory) : null;
+    }
+
+    // ---- look-ups by id ----
+
+    /// <inheritdoc/>
+    public bool HasAny(string service)
+    {
+        if (table.Count == 0 || service.Length > Bounds.SiteNameLengthMax) return false;
+        Span<byte> key = stackalloc byte[1 + Bounds.SiteNameLengthMax];
+        key[0] = (byte)'T';
+        return table.MayHold(key[..(1 + Encoding.ASCII.GetBytes(service, key[1..]))]);
+    }
+
+    /// <inheritdoc/>
+    public bool TryToLocal(string service, string resource, ReadOnlySpan<byte> metaId, out string localId)
+    {
+        localId = ByMetaId(service, resource, metaId)?.LocalIds.GetValueOrDefault(site) ?? "";
+        return localId.Length > 0;
+    }
+
+    /// <inheritdoc/>
+    public bool TryToMeta(string service, string resource, ReadOnlySpan<byte> localId, out string metaId)
+    {
+        metaId = ByLocalId(service, resource, localId)?.Key.MetaId ?? "";
+        return metaId.Length > 0;
+    }
+
+    /// <summary>Finds, by its meta-id, a replicant whose replica here has another id.</summary>
+    public ReplicantRecord? ByMetaId(string service, string resource, ReadOnlySpan<byte> id) => ById(OfMetaIds, service, resource, id);
+
+    /// <summary>Finds a replicant by the id of its replica here, where that differs from the meta-id.</summary>
+    public ReplicantRecord? ByLocalId(string service, string resource, ReadOnlySpan<byte> id) => ById(OfLocalIds, service, resource, id);
+
+    /// <summary>
+    /// The name under which the ids of a kind of resource are stored. All resources that only REST convention describes share one name in
+    /// the profile, so the collection's path stands for theirs.
+    /// </summary>
+    public string ResourceOf(ReplicantKey key, string resource) =>
+        profiles.For(key.Service).Resources.GetValueOrDefault(resource) is { Collection.IsConvention: true } ? key.Collection : resource;
+
+    /// <summary>Whether a path may be the collection of a replicant whose replica here has another id; false is certain.</summary>
+    public bool IsCollection(string service, ReadOnlySpan<byte> path) => table.MayHold(IndexKeys.Collection(service, path));
+
+    private ReplicantRecord? ById((char ByPath, char ByResource) spaces, string service, string resource, ReadOnlySpan<byte> id)
+    {
+        if (id.IsEmpty || id.Length > Bounds.LocalIdSizeMax) return null;
+        var collection = CollectionOf(service, resource);
+        if (collection is not null && Resolve(IndexKeys.Item(spaces.ByPath, service, collection, id)) is { } record) return record;
+        return Resolve(IndexKeys.Id(spaces.ByResource, service, resource, id));
+    }
+
+    // The one collection that holds all resources of a kind; null where their paths differ in more than the id.
+    private string? CollectionOf(string service, string resource)
+    {
+        if (resource.StartsWith('/')) return resource;
+        var kind = profiles.For(service).Resources.GetValueOrDefault(resource);
+        return kind is { Collection.Variables.IsEmpty: true } ? kind.Collection.Text : null;
+    }
+
+    // ---- changes ----
+
+    /// <summary>
+    /// Adds the aliases by common path to the records of an earlier agent, which wrote none. It scans the table once, and again only if
+    /// the table was full.
+    /// </summary>
+    public void AddCommonPaths()
+    {
+        if (table.Count == 0 || table.MayHold(IndexKeys.CommonPathsAdded)) return;
+        var kinds = profiles.ServiceNames.SelectMany(service => profiles.For(service).Resources.Values);
+        if (!kinds.Any(static kind => kind.HasSeveralPaths)) return;
+
+        var found = FindAll(record =>
+            profiles.For(record.Key.Service).Resources.GetValueOrDefault(record.Resource) is { HasSeveralPaths: true });
+        lock (Gate)
+        {
+            try
+            {
+                foreach (var scanned in found)
+                {
+                    if (Find(scanned.Group, scanned.Key) is { } record) Write(record, updatesAliases: true);
+                }
+
+                table.Put(IndexKeys.CommonPathsAdded, [1]);
+            }
+            catch (TableException e) when (e.Error == TableError.Full)
+            {
+                // Until there is room, these replicants are found by their own paths alone.
+            }
+        }
+    }
+
+    /// <summary>Stores a record, under the <see cref="Gate"/>. Its aliases depend on this site's local id alone.</summary>
+    public void Write(ReplicantRecord record, bool updatesAliases)
+    {
+        var recordKey = ReplicantRecord.TableKey(record.Group, record.Key);
+        table.Put(recordKey, record.Encode().Span);
+        if (record.Shares.Length > 0) AddSitesWithShares(record);
+        if (!updatesAliases) return;
+        if (Containers.IsContainer(record)) Containers.Set(record.Key, isListed: true);
+        if (HasOtherId(record)) FlagCollection(record.Key, recordKey);
+        foreach (var alias in AliasesOf(record))
+        {
+            if (!IsTakenByReplica(alias, recordKey, record)) table.Put(alias, recordKey);
+        }
+
+        if (HasOtherId(record)) ReleasePath('I', record.Key, recordKey);
+    }
+
+    /// <summary>Stores a record alone, under the <see cref="Gate"/>. Its aliases may stay: each look-up checks for a replica.</summary>
+    public void Update(ReplicantRecord record) => table.Put(ReplicantRecord.TableKey(record.Group, record.Key), record.Encode().Span);
+
+    /// <summary>Stores a record as terminating, under the <see cref="Gate"/>.</summary>
+    public void MarkTerminating(ReplicantRecord record)
+    {
+        table.Put(IndexKeys.Terminating, [1]);
+        Update(record with { IsTerminating = true });
+    }
+
+    /// <summary>Removes a record with its aliases, under the <see cref="Gate"/>.</summary>
+    public void Remove(GroupId group, ReplicantKey key)
+    {
+        var recordKey = ReplicantRecord.TableKey(group, key);
+        if (Read(recordKey) is not { } record) return;
+        foreach (var alias in AliasesOf(record)) Release(alias, recordKey);
+
+        // The replica may have had another id for a while, or none.
+        foreach (var space in MetaIdSpaces) ReleasePath((char)space, key, recordKey);
+        table.Remove(recordKey);
+
+        // A container that has only moved to another group stays listed.
+        if (Containers.IsContainer(record) && Find(key) is null) Containers.Set(key, isListed: false);
+    }
+
+    /// <summary>Removes a record whose aliases lead to another group's record by now, under the <see cref="Gate"/>.</summary>
+    public void RemoveRecordOnly(GroupId group, ReplicantKey key) => table.Remove(ReplicantRecord.TableKey(group, key));
+
+    private void AddSitesWithShares(ReplicantRecord record)
+    {
+        var service = record.Key.Service;
+        var known = SitesWithShares(service);
+        string[] all = [.. known.Union(Division.Parse(record.Shares)?.Sites ?? [])];
+        if (all.Length > known.Length) table.Put(IndexKeys.Divided(service), Encoding.ASCII.GetBytes(string.Join(',', all)));
+    }
+
+    private void FlagCollection(ReplicantKey key, byte[] recordKey)
+    {
+        if (_flagged.ContainsKey((key.Service, key.Collection))) return;
+        table.Put(IndexKeys.Service(key.Service), recordKey);
+        table.Put(IndexKeys.Collection(key.Service, Encoding.ASCII.GetBytes(key.Collection)), recordKey);
+
+        // The cache is set last: on a full disk the writes fail, and the entry is applied again.
+        _flagged.TryAdd((key.Service, key.Collection), true);
+    }
+
+    // ---- aliases ----
+
+    private bool HasOtherId(ReplicantRecord record) => record.LocalIds.TryGetValue(site, out var localId) && localId != record.Key.MetaId;
+
+    private IEnumerable<byte[]> AliasesOf(ReplicantRecord record)
+    {
+        foreach (var alias in OwnAliasesOf(record))
+        {
+            yield return alias;
+            if (CommonAlias(record.Key.Service, alias) is { } common) yield return common;
+        }
+    }
+
+    private IEnumerable<byte[]> OwnAliasesOf(ReplicantRecord record)
+    {
+        var (service, metaId) = (record.Key.Service, record.Key.MetaId);
+        if (!HasOtherId(record))
+        {
+            yield return IndexKeys.Path('I', service, IndexKeys.ItemPath(record.Key, metaId));
+            yield break;
+        }
+
+        var localId = record.LocalIds[site];
+        yield return IndexKeys.Path('M', service, IndexKeys.ItemPath(record.Key, metaId));
+        yield return IndexKeys.Path('L', service, IndexKeys.ItemPath(record.Key, localId));
+
+        // Each key costs memory, so an id gets an alias of its own only where its path cannot be derived.
+        var resource = ResourceOf(record.Key, record.Resource);
+        if (CollectionOf(service, resource) == record.Key.Collection) yield break;
+        yield return IndexKeys.Id('m', service, resource, Encoding.UTF8.GetBytes(metaId));
+        yield return IndexKeys.Id('l', service, resource, Encoding.UTF8.GetBytes(localId));
+    }
+
+    private byte[]? CommonAlias(string service, byte[] alias)
+    {
+        if (!PathSpaces.Contains(alias[0])) return null;
+        var common = CommonPathOf(service, alias.AsSpan(2 + service.Length));
+        return common is null ? null : IndexKeys.Path((char)alias[0], service, common);
+    }
+
+    // A replicant without a replica here must not take the alias of one that has a replica.
+    private bool IsTakenByReplica(byte[] alias, byte[] recordKey, ReplicantRecord record)
+    {
+        if (record.LocalIds.ContainsKey(site) || !table.MayHold(alias)) return false;
+        var target = new ArrayBufferWriter<byte>(128);
+        return table.TryGet(alias, target) && !target.WrittenSpan.SequenceEqual(recordKey)
+            && Read(target.WrittenSpan)?.LocalIds.ContainsKey(site) == true;
+    }
+
+    // Another group may have a replicant of the same name, and the alias may lead to that one by now.
+    private void Release(byte[] alias, byte[] recordKey)
+    {
+        var target = new ArrayBufferWriter<byte>(128);
+        if (table.TryGet(alias, target) && target.WrittenSpan.SequenceEqual(recordKey)) table.Remove(alias);
+    }
+
+    private void ReleasePath(char space, ReplicantKey key, byte[] recordKey)
+    {
+        var alias = IndexKeys.Path(space, key.Service, IndexKeys.ItemPath(key, key.MetaId));
+        Release(alias, recordKey);
+        if (CommonAlias(key.Service, alias) is { } common) Release(common, recordKey);
+    }
+}

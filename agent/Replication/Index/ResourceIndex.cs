@@ -1,0 +1,245 @@
+using System.Collections.Immutable;
+using System.Text;
+using Cheops.Agent.Planning;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Text;
+using Cheops.Proto.Operations;
+using Cheops.Proto.Scopes;
+using Cheops.Store.Table;
+
+namespace Cheops.Agent.Replication.Index;
+
+/// <summary>Finds the replicant that a path means at this site. Changes of records are passed on to <see cref="RecordUpdater"/>.</summary>
+/// <remarks>
+/// A path names a replicant only where this site has its replica, or is still to create it. A site has no replica when the create was
+/// refused, failed or was skipped there, or when the replica is gone. The path then means the site's own resource.
+/// </remarks>
+internal sealed class ResourceIndex : IReplicantIndex
+{
+    private const int PathOnStackMax = 512;
+
+    private readonly string _site;
+    private readonly ProfileSet _profiles;
+    private readonly IReplicantTable _table;
+    private readonly IGroupProgress _groups;
+    private readonly RecordUpdater _updater;
+
+    public ResourceIndex(string site, ProfileSet profiles, IReplicantTable table, IGroupProgress groups)
+    {
+        (_site, _profiles, _table, _groups) = (site, profiles, table, groups);
+        Store = new ReplicantStore(site, profiles, table);
+        Expected = new ExpectedReplicants(profiles);
+        _updater = new RecordUpdater(site, Store, new GroupNotes(table), groups);
+    }
+
+    public ReplicantStore Store { get; }
+
+    public ExpectedReplicants Expected { get; }
+
+    /// <summary>Whether the table may hold a replicant; false is certain.</summary>
+    public bool Any => _table.Count > 0;
+
+    /// <inheritdoc cref="ReplicantStore.MayHaveTerminating"/>
+    public bool MayHaveTerminating => Store.MayHaveTerminating;
+
+    /// <inheritdoc cref="RecordUpdater.RebalanceCauses"/>
+    public int RebalanceCauses => _updater.RebalanceCauses;
+
+    // ---- look-ups by path ----
+
+    /// <inheritdoc/>
+    public bool MayName(string service, ReadOnlySpan<byte> path)
+    {
+        var isRecovered = Expected.IsRecovered;
+        if (_table.Count == 0 && isRecovered) return false;
+        var item = ItemOf(service, Normalized(path, stackalloc byte[PathOnStackMax]));
+        if (item.IsEmpty) return false;
+        if (!isRecovered && Expected.MayBeAt(service, item)) return true;
+        return Store.MayBeAt(service, item);
+    }
+
+    /// <inheritdoc/>
+    public Replicant? Find(string service, ReadOnlySpan<byte> path)
+    {
+        var item = ItemOf(service, Normalized(path, stackalloc byte[PathOnStackMax]));
+        return !item.IsEmpty && Store.AtItem(service, item) is { } record && IsNamedHere(ref record) ? ToReplicant(record) : null;
+    }
+
+    /// <summary>Finds a replicant only by its meta-id, because a local id means nothing to another site.</summary>
+    public ReplicantRecord? FindByMetaId(string service, ReadOnlySpan<byte> path)
+    {
+        var item = ItemOf(service, Normalized(path, stackalloc byte[PathOnStackMax]));
+        if (item.IsEmpty || Store.AtItemByMetaId(service, item) is not { } record || !IsNamedHere(ref record)) return null;
+        return item.SequenceEqual(IndexKeys.ItemPath(record.Key, record.Key.MetaId)) ? record : null;
+    }
+
+    /// <summary>Finds, by its meta-id, a replicant that other sites have, and that this site neither has nor will get.</summary>
+    public ReplicantRecord? FindMissingHere(string service, ReadOnlySpan<byte> path)
+    {
+        var item = Any ? ItemOf(service, Normalized(path, stackalloc byte[PathOnStackMax])) : default;
+        if (item.IsEmpty || Store.AtItemByMetaId(service, item) is not { LocalIds.IsEmpty: false } record) return null;
+        return IsNamedHere(ref record) ? null : record;
+    }
+
+    /// <summary>Finds a replicant that is missing here only if its sites are exactly those of a scope.</summary>
+    public ReplicantRecord? FindMissingHere(string service, ReadOnlySpan<byte> path, ImmutableArray<string> sites) =>
+        FindMissingHere(service, path) is { } record && record.Group == GroupId.Of(sites.AsSpan()) ? record : null;
+
+    /// <inheritdoc/>
+    public IEnumerable<string> SitesInstead(string service, ReadOnlySpan<byte> path) => FindMissingHere(service, path)?.LocalIds.Keys ?? [];
+
+    /// <inheritdoc/>
+    public bool IsUnderWay(string service, ReadOnlySpan<byte> path) =>
+        Find(service, path) is { Record: { } record } && _groups.IsChanging(record);
+
+    /// <summary>The replicant that a request's path may name once the index has recovered; null for none.</summary>
+    public Expectation? ExpectedAt(string service, ReadOnlySpan<byte> path)
+    {
+        var item = ItemOf(service, Normalized(path, stackalloc byte[PathOnStackMax]));
+        return item.IsEmpty ? null : Expected.At(service, item);
+    }
+
+    /// <summary>The path by which a request's item or collection is known in all API versions; its own if it has no other.</summary>
+    public string AddressOf(string service, ReadOnlySpan<byte> path)
+    {
+        var normalized = Normalized(path, stackalloc byte[PathOnStackMax]);
+        return Encoding.UTF8.GetString(Store.CommonPathOf(service, normalized) ?? normalized).TrimEnd('/');
+    }
+
+    /// <summary>The replicants in a request's collection, ordered by meta-id. It scans the whole table, so it is for rare use.</summary>
+    public ImmutableArray<Replicant> ListCollection(string service, ReadOnlySpan<byte> path)
+    {
+        var collection = AddressOf(service, path);
+        var found = new List<ReplicantRecord>();
+        Visit(record =>
+        {
+            var key = record.Key;
+            var isInCollection = key.Service == service && AddressOf(service, Encoding.UTF8.GetBytes(key.Collection)) == collection;
+            if (isInCollection && IsNamedHere(ref record)) found.Add(record);
+            return true;
+        });
+        return [.. found.OrderBy(record => record.Key.MetaId, StringComparer.Ordinal).Select(ToReplicant)];
+    }
+
+    private static ReadOnlySpan<byte> Normalized(ReadOnlySpan<byte> path, Span<byte> buffer)
+    {
+        if (PathNormalizer.IsPlain(path)) return path;
+        var size = PathNormalizer.SizeMax(path.Length);
+        return PathNormalizer.Normalize(path, size <= buffer.Length ? buffer : new byte[size]);
+    }
+
+    // The path up to the item's id, without an action below it. It is empty when the path names no item.
+    private ReadOnlySpan<byte> ItemOf(string service, ReadOnlySpan<byte> path)
+    {
+        var match = _profiles.For(service).Paths.Match(path);
+        return match.Kind switch
+        {
+            PathKind.Item or PathKind.Convention => path.Length > 1 && path[^1] == '/' ? path[..^1] : path,
+            PathKind.Action => path[..(path.Length - match.Action.Length - (path[^1] == '/' && match.Action[^1] != '/' ? 1 : 0))],
+            _ => default,
+        };
+    }
+
+    private bool IsNamedHere(ref ReplicantRecord record)
+    {
+        if (record.LocalIds.ContainsKey(_site) || IsAwaitedHere(record)) return true;
+
+        // The replica may have been created between the two checks. The table then has it by now.
+        if (Find(record.Group, record.Key) is not { } current || !current.LocalIds.ContainsKey(_site)) return false;
+        record = current;
+        return true;
+    }
+
+    private Replicant ToReplicant(ReplicantRecord record) =>
+        new(record.Key.MetaId, (ReplicationOperator)record.Operator, _groups.SitesOf(record.Group), record);
+
+    // ---- look-ups by key and by service ----
+
+    /// <inheritdoc cref="ReplicantStore.Find(GroupId, ReplicantKey)"/>
+    public ReplicantRecord? Find(GroupId group, ReplicantKey key) => Store.Find(group, key);
+
+    /// <inheritdoc cref="ReplicantStore.Find(ReplicantKey)"/>
+    public ReplicantRecord? Find(ReplicantKey key) => Store.Find(key);
+
+    /// <inheritdoc cref="ReplicantStore.Visit"/>
+    public void Visit(Func<ReplicantRecord, bool> visitor) => Store.Visit(visitor);
+
+    /// <summary>The replicants whose numbers are divided. It scans the whole table.</summary>
+    public List<ReplicantRecord> AllDivided() => Store.FindAll(static record => record.Shares.Length > 0);
+
+    /// <inheritdoc cref="IGroupProgress.IsAwaitedHere"/>
+    public bool IsAwaitedHere(ReplicantRecord record) => _groups.IsAwaitedHere(record);
+
+    /// <summary>Whether a resource of some kind may still exist for a while after its deletion.</summary>
+    public bool EndsLater(ReplicantKey key, string resource) =>
+        _profiles.For(key.Service).Resources.GetValueOrDefault(resource) is { EndsLater: true };
+
+    /// <summary>The replica that an earlier replicant of the same name has left at a site, as a record of its own; null for none.</summary>
+    public static ReplicantRecord? EarlierIn(ReplicantRecord record, string site) => record.Earlier is not { } earlier ? null : record with
+    {
+        CreatedBy = earlier.CreatedBy,
+        LocalIds = record.LocalIds.Clear().Add(site, earlier.LocalId),
+        Identities = record.Identities.Clear().Add(site, earlier.Identity),
+        Earlier = null,
+    };
+
+    /// <inheritdoc/>
+    public bool HasDivided(string service) => Any && _table.MayHold(IndexKeys.Divided(service));
+
+    /// <inheritdoc/>
+    public IReadOnlyCollection<string> SitesWithShares(string service) => Store.SitesWithShares(service);
+
+    /// <inheritdoc/>
+    public bool HasPlaces(string service) => Store.Containers.HasAny(service);
+
+    /// <inheritdoc/>
+    public IReadOnlyCollection<string> PlacesOf(string service) => Store.Containers.PathsOf(service);
+
+    // ---- changes ----
+
+    /// <inheritdoc cref="RecordUpdater.Create"/>
+    public void Create(GroupId group, OperationView create, string atSite, string localId, string identity = "") =>
+        _updater.Create(group, create, atSite, localId, identity);
+
+    /// <inheritdoc cref="RecordUpdater.AddReplica"/>
+    public void AddReplica(
+        GroupId group, OperationView create, string atSite, string localId, string identity = "", long? reportedAt = null) =>
+        _updater.AddReplica(group, create, atSite, localId, identity, reportedAt);
+
+    /// <inheritdoc cref="RecordUpdater.Adopt"/>
+    public void Adopt(GroupId group, ReplicantRecord record) => _updater.Adopt(group, record);
+
+    /// <inheritdoc cref="RecordUpdater.Import"/>
+    public void Import(ReplicantRecord record) => _updater.Import(record);
+
+    /// <inheritdoc cref="RecordUpdater.RememberIdentity"/>
+    public void RememberIdentity(GroupId group, ReplicantKey key, OperationId createdBy, string identity) =>
+        _updater.RememberIdentity(group, key, createdBy, identity);
+
+    /// <inheritdoc cref="RecordUpdater.Divide"/>
+    public void Divide(GroupId group, OperationView change) => _updater.Divide(group, change);
+
+    /// <inheritdoc cref="RecordUpdater.DropReplica"/>
+    public void DropReplica(GroupId group, ReplicantKey key, string atSite, Func<ReplicantRecord, bool> isEarlier) =>
+        _updater.DropReplica(group, key, atSite, isEarlier);
+
+    /// <inheritdoc cref="RecordUpdater.MarkTerminating"/>
+    public void MarkTerminating(GroupId group, ReplicantKey key, OperationId createdBy) => _updater.MarkTerminating(group, key, createdBy);
+
+    /// <inheritdoc cref="RecordUpdater.RemoveTerminated"/>
+    public void RemoveTerminated(GroupId group, ReplicantKey key, OperationId createdBy) =>
+        _updater.RemoveTerminated(group, key, createdBy);
+
+    /// <inheritdoc cref="RecordUpdater.Remove"/>
+    public void Remove(GroupId group, ReplicantKey key) => _updater.Remove(group, key);
+
+    /// <inheritdoc cref="RecordUpdater.SaveMoves"/>
+    public void SaveMoves(GroupId group, ReplicantMoves moves) => _updater.SaveMoves(group, moves);
+
+    /// <inheritdoc cref="RecordUpdater.MoveIn"/>
+    public void MoveIn(GroupId group, ReplicantRecord record, GroupId from) => _updater.MoveIn(group, record, from);
+
+    /// <inheritdoc cref="RecordUpdater.HandOver"/>
+    public void HandOver(GroupId from, GroupId to, ReplicantKey key) => _updater.HandOver(from, to, key);
+}

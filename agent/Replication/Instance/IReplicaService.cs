@@ -1,0 +1,49 @@
+using Cheops.Agent.Interception;
+
+namespace Cheops.Agent.Replication.Instance;
+
+/// <summary>Sends the requests of operations to this site's service instances. A failure is reported in the reply, not thrown.</summary>
+internal interface IReplicaService
+{
+    /// <summary>Sends a request, and buffers the whole response.</summary>
+    Task<ServiceReply> SendAsync(InstanceRequest send, CancellationToken cancellation);
+
+    /// <summary>Streams the body of a 200, of any size, to <paramref name="take"/>. Other responses' bodies are discarded.</summary>
+    /// <returns>The reply, with a response that has no body.</returns>
+    Task<ServiceReply> ReadAsync(InstanceRequest send, Func<ReadOnlyMemory<byte>, ValueTask> take, CancellationToken cancellation);
+}
+
+/// <summary>A request to a service instance.</summary>
+/// <param name="Service">The service's name.</param>
+/// <param name="Method">The HTTP method.</param>
+/// <param name="Target">The target in origin form.</param>
+/// <param name="Headers">The header lines, each with its CR LF, without Content-Length.</param>
+internal sealed record InstanceRequest(string Service, string Method, ReadOnlyMemory<byte> Target, ReadOnlyMemory<byte> Headers)
+{
+    /// <summary>The body, which chooses its own framing; null for none.</summary>
+    public BodySource? Body { get; init; }
+
+    /// <summary>The size of a body that is framed by its length.</summary>
+    public long BodySize { get; init; }
+
+    /// <summary>Whether the request needs a connection that presents the front proxy's certificate.</summary>
+    public bool AsFrontProxy { get; init; }
+}
+
+/// <summary>The kinds of <see cref="ServiceReply"/>.</summary>
+internal enum ReplyKind
+{
+    Responded,
+
+    /// <summary>The service was not reached, so the request certainly was not executed.</summary>
+    Unreachable,
+
+    /// <summary>No readable response came, so the request may have been executed.</summary>
+    Lost,
+}
+
+/// <summary>How a request to a service ended.</summary>
+/// <param name="Kind">Whether the service responded.</param>
+/// <param name="Response">The response; null when there is none.</param>
+/// <param name="Detail">Why there is no response, or why no credential was accepted, for a person; else empty.</param>
+internal readonly record struct ServiceReply(ReplyKind Kind, BufferedResponse? Response, string Detail);

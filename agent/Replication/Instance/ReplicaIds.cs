@@ -1,0 +1,82 @@
+using System.Text;
+using Cheops.Agent.Calls;
+using Cheops.Agent.Interception;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Ids;
+using Cheops.Agent.Translation.Resources;
+using Cheops.Agent.Translation.Text;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Instance;
+
+/// <summary>Relates the meta-ids in operations to the ids at this site.</summary>
+internal sealed class ReplicaIds(ReplicationContext context, IdTranslation translation, RandomBytes random)
+{
+    /// <summary>Whether no other resource can ever have an id. A name that a client chooses may only look like such an id.</summary>
+    public static bool IsUnique(ResourceProfile? resource, string id) =>
+        (resource is not { IdChosenBy: IdChooser.Client } || resource.Id?.Segments[^1] is "id" or "uuid") && IdShape.IsUnique(id);
+
+    /// <summary>The operation's target with this site's ids.</summary>
+    public string LocalTarget(Operation operation) =>
+        translation.Translate(operation.Target, context.ProfileOf(operation.Replicant), operation.Replicant.Service, Direction.ToLocal);
+
+    public string LocalPath(Operation operation) => LocalTarget(operation).Split('?')[0];
+
+    /// <summary>A body of an operation with this site's ids.</summary>
+    public ReadOnlyMemory<byte> ToLocal(Operation operation, ReadOnlyMemory<byte> body)
+    {
+        if (!operation.IsJson()) return body;
+        var key = operation.Replicant;
+        return translation.Translate(body, operation.Target, context.ProfileOf(key), key.Service, Direction.ToLocal);
+    }
+
+    /// <summary>A translator that puts this site's ids into an operation's streamed body; null when none is needed.</summary>
+    public JsonTranslator? LocalTranslator(Operation operation)
+    {
+        if (!operation.IsJson()) return null;
+        var key = operation.Replicant;
+        return translation.TranslatorFor(operation.Target, context.ProfileOf(key), key.Service, Direction.ToLocal);
+    }
+
+    /// <summary>A representation that was read at a path of this site, with meta-ids.</summary>
+    public ReadOnlyMemory<byte> ToMeta(ReplicantKey key, string path, ReadOnlyMemory<byte> body) =>
+        translation.Translate(body, path, context.ProfileOf(key), key.Service, Direction.ToMeta);
+
+    /// <summary>Whether an id here belongs to the replica of another replicant than <paramref name="key"/>.</summary>
+    public bool IsOfOtherReplicant(ReplicantKey key, string resource, string localId) =>
+        translation.MetaIdOf(key, resource, localId) is { } metaId && metaId != key.MetaId;
+
+    /// <summary>The natural key of what a create makes, and the target that lists its candidates here; null when there is no key.</summary>
+    public (NaturalKey Key, string Target)? NaturalKeyOf(Operation create)
+    {
+        if (context.ResourceOf(create) is not { } resource || NaturalKey.Of(resource, ToLocal(create, create.Body).Span) is not { } key)
+            return null;
+        var path = Encoding.ASCII.GetBytes(LocalPath(create));
+        return (key, key.Target(context.ProfileOf(create.Replicant).Paths.Match(path), path));
+    }
+
+    /// <summary>The id in the response to a create; empty when the response has none, or the operation is no create.</summary>
+    public string LocalIdIn(Operation operation, BufferedResponse response)
+    {
+        if (operation.Kind != OperationKind.Create || response.Status >= 400) return "";
+        if (context.ResourceOf(operation) is not { } resource) return "";
+        var reader = new BodyIdReader(resource);
+        reader.Feed(response.Body.Span);
+        var service = context.ProfileOf(operation.Replicant).Named(operation.Replicant.Service);
+        var location = Encoding.Latin1.GetBytes(response.Header("Location"));
+        return CreatedId.Find(service, Encoding.ASCII.GetBytes(LocalPath(operation)), location, reader) ?? "";
+    }
+
+    /// <summary>
+    /// A meta-id for a resource that has an id at one site. A UUID or a name serves as it is. A number that a service has counted up
+    /// would mean another resource at another site.
+    /// </summary>
+    public string NewMetaId(ReplicantKey key, string resource, string localId)
+    {
+        if (context.ResourceOf(key, resource)?.IdChosenBy == IdChooser.Client || IdShape.Of(localId) != IdKind.Number) return localId;
+        Span<byte> bytes = stackalloc byte[16];
+        random(bytes);
+        return IdShape.Make(IdKind.Number, bytes);
+    }
+}

@@ -1,0 +1,80 @@
+using System.Buffers;
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
+using System.Text;
+using Cheops.Agent.Calls;
+using Cheops.Agent.Identity;
+using Cheops.Agent.Replication.Model;
+using Cheops.Proto.Http;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Instance;
+
+/// <summary>Seals a request's credentials for each site that is to execute it, so that no log holds them in clear.</summary>
+/// <remarks>For a site that is down, the key that it announced last is used.</remarks>
+internal sealed class SealedCredentials(ReplicationContext context, CredentialSeal seal, SiteKeys keys)
+{
+    // In a query these names also hold credentials, such as the signature of one request.
+    private static readonly string[] Parameters = ["signature", "sig", "auth", "jwt"];
+
+    private readonly ConcurrentDictionary<string, bool> _reported = new();
+
+    /// <summary>Whether a header's name says that it holds a credential.</summary>
+    public static bool IsCredential(string name) => CredentialNames.Has(name);
+
+    /// <summary>Whether a query parameter's name says that it holds a credential.</summary>
+    public static bool IsCredentialParameter(string name)
+    {
+        var dashed = name.Replace('_', '-');
+        return IsCredential(dashed) || Parameters.Any(word =>
+            dashed.Equals(word, StringComparison.OrdinalIgnoreCase) || dashed.EndsWith("-" + word, StringComparison.OrdinalIgnoreCase));
+    }
+
+    /// <summary>Stores the keys that other sites have announced. It is called once a heartbeat.</summary>
+    public void RememberKeys() => keys.Heard(context.Mesh.Sites.Where(site => !site.IsSelf).Select(site => (site.Name, site.SealingKey)));
+
+    /// <summary>A request's credentials for each of the sites. There are none for a user that the agent asserts.</summary>
+    /// <remarks>The seals open only with <paramref name="operation"/>, so no other operation can use them.</remarks>
+    public ImmutableArray<(string Site, ReadOnlyMemory<byte> Sealed)> For(
+        PlannedRequest request, ImmutableArray<string> sites, OperationId operation)
+    {
+        if (request.User is not null) return [];
+        if (CredentialsIn(request.Exchange.Request, request.Exchange.Target) is not { WrittenCount: > 0 } clear) return [];
+        var result = ImmutableArray.CreateBuilder<(string, ReadOnlyMemory<byte>)>();
+        foreach (var site in sites)
+        {
+            if (KeyOf(site) is { Length: > 0 } key && CredentialSeal.Seal(clear.WrittenSpan, key, operation) is { } bytes)
+                result.Add((site, bytes));
+            else if (_reported.TryAdd(site, true))
+                context.Events.Publish(new SealingKeyUnknown(site));
+        }
+
+        return result.ToImmutable();
+    }
+
+    private string KeyOf(string name) =>
+        name == context.Site ? seal.PublicKey
+        : context.Mesh.Sites.FirstOrDefault(site => site.Name == name)?.SealingKey is { Length: > 0 } announced ? announced
+        : keys.Of(name);
+
+    // Header lines come first. Each query parameter follows after a question mark, with which no header's name begins.
+    private static ArrayBufferWriter<byte> CredentialsIn(RequestHead head, ReadOnlySpan<byte> target)
+    {
+        var clear = new ArrayBufferWriter<byte>();
+        foreach (ref readonly var line in head.Fields)
+        {
+            var isCredential = line.Known == KnownField.Other
+                ? IsCredential(Encoding.ASCII.GetString(head.Name(line)))
+                : (line.Known.Bit() & KnownFields.Credentials) != 0;
+            if (!isCredential) continue;
+            clear.Write(head.Name(line));
+            clear.Write(": "u8);
+            clear.Write(head.Value(line));
+            clear.Write("\r\n"u8);
+        }
+
+        foreach (var parameter in QueryCredentials.Redact(Encoding.ASCII.GetString(target)).Taken)
+            clear.Write(Encoding.ASCII.GetBytes($"?{parameter}\r\n"));
+        return clear;
+    }
+}

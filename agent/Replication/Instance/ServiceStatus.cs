@@ -1,0 +1,26 @@
+namespace Cheops.Agent.Replication.Instance;
+
+/// <summary>What the status of a service's response means for replication.</summary>
+internal static class ServiceStatus
+{
+    /// <summary>The service cannot respond properly now, whoever asks.</summary>
+    public static bool IsBusy(int status) => status is 408 or 425 or 429 or >= 500;
+
+    /// <summary>The response says nothing about the resource, and the same request may get another one later.</summary>
+    public static bool IsTransient(int status) => status == 401 || IsBusy(status);
+
+    /// <summary>The application has judged the request and does not accept it.</summary>
+    public static bool IsRefusal(int status) => status >= 400 && !IsTransient(status);
+
+    /// <summary>The request was turned away before the application saw it, so it certainly was not executed.</summary>
+    public static bool IsUnprocessed(int status) => status is 401 or 425 or 429 or 503;
+
+    /// <summary>The application failed while it handled the request, which may have taken effect.</summary>
+    public static bool IsServerError(int status) => status is >= 500 and not 503;
+
+    /// <summary>Describes a reply for a person.</summary>
+    public static string Describe(this ServiceReply reply) =>
+        reply.Response is not { } response ? reply.Detail
+        : reply.Detail.Length > 0 ? $"the service answered {response.Status}; {reply.Detail}"
+        : $"the service answered {response.Status}";
+}

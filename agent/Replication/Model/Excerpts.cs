@@ -1,0 +1,19 @@
+using System.Text;
+using Cheops.Agent.Interception;
+using Cheops.Proto;
+
+namespace Cheops.Agent.Replication.Model;
+
+/// <summary>Shortens texts that go into log entries or to other agents.</summary>
+internal static class Excerpts
+{
+    // A character takes up to three bytes of UTF-8.
+    private const int LengthMax = Bounds.ResponseExcerptSizeMax / 3;
+
+    public static string Of(string text) => text.Length <= LengthMax ? text : text[..LengthMax];
+
+    /// <summary>The beginning of a response's body; empty for no response.</summary>
+    public static string Of(BufferedResponse? response) => response is null
+        ? ""
+        : Of(Encoding.UTF8.GetString(response.Body.Span[..Math.Min(response.Body.Length, Bounds.ResponseExcerptSizeMax / 2)]));
+}

@@ -1,0 +1,104 @@
+using System.Collections.Immutable;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Model;
+
+/// <summary>An immutable snapshot of one group.</summary>
+internal sealed record GroupView(GroupId Id, ImmutableArray<string> Sites)
+{
+    public string? Witness { get; init; }
+
+    public string? Leader { get; init; }
+
+    public bool IsAwake { get; init; }
+
+    public long Generation { get; init; }
+
+    public long Term { get; init; }
+
+    public long LastIndex { get; init; }
+
+    public long CommitIndex { get; init; }
+
+    public long AppliedIndex { get; init; }
+
+    public int OpenOperations { get; init; }
+
+    public int DivergedOperations { get; init; }
+
+    /// <summary>What is wrong with the group or threatens it, for a person; empty for nothing.</summary>
+    public string Problem { get; init; } = "";
+}
+
+/// <summary>An immutable snapshot of a replicant's move that is under way.</summary>
+internal sealed record MoveView(OperationId Id, GroupId Group, ReplicantKey Key, ImmutableArray<string> From, ImmutableArray<string> To)
+{
+    /// <summary>The move's place in the order of the group that the replicant leaves.</summary>
+    public long Position { get; init; }
+
+    /// <summary>The site at which the move was requested.</summary>
+    public required string Origin { get; init; }
+
+    public long AtUnixMs { get; init; }
+
+    /// <summary>What the move waits for, as far as this site knows; empty for nothing.</summary>
+    public string Problem { get; init; } = "";
+}
+
+/// <summary>The removal of a site from one group.</summary>
+/// <param name="Sites">The group's sites.</param>
+/// <param name="Reason">Why the site is not removed; empty when it is.</param>
+internal sealed record GroupRemoval(ImmutableArray<string> Sites, string Reason)
+{
+    public bool IsDone => Reason.Length == 0;
+}
+
+/// <summary>The removal of a site that will not come back.</summary>
+/// <param name="Groups">Each group of that site that a responding site is a member of.</param>
+/// <param name="Unreachable">The sites that did not respond, and why. Nothing is known of groups that only they are left of.</param>
+internal sealed record SiteRemovalReport(ImmutableArray<GroupRemoval> Groups, ImmutableArray<(string Site, string Reason)> Unreachable)
+{
+    /// <summary>Whether the site counts in no group any more.</summary>
+    public bool IsDone => Unreachable.IsEmpty && Groups.All(group => group.IsDone);
+}
+
+/// <summary>What an operator sees of a protocol's groups, and does to their membership. No request's way needs it.</summary>
+internal interface IGroupAdministration
+{
+    /// <summary>The members of this site's groups, witnesses included.</summary>
+    IEnumerable<string> Members { get; }
+
+    /// <summary>The other sites that can be named for removal.</summary>
+    ImmutableArray<string> RemovableSites { get; }
+
+    /// <summary>The groups in which this site has a part.</summary>
+    ImmutableArray<GroupView> DescribeGroups();
+
+    /// <summary>The moves that are under way out of a group.</summary>
+    ImmutableArray<MoveView> DescribeMoves(GroupId group);
+
+    /// <summary>Hands the lead of a group to one of its sites.</summary>
+    Task LeadAsync(GroupId group, string site, CancellationToken cancellation);
+
+    /// <summary>Whether a replicant is leaving a group, or has left it.</summary>
+    bool IsLeaving(GroupId group, ReplicantKey key);
+
+    /// <summary>Gives a replicant one site more or less, and waits until that is done.</summary>
+    /// <param name="record">The replicant.</param>
+    /// <param name="to">Its sites from now on, in ordinal order.</param>
+    /// <param name="deletesReplica">Whether a site that leaves deletes its replica.</param>
+    /// <param name="cancellation">Ends the wait. A move that has begun goes on.</param>
+    /// <exception cref="CommandException">The replicant is not moved.</exception>
+    Task MoveAsync(ReplicantRecord record, ImmutableArray<string> to, bool deletesReplica, CancellationToken cancellation);
+
+    /// <summary>Cancels a move, so that the replicant stays where it is. False when the move had completed.</summary>
+    /// <exception cref="CommandException">This site has no say in the move.</exception>
+    Task<bool> CancelMoveAsync(MoveView move, CancellationToken cancellation);
+
+    /// <summary>Removes a site that will not come back from the groups of all sites that are up.</summary>
+    Task<SiteRemovalReport> RemoveSiteAsync(string site, bool evenIfUp);
+
+    /// <summary>Takes this site out of its groups.</summary>
+    /// <returns>The groups that do not let it go, and why; empty when all did.</returns>
+    Task<string> LeaveAsync();
+}

@@ -1,0 +1,87 @@
+using System.Collections.Immutable;
+using Cheops.Agent.Interception;
+using Cheops.Agent.Mesh;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Model;
+
+/// <summary>A decided operation, or one whose deciding site is in doubt.</summary>
+/// <param name="Group">The group that ordered it: after a move, not the one that it was submitted to.</param>
+/// <param name="Operation">Its progress at that moment.</param>
+/// <param name="Response">The response of this site's service; null when that is not the one for the client.</param>
+internal sealed record Submission(ISiteGroup Group, OperationView Operation, BufferedResponse? Response);
+
+/// <summary>Makes an operation anew, with another id and with credentials for the sites that its replicant has moved to.</summary>
+internal delegate Task<Operation> Reissue(ImmutableArray<string> sites);
+
+/// <summary>The unfinished operations of a group. Every result is an immutable snapshot.</summary>
+internal interface IOperationBacklog
+{
+    /// <summary>The number of operations that are unfinished or have diverged.</summary>
+    int OpenCount { get; }
+
+    ReplicantBacklog BacklogOf(ReplicantKey key);
+
+    /// <summary>Finds an operation that is open or has finished lately.</summary>
+    OperationView? Find(OperationId id);
+
+    /// <summary>The operations that are unfinished or have diverged, and that pass a filter, oldest first.</summary>
+    ImmutableArray<OperationView> Open(Func<OperationView, bool> filter);
+
+    /// <summary>The operations that have finished lately, followed by the open ones.</summary>
+    ImmutableArray<OperationView> History();
+
+    /// <summary>Why this site has not executed an operation yet; null when nothing is wrong.</summary>
+    string? WhyWaiting(OperationId id);
+}
+
+/// <summary>One set of sites and the order of its operations, as a protocol provides it.</summary>
+/// <remarks>The methods that record something throw <see cref="GroupException"/> when it is not recorded, or not known to be.</remarks>
+internal interface ISiteGroup : IOperationBacklog
+{
+    GroupId Id { get; }
+
+    /// <summary>The sites that hold replicas, in ordinal order. A witness is not among them.</summary>
+    ImmutableArray<string> Sites { get; }
+
+    /// <summary>The sites that were not removed.</summary>
+    ImmutableArray<string> RemainingSites { get; }
+
+    /// <summary>False for a moment after the start, while the group can be read but takes no operations.</summary>
+    bool IsReady { get; }
+
+    /// <summary>The member that is to take the group's own initiatives, as of the last barrier; null when there is none.</summary>
+    string? Coordinator { get; }
+
+    /// <summary>The other members whose agents lack a feature or were never heard.</summary>
+    string[] MembersLacking(PeerFeature feature);
+
+    /// <summary>Orders an operation that entered at this site, and waits until it is decided.</summary>
+    /// <param name="operation">The operation.</param>
+    /// <param name="reissue">Lets the operation follow a replicant that moves. With null, the result may be <c>Moved</c>.</param>
+    /// <param name="cancellation">Ends the wait. The operation may still be executed.</param>
+    /// <exception cref="ReplicantMovedException">The replicant has moved away from this site.</exception>
+    Task<Submission> SubmitAsync(Operation operation, Reissue? reissue, CancellationToken cancellation);
+
+    /// <summary>Waits until an operation meets a condition, or until the cancellation. Returns its latest view in both cases.</summary>
+    Task<OperationView> WaitAsync(OperationView operation, Func<OperationView, bool> until, CancellationToken cancellation);
+
+    /// <summary>Completes when this site knows everything that the group had ordered at the time of the call.</summary>
+    Task BarrierAsync(CancellationToken cancellation);
+
+    /// <summary>Records which sites have a replica of a resource. The other sites execute the copies.</summary>
+    Task AdoptAsync(ReplicantRecord record, ImmutableArray<Operation> copies, CancellationToken cancellation);
+
+    /// <summary>Records how an operation goes on at a site where it has failed or is in doubt.</summary>
+    Task ResolveAsync(OperationResolution resolution, CancellationToken cancellation);
+
+    /// <summary>Records how an operation goes on that is still waiting. False when the resolution does not apply to its state.</summary>
+    Task<bool> TryResolveWaitingAsync(OperationResolution resolution, CancellationToken cancellation);
+}
+
+/// <summary>A decision to retry an operation at a site, to skip it there, or to take it for done.</summary>
+/// <param name="Id">The operation.</param>
+/// <param name="Site">The site.</param>
+/// <param name="How">The decision.</param>
+/// <param name="LocalId">For a create that is taken for done: the id of the resource at the site.</param>
+internal sealed record OperationResolution(OperationId Id, string Site, Resolve How, string LocalId = "");

@@ -1,0 +1,56 @@
+using System.Collections.Immutable;
+using Cheops.Agent.Interception;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Model;
+
+/// <summary>What a create does at a site where another resource has its name.</summary>
+internal enum NameConflictPolicy
+{
+    /// <summary>The create fails, and the resource stays the site's own.</summary>
+    Fail,
+
+    /// <summary>The resource becomes the replica if it is equal.</summary>
+    AdoptIfEqual,
+
+    /// <summary>The resource is overwritten and becomes the replica. Only an operator's command asks for this.</summary>
+    Replace,
+}
+
+/// <summary>Headers that agents record with an operation for each other. No service gets them, and no client can set them.</summary>
+internal static class OperationHeaders
+{
+    private const string Prefix = "Cheops-";
+    private const string NameConflict = "Cheops-Taken";
+    private const string Shares = "Cheops-Shares";
+
+    /// <summary>The headers that say by which address a client came. A service that redirects to https needs them in every read.</summary>
+    public static ImmutableArray<string> Address { get; } = ["Host", "X-Forwarded-Proto", "X-Forwarded-Host", "X-Forwarded-Port"];
+
+    public static Operation With(this Operation create, NameConflictPolicy policy) =>
+        create.WithHeader(NameConflict, policy == NameConflictPolicy.Replace ? "replace" : "equal");
+
+    public static NameConflictPolicy NameConflictPolicyOf(Operation operation) => operation.Header(NameConflict) switch
+    {
+        "equal" => NameConflictPolicy.AdoptIfEqual,
+        "replace" => NameConflictPolicy.Replace,
+        _ => NameConflictPolicy.Fail,
+    };
+
+    public static Operation With(this Operation operation, Division change) => operation.WithHeader(Shares, change.ToString());
+
+    /// <summary>The change of a <see cref="Division"/> that an operation carries; empty for none.</summary>
+    public static string SharesOf(Operation operation) => operation.Operator == Operation.Divided ? operation.Header(Shares) : "";
+
+    /// <summary>Whether a client's header would pass for one that decides name conflicts.</summary>
+    public static bool IsReserved(string name) => name.Equals(NameConflict, StringComparison.OrdinalIgnoreCase);
+
+    /// <summary>Whether a recorded header is for agents only.</summary>
+    public static bool IsForAgents(string name) => name.StartsWith(Prefix, StringComparison.Ordinal);
+
+    /// <summary>The value of a recorded header; empty when it is absent.</summary>
+    public static string Header(this Operation operation, string name) => HeaderLines.ValueOf(operation.Headers.Span, name);
+
+    public static Operation WithHeader(this Operation operation, string name, string value) =>
+        operation with { Headers = HeaderLines.With(operation.Headers.Span, name, value) };
+}

@@ -1,0 +1,128 @@
+using System.Collections.Immutable;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Model;
+
+/// <summary>An immutable snapshot of an operation's progress at all its sites. The request itself is in <see cref="Operation"/>.</summary>
+public sealed record OperationView
+{
+    /// <summary>The view of an operation that was just ordered: undecided, and pending at every site.</summary>
+    public OperationView(Operation operation, long position, string decider, ImmutableArray<string> sites)
+    {
+        (Id, Position, Kind, Operator, RetrySafety) = (operation.Id, position, operation.Kind, operation.Operator, operation.RetrySafety);
+        (Key, Resource, Method, Target) = (operation.Replicant, operation.Resource, operation.Method, operation.Target);
+        (Origin, AtUnixMs, User, UserGroups) = (operation.Origin, operation.AtUnixMs, operation.User, operation.UserGroups);
+        (Decider, Sites, Makes, Shares) = (decider, sites, operation.Id, OperationHeaders.SharesOf(operation));
+        BodyHash = operation.BodyHash.ToArray();
+        Steps = ImmutableArray.CreateRange(sites, static _ => SiteStep.Pending);
+        Results = ImmutableArray.CreateRange(sites, static _ => (ServiceResult?)null);
+    }
+
+    /// <inheritdoc cref="Operation.Id"/>
+    public OperationId Id { get; }
+
+    /// <summary>The operation's place in its group's order.</summary>
+    public long Position { get; }
+
+    /// <inheritdoc cref="Operation.Kind"/>
+    public OperationKind Kind { get; }
+
+    /// <inheritdoc cref="Operation.Operator"/>
+    public byte Operator { get; }
+
+    /// <inheritdoc cref="Operation.RetrySafety"/>
+    public RetrySafety RetrySafety { get; }
+
+    /// <summary>The replicant. Where the service chooses the id, a create has an empty meta-id until it is decided.</summary>
+    public ReplicantKey Key { get; init; }
+
+    /// <inheritdoc cref="Operation.Resource"/>
+    public string Resource { get; }
+
+    /// <inheritdoc cref="Operation.Method"/>
+    public string Method { get; }
+
+    /// <inheritdoc cref="Operation.Target"/>
+    public string Target { get; }
+
+    /// <inheritdoc cref="Operation.BodyHash"/>
+    public ReadOnlyMemory<byte> BodyHash { get; }
+
+    /// <inheritdoc cref="Operation.Origin"/>
+    public string Origin { get; }
+
+    /// <inheritdoc cref="Operation.AtUnixMs"/>
+    public long AtUnixMs { get; }
+
+    /// <inheritdoc cref="Operation.User"/>
+    public string User { get; }
+
+    /// <inheritdoc cref="Operation.UserGroups"/>
+    public ImmutableArray<string> UserGroups { get; }
+
+    /// <summary>The change of the replicant's <see cref="Division"/>; empty when the operation leaves the division alone.</summary>
+    public string Shares { get; }
+
+    /// <summary>The create of the replicant whose replica this operation makes: its own id, except for a copy.</summary>
+    public OperationId Makes { get; init; }
+
+    /// <summary>The deciding site.</summary>
+    public string Decider { get; init; }
+
+    /// <summary>Whether <see cref="Decider"/> has replaced a silent site, which may have executed the operation.</summary>
+    public bool IsTakenOver { get; init; }
+
+    /// <summary>The decision; null while there is none.</summary>
+    public Decision? Decision { get; init; }
+
+    /// <summary>The group's sites.</summary>
+    public ImmutableArray<string> Sites { get; }
+
+    /// <summary>The state at each of <see cref="Sites"/>.</summary>
+    public ImmutableArray<SiteStep> Steps { get; init; }
+
+    /// <summary>The result at each of <see cref="Sites"/>; null where none is known.</summary>
+    public ImmutableArray<ServiceResult?> Results { get; init; }
+
+    /// <summary>Whether the decision is that no site executes the operation.</summary>
+    public bool IsRefused => Decision is Proto.Operations.Decision.Refused or Proto.Operations.Decision.NotExecuted;
+
+    /// <summary>Whether no site has anything left to do.</summary>
+    public bool IsFinished => Decision is not null && !Steps.Any(static step => step is SiteStep.Pending or SiteStep.InDoubt);
+
+    /// <summary>Whether some site's service has refused the operation after it was accepted.</summary>
+    public bool IsDiverged => Steps.Contains(SiteStep.Failed);
+
+    /// <summary>The state at a site; a site outside the group has skipped it.</summary>
+    public SiteStep StepAt(string site) => Sites.IndexOf(site) is >= 0 and var at ? Steps[at] : SiteStep.Skipped;
+
+    /// <summary>Whether later operations on the replicant wait for this one at a site.</summary>
+    public bool IsOpenAt(string site) => StepAt(site) is SiteStep.Pending or SiteStep.InDoubt or SiteStep.Replaced;
+
+    /// <summary>The result at a site; null when none is known.</summary>
+    public ServiceResult? ResultAt(string site) => Sites.IndexOf(site) is >= 0 and var at ? Results[at] : null;
+
+    /// <summary>The view with a new state at one of its sites.</summary>
+    public OperationView With(string site, SiteStep step, ServiceResult? result) => Sites.IndexOf(site) is >= 0 and var at
+        ? this with { Steps = Steps.SetItem(at, step), Results = Results.SetItem(at, result) }
+        : this;
+
+    /// <summary>The value of the header <c>Cheops-Replicas</c>: <c>Site1=applied; Site2=pending</c>.</summary>
+    public string Describe() => string.Join("; ", Sites.Select((site, at) => $"{site}={WordFor(Steps[at])}"));
+
+    /// <summary>The public word for a state.</summary>
+    public static string NameOf(SiteStep step) => step switch
+    {
+        SiteStep.Applied => "applied",
+        SiteStep.Failed => "failed",
+        SiteStep.Skipped => "skipped",
+        SiteStep.InDoubt => "in-doubt",
+        SiteStep.Removed => "removed",
+        _ => "pending",
+    };
+
+    private string WordFor(SiteStep step) =>
+        Decision is Proto.Operations.Decision.Moved ? "moved"
+        : IsRefused && step is not (SiteStep.Pending or SiteStep.InDoubt or SiteStep.Applied) ? "refused"
+        : NameOf(step);
+}

@@ -1,0 +1,30 @@
+using Cheops.Agent.Translation.Resources;
+
+namespace Cheops.Agent.Replication.Model;
+
+/// <summary>How a site's resource compares with a representation. Agents send each other the numbers.</summary>
+internal enum ReplicaCondition : byte
+{
+    /// <summary>The site or its service could not be asked.</summary>
+    Unknown,
+
+    /// <summary>The site has no such resource.</summary>
+    Missing,
+
+    Same,
+
+    Differs,
+
+    /// <summary>The site's service does not let the user read the resource.</summary>
+    Refused,
+}
+
+/// <summary>What one site has under a replicant's name.</summary>
+/// <param name="Site">The site.</param>
+/// <param name="Condition">The result of the comparison.</param>
+/// <param name="IsReplica">Whether the resource is the site's replica, and not another resource of the same name.</param>
+/// <param name="LocalId">The resource's id at the site; empty for none.</param>
+/// <param name="Identity">The resource's <see cref="ResourceIdentity"/>; empty when it is not known.</param>
+/// <param name="Detail">The names of the fields that differ, or why the condition is unknown.</param>
+internal sealed record ReplicaObservation(
+    string Site, ReplicaCondition Condition, bool IsReplica = false, string LocalId = "", string Identity = "", string Detail = "");

@@ -1,0 +1,22 @@
+using System.Collections.Immutable;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Model;
+
+/// <summary>An immutable snapshot of what is unfinished for one replicant.</summary>
+/// <param name="Queue">Its unfinished operations, in order.</param>
+/// <param name="MovingTo">The sites that it is moving to; empty when no move is under way.</param>
+internal readonly record struct ReplicantBacklog(ImmutableArray<OperationView> Queue, ImmutableArray<string> MovingTo)
+{
+    /// <summary>Whether no operation and no move is under way.</summary>
+    public bool IsSettled => Queue.IsEmpty && MovingTo.IsEmpty;
+
+    /// <summary>The sites that have an operation left.</summary>
+    public IEnumerable<string> LaggingSites => Queue.SelectMany(operation => operation.Sites.Where(operation.IsOpenAt));
+
+    /// <summary>The number of operations that a site has left.</summary>
+    public int OpenAt(string site) => Queue.Count(operation => operation.IsOpenAt(site));
+
+    /// <summary>Whether a site is still to create its replica.</summary>
+    public bool IsAwaitedAt(string site) => Queue.Any(operation => operation.Kind == OperationKind.Create && operation.IsOpenAt(site));
+}

@@ -1,0 +1,59 @@
+using Cheops.Agent.Applications;
+using Cheops.Agent.Calls;
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Support;
+using Cheops.Agent.Transport;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Model;
+
+/// <summary>The surroundings that every part of replication at one site shares.</summary>
+internal sealed record ReplicationContext
+{
+    /// <summary>This site's name.</summary>
+    public required string Site { get; init; }
+
+    public required ProfileSet Profiles { get; init; }
+
+    public required IMesh Mesh { get; init; }
+
+    /// <summary>Enforces the time bounds of calls to other agents.</summary>
+    public required Deadlines Deadlines { get; init; }
+
+    public required TimeProvider Time { get; init; }
+
+    public ReplicationEvents Events { get; } = new();
+
+    /// <summary>Cancelled when the agent shuts down.</summary>
+    public CancellationToken Closing { get; init; }
+
+    public ServiceProfile ProfileOf(ReplicantKey key) => Profiles.For(key.Service);
+
+    /// <summary>The rules of the application that an operation is for.</summary>
+    public ApplicationRules RulesOf(Operation operation) => ProfileOf(operation.Replicant).Rules;
+
+    /// <summary>The profile of a kind of resource; null when the service's profile does not name that kind (any more).</summary>
+    public ResourceProfile? ResourceOf(ReplicantKey key, string resource) => ProfileOf(key).Resources.GetValueOrDefault(resource);
+
+    /// <inheritdoc cref="ResourceOf(ReplicantKey, string)"/>
+    public ResourceProfile? ResourceOf(Operation operation) => ResourceOf(operation.Replicant, operation.Resource);
+
+    /// <inheritdoc cref="ResourceOf(ReplicantKey, string)"/>
+    public ResourceProfile? ResourceOf(ReplicantRecord record) => ResourceOf(record.Key, record.Resource);
+
+    public DeadlineScope DeadlineIn(int ms, CancellationToken cancellation = default) => new(ms, Time, cancellation);
+
+    /// <summary>A queue for background work. An exception that no attempt expects is published, so that it shows in the log.</summary>
+    public WorkQueue<TKey> NewQueue<TKey>(
+        Func<TKey, Task<WorkResult>> attempt, Backoff backoff = default, bool isConcurrent = false, Action<TKey, Exception>? onError = null)
+        where TKey : notnull => new(attempt, backoff, Time)
+        {
+            IsConcurrent = isConcurrent,
+            OnError = onError ?? (static (_, _) => { }),
+            OnBug = bug => Events.Publish(new HousekeepingFailed(bug.ToString())),
+        };
+
+    /// <summary>A client for a service that other sites' agents offer.</summary>
+    public AgentClient ClientOf(string service, CallLimits limits) => new(service, limits, Mesh, Deadlines);
+}

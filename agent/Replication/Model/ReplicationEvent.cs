@@ -1,0 +1,90 @@
+using System.Collections.Immutable;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Model;
+
+/// <summary>Something that happened in replication at this site.</summary>
+internal abstract record ReplicationEvent;
+
+// The life of an operation. After a start, a protocol may publish these again for operations that it replays.
+
+/// <summary>An operation is decided. <paramref name="Request"/> is null when it is not in memory.</summary>
+internal sealed record OperationDecided(OperationView Operation, Operation? Request) : ReplicationEvent;
+
+/// <summary>An attempt to execute an operation on an existing replicant begins at this site.</summary>
+internal sealed record AttemptStarted(Operation Request, ReplicantRecord Replicant) : ReplicationEvent;
+
+/// <summary>This site's replica was deleted. <paramref name="Request"/> is null when it is not in memory.</summary>
+internal sealed record ReplicaDeleted(ReplicantRecord Replicant, Operation? Request, bool IsTerminating) : ReplicationEvent;
+
+/// <summary>An event that a person should know of. Each kind has a line in the log.</summary>
+internal abstract record Notice : ReplicationEvent;
+
+/// <summary>An attempt did not succeed, and the operation is retried.</summary>
+internal sealed record OperationWaiting(OperationView Operation, string Reason) : Notice;
+
+/// <summary>An attempt ended in an exception, and the operation is retried.</summary>
+internal sealed record AttemptInterrupted(OperationView Operation, Exception Error) : Notice;
+
+/// <summary>An accepted operation cannot be applied at this site.</summary>
+internal sealed record OperationFailed(OperationView Operation, string Reason) : Notice;
+
+/// <summary>This site's service has refused an accepted operation, or its repetition.</summary>
+internal sealed record OperationRefused(OperationView Operation, int Status, bool IsInDoubt) : Notice;
+
+/// <summary>This site may have executed an operation that another deciding site has refused.</summary>
+internal sealed record OperationInDoubt(OperationView Operation, string Reason) : Notice;
+
+/// <summary>The resource under a replica's name may be another resource, so the operation is not sent.</summary>
+internal sealed record ReplicaUnconfirmed(OperationView Operation, string Reason) : Notice;
+
+/// <summary>No remaining site has an operation's body.</summary>
+internal sealed record BodyLost(OperationView Operation, string Reason) : Notice;
+
+/// <summary>This site's service has refused a preferred value, such as an address, and chooses its own.</summary>
+internal sealed record PreferenceDropped(OperationView Operation, string Response) : Notice;
+
+/// <summary>Another site decides an operation in the place of a silent one.</summary>
+internal sealed record DeciderReplaced(OperationId Operation, string Silent, string Decider) : Notice;
+
+/// <summary>No credential can be sealed for a site, since its key was never heard.</summary>
+internal sealed record SealingKeyUnknown(string Site) : Notice;
+
+/// <summary>Two writers keep overwriting each other's changes.</summary>
+internal sealed record WritersConflict(ReplicantKey Key, ImmutableArray<string> Writers) : Notice
+{
+    /// <summary>The sentence that the writers' clients and the log both get.</summary>
+    public string Summary =>
+        $"{Writers[0]} and {Writers[1]} overwrite each other's changes of {Key.Collection[(Key.Collection.LastIndexOf('/') + 1)..]}/"
+        + $"{Key.MetaId}, again and again: leave it to one of them";
+}
+
+/// <summary>A comparison of all replicants has found replicas that are missing or differ.</summary>
+internal sealed record DriftDetected(int Compared, ImmutableArray<(string Site, int Missing, int Different)> Sites) : Notice;
+
+/// <summary>The other sites have taken over the shares of silent sites.</summary>
+internal sealed record SharesTakenOver(ReplicantKey Key, ImmutableArray<string> Sites, TimeSpan Silence, Division Now) : Notice;
+
+/// <summary>Sites that were silent have their shares again.</summary>
+internal sealed record SharesReturned(ReplicantKey Key, ImmutableArray<string> Sites, Division Now) : Notice;
+
+/// <summary>A new division could not be recorded, and is retried.</summary>
+internal sealed record RebalancingDelayed(string Reason) : Notice;
+
+/// <summary>A move cannot go on for now.</summary>
+internal sealed record MoveWaiting(ReplicantKey Key, ImmutableArray<string> To, string Reason) : Notice;
+
+/// <summary>A pair of sites was founded without a witness, so neither can change anything alone.</summary>
+internal sealed record WitnessMissing(ImmutableArray<string> Sites) : Notice;
+
+/// <summary>A group's log has an entry that this agent cannot read.</summary>
+internal sealed record EntrySkipped(ImmutableArray<string> Sites, long Index) : Notice;
+
+/// <summary>A group could not record the removal of a site yet.</summary>
+internal sealed record RemovalNotRecorded(ImmutableArray<string> Sites, string Reason) : Notice;
+
+/// <summary>Background work has failed, or the disk is short of room.</summary>
+internal sealed record HousekeepingFailed(string Reason) : Notice;
+
+/// <summary>The last checkpoint before a shutdown has failed. Nothing is lost: the log still has the entries.</summary>
+internal sealed record FinalCheckpointFailed(string Reason) : Notice;

@@ -1,0 +1,186 @@
+using Cheops.Agent.Interception;
+using Cheops.Proto.Operations;
+using Cheops.Proto.Problems;
+using Cheops.Store.Contents;
+
+namespace Cheops.Agent.Replication.Model;
+
+/// <summary>The errors of replicated requests. The code that responds with one adds the site and the service.</summary>
+internal static class ReplicationProblems
+{
+    public static Problem NotReplicable(string detail) => new()
+    {
+        Kind = "not-replicable",
+        Title = "The request cannot be replicated",
+        Status = 422,
+        Detail = detail,
+        Stage = Stage.Plan,
+        RetrySafe = true,
+    };
+
+    public static Problem NotReplicated(GroupException error, OperationId operation) => new()
+    {
+        Kind = !error.SurelyNotCommitted ? "operation-unknown" : error.Error switch
+        {
+            GroupError.Full => "disk-full",
+            GroupError.Busy => "too-many-operations",
+            _ => "group-unavailable",
+        },
+        Title = !error.SurelyNotCommitted ? "What became of the operation is not known yet" : error.Error switch
+        {
+            GroupError.Full => "There is no room to record the operation",
+            GroupError.Busy => "Too many operations wait",
+            _ => "The replicas' sites cannot agree now",
+        },
+        Status = error.SurelyNotCommitted ? (error.Error == GroupError.TooLarge ? 413 : error.Error == GroupError.Full ? 507 : 503) : 504,
+        Detail = error.Message,
+        Stage = Stage.Replicate,
+        RetrySafe = error.SurelyNotCommitted,
+        Members = [("operation", operation.ToString()), ("reason", error.Error.ToString())],
+    };
+
+    public static Problem Undecided(OperationId operation, string detail, int status) => new()
+    {
+        Kind = "operation-undecided",
+        Title = "The operation is not decided yet",
+        Status = status,
+        Detail = $"{detail}; GET /_cheops/v1/operations/{operation} at any site of the group's API tells what becomes of it",
+        Stage = Stage.Apply,
+        RetrySafe = false,
+        Members = [("operation", operation.ToString())],
+    };
+
+    public static Problem RefusedInPreflight(PreflightRefusal refusal) => new()
+    {
+        Kind = "refused-at-a-site",
+        Title = "One of the sites would refuse it, so that it was done at none",
+        Status = refusal.Status,
+        Detail = $"{refusal.Site} answers {refusal.Status}: {refusal.Message}",
+        AlreadyExists = refusal.AlreadyExists,
+        Stage = Stage.Apply,
+        RetrySafe = true,
+        Members = [("refusedAt", refusal.Site)],
+    };
+
+    public static Problem NotAdopted(string detail, int status = 409) => new()
+    {
+        Kind = "not-taken-in",
+        Title = "It does not become a replicant",
+        Status = status,
+        Detail = detail,
+        Stage = Stage.Replicate,
+        RetrySafe = true,
+    };
+
+    public static Problem NameConflict(ReplicantKey key, ReplicaObservation other, string command, string where) => new()
+    {
+        Kind = "other-thing-there",
+        Title = "Another site has a different one of that name, so that nothing was done",
+        Status = 409,
+        Detail = $"{other.Site} has a different {key.MetaId} of its own ({other.Detail}). To have it taken over, say '{command}' {where}",
+        AlreadyExists = true,
+        Stage = Stage.Replicate,
+        RetrySafe = false,
+        Members = [("refusedAt", other.Site)],
+    };
+
+    public static Problem NotExecuted(OperationId operation, ServiceResult result) => new()
+    {
+        Kind = "not-executed",
+        Title = "The operation was not executed, at any site",
+        Status = 503,
+        Detail = result.Excerpt,
+        Stage = Stage.Apply,
+        RetrySafe = true,
+        Members = [("operation", operation.ToString())],
+    };
+
+    public static Problem NoReplicaHere(string detail) => new()
+    {
+        Kind = "no-replica-here",
+        Title = "This site has no replica of that name",
+        Status = 409,
+        Detail = detail,
+        Stage = Stage.Replicate,
+        RetrySafe = false,
+    };
+
+    public static Problem ReplicaLost(string detail) => new()
+    {
+        Kind = "replica-lost",
+        Title = "This site has lost its replica",
+        Status = 503,
+        Detail = detail,
+        Stage = Stage.Replicate,
+        RetrySafe = true,
+        RetryAfter = 1,
+    };
+
+    public static Problem UpgradeFirst(string detail) => new()
+    {
+        Kind = "upgrade-first",
+        Title = "Another site's agent is too old for this change",
+        Status = 503,
+        Detail = detail,
+        Stage = Stage.Replicate,
+        RetrySafe = false,
+    };
+
+    public static Problem Unconfirmed(OperationId operation, ServiceResult result) => new()
+    {
+        Kind = "unconfirmed-replica",
+        Title = "It is not sure that this is the replica",
+        Status = 409,
+        Detail = result.Excerpt,
+        Stage = Stage.Apply,
+        RetrySafe = false,
+        Members = [("operation", operation.ToString())],
+    };
+
+    public static Problem DecidedElsewhere(OperationId operation, Decision decision, string decider, int status, bool isNowhere) => new()
+    {
+        Kind = decision == Decision.Accepted ? "decided-elsewhere" : "refused-elsewhere",
+        Title = decision == Decision.Accepted
+            ? "Another site has carried the operation out"
+            : "Another site's service has refused the operation",
+        Status = decision == Decision.Accepted ? 502 : status is >= 400 and < 500 ? StatusForClient(status) : 502,
+        Detail = $"{decider} decided it ({decision.ToString().ToLowerInvariant()}, status {status}), "
+            + "and the answer itself is not known here",
+        Stage = Stage.Apply,
+        RetrySafe = isNowhere,
+        Members = [("operation", operation.ToString())],
+    };
+
+    // After a 401 a client would fetch a new token and retry, and the other site would refuse that token too.
+    private static int StatusForClient(int status) => status == 401 ? 403 : status;
+
+    public static Problem BodyNotStored(ContentException error) => new()
+    {
+        Kind = "body-not-kept",
+        Title = "The request's body could not be kept",
+        Status = error.Error == ContentError.TooLarge ? 413 : 507,
+        Detail = error.Message,
+        Stage = Stage.Replicate,
+        RetrySafe = true,
+    };
+
+    public static Problem BadBody(HttpRefusalException error) => new()
+    {
+        Kind = "bad-request",
+        Title = "The request's body is not acceptable HTTP",
+        Status = 400,
+        Detail = error.Message,
+        Stage = Stage.Parse,
+        RetrySafe = true,
+    };
+
+    public static Problem NoContent(string site, string hash) => new()
+    {
+        Kind = "no-content",
+        Title = "The body is not here",
+        Status = 404,
+        Detail = $"no body {hash} is kept at {site}",
+        Stage = Stage.Apply,
+        RetrySafe = true,
+    };
+}

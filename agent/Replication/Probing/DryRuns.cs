@@ -1,0 +1,125 @@
+using System.Buffers;
+using System.Text;
+using Cheops.Agent.Interception;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Support;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Probing;
+
+/// <summary>
+/// Has this site's service check a request without executing it. A service that does not know dry runs would execute the request, so only
+/// requests that its OpenAPI document lists with the parameter are sent.
+/// </summary>
+internal sealed class DryRuns(ReplicationContext context, LocalInstance instance, DirectSender sender)
+{
+    private readonly Lock _gate = new();
+
+    // One entry for each service. An old entry is served while it is read again, so the entries do not expire.
+    private readonly Dictionary<string, (Task<DryRunSupport> Support, long ReadAt)> _support = [];
+
+    public async Task<bool> IsSupportedAsync(Operation operation, CancellationToken cancellation)
+    {
+        if (context.ProfileOf(operation.Replicant).Trial is not { } profile) return false;
+        var support = SupportOf(operation, profile);
+        await support.OrCancelled(cancellation);
+        return (await support).Supports(operation.Method, instance.Ids.LocalPath(operation));
+    }
+
+    /// <summary>Dry-runs a request. The response is in JSON, with everything that the service would make of the request.</summary>
+    /// <param name="operation">The request.</param>
+    /// <param name="asSent">Whether the service gets it as the client sent it. Otherwise it gets what a following site would.</param>
+    /// <param name="timeMaxMs">The time bound.</param>
+    /// <returns>Null when the service has no dry run for the request, or does not respond in time.</returns>
+    public async Task<BufferedResponse?> RunAsync(Operation operation, bool asSent, int timeMaxMs = Bounds.PreflightTimeMaxMs)
+    {
+        if (context.ProfileOf(operation.Replicant).Trial is not { } profile) return null;
+        using var deadline = context.DeadlineIn(timeMaxMs, context.Closing);
+        try
+        {
+            if (!await IsSupportedAsync(operation, deadline.Token)) return null;
+            var job = ExecutionJob.Direct(operation, context.Site, null, asSent);
+            return (await sender.SendAsync(job, request => AsDryRun(request, profile), deadline.Token)).Response;
+        }
+        catch (Exception e) when (e is IOException or OperationCanceledException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Dry-runs a create, and returns the response if it is a refusal that will not pass.</summary>
+    public async Task<BufferedResponse?> FindRefusalAsync(Operation create, bool asSent)
+    {
+        if (await RunAsync(create, asSent) is not { } response || !ServiceStatus.IsRefusal(response.Status)) return null;
+
+        // A PUT or PATCH may find nothing only because this site is still to get its copy.
+        if (response.Status == 404 && create.Method != "POST") return null;
+        return context.ProfileOf(create.Replicant).Trial!.MayPass(response.Body.Span) ? null : response;
+    }
+
+    private static InstanceRequest AsDryRun(InstanceRequest request, TrialProfile profile)
+    {
+        var separator = request.Target.Span.Contains((byte)'?') ? '&' : '?';
+        return request with
+        {
+            Target = (byte[])[.. request.Target.Span, .. Encoding.ASCII.GetBytes($"{separator}{profile.Mark.Name}={profile.Mark.Value}")],
+            Headers = HeaderLines.With(request.Headers.Span, "Accept", "application/json"),
+        };
+    }
+
+    private Task<DryRunSupport> SupportOf(Operation operation, TrialProfile profile)
+    {
+        var (service, time) = (operation.Replicant.Service, context.Time);
+        lock (_gate)
+        {
+            var ageMs = _support.TryGetValue(service, out var known) ? time.GetElapsedTime(known.ReadAt).TotalMilliseconds : 0;
+
+            // A service that has just started may not have served its document yet.
+            var isEmpty = known.Support is { IsCompletedSuccessfully: true } read && read.Result == DryRunSupport.None;
+            if (known.Support is null || (isEmpty && ageMs > Bounds.PreflightTimeMaxMs))
+            {
+                _support[service] = known = (ReadSupportAsync(operation, profile), time.GetTimestamp());
+            }
+            else if (known.Support.IsCompleted && ageMs > Bounds.DryRunPathsKeepMs)
+            {
+                _support[service] = (known.Support, time.GetTimestamp());
+                _ = RefreshAsync();
+            }
+
+            return known.Support;
+        }
+
+        async Task RefreshAsync()
+        {
+            var support = await ReadSupportAsync(operation, profile);
+            if (support == DryRunSupport.None) return;
+            lock (_gate) _support[service] = (Task.FromResult(support), time.GetTimestamp());
+        }
+    }
+
+    private async Task<DryRunSupport> ReadSupportAsync(Operation onBehalfOf, TrialProfile profile)
+    {
+        await Scheduling.Yield();
+        var document = new ArrayBufferWriter<byte>();
+        try
+        {
+            var reply = await instance.Reader.GetAsync(onBehalfOf, profile.OpenApi, ReadOptions.None, context.Closing, piece =>
+            {
+                if (document.WrittenCount + piece.Length > Bounds.DryRunPathsSizeMax)
+                    throw new IOException($"{profile.OpenApi} is larger than {Bounds.DryRunPathsSizeMax} bytes");
+                document.Write(piece.Span);
+                return default;
+            });
+            if (reply.Response is not { Status: 200 }) return DryRunSupport.None;
+            return DryRunSupport.Parse(document.WrittenMemory, profile.Mark.Name);
+        }
+        catch (Exception e) when (e is IOException or OperationCanceledException)
+        {
+            return DryRunSupport.None;
+        }
+    }
+}

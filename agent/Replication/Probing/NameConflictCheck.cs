@@ -1,0 +1,41 @@
+using System.Text;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Model;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Probing;
+
+/// <summary>
+/// Checks by reading that a create's name is free at this site: an id that the client chooses, or a natural key that the profile calls
+/// unique. Names are compared exactly, whatever the service takes for equal.
+/// </summary>
+internal sealed class NameConflictCheck(ReplicationContext context, ResourceIndex index, ReplicaReader reader, ReplicaIds ids)
+{
+    /// <summary>Whether another resource could have the create's name.</summary>
+    public bool MayConflict(Operation create) => HasChosenName(create) || HasUniqueKey(create);
+
+    public bool HasUniqueKey(Operation create) =>
+        context.ResourceOf(create) is { HasUniqueNames: true, NaturalKey.IsEmpty: false } && create.IsJson();
+
+    /// <returns>Null when the name is free, or when the service does not show that it is in use.</returns>
+    public async Task<PreflightRefusal?> FindConflictAsync(Operation create, CancellationToken cancellation)
+    {
+        var (site, key) = (context.Site, create.Replicant);
+        if (HasChosenName(create))
+        {
+            // A resource that is the replicant already is changed with it.
+            if (index.Find(key.Service, Encoding.ASCII.GetBytes(key.ItemPath()))?.Record is not null) return null;
+            if ((await reader.GetAsync(create, key.ItemPath(), ReadOptions.None, cancellation)).Response is { Status: 200 })
+                return new PreflightRefusal(site, 409, $"{site} has a {key.MetaId} of its own already", AlreadyExists: true);
+        }
+
+        if (!HasUniqueKey(create) || ids.NaturalKeyOf(create) is not { Key.IsWhole: true } search) return null;
+        return (await reader.FindByKeyAsync(create, search, ReadOptions.None, cancellation, stopsAtFirst: true)).Ids is [var id, ..]
+            ? new PreflightRefusal(site, 409, $"{site} has another one of that name: {id}", AlreadyExists: true) { HasAnotherId = true }
+            : null;
+    }
+
+    private bool HasChosenName(Operation create) =>
+        create.Replicant.MetaId.Length > 0 && !ReplicaIds.IsUnique(context.ResourceOf(create), create.Replicant.MetaId);
+}

@@ -1,0 +1,123 @@
+using System.Collections.Immutable;
+using System.Text;
+using Cheops.Agent.Calls;
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Changes;
+using Cheops.Agent.Translation.Json;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Probing;
+
+/// <summary>
+/// Asks the other sites, before a create is proposed, whether they would accept it. Each has its service dry-run the request as the same
+/// user, or checks that the name is free where the service has no dry runs.
+/// </summary>
+/// <remarks>
+/// A preflight reserves nothing, and does not wait for a site that is slow. A site that refuses the create after all has failed it.
+/// </remarks>
+internal sealed class Preflight(
+    ReplicationContext context, GroupRegistry groups, DryRuns dryRuns, NameConflictCheck names, IReplicaVariant variants)
+    : AgentService(LinkService, Bounds.GroupEntrySizeMax)
+{
+    public const string LinkService = "cheops.trials";
+
+    // The last byte of a response. Agents of the earlier releases read any value but 0 as "exists".
+    private const byte Exists = 1;
+    private const byte ExistsWithAnotherId = 2;
+
+    private readonly AgentClient _client =
+        context.ClientOf(LinkService, new(4 * Bounds.ResponseExcerptSizeMax, Bounds.PreflightTimeMaxMs));
+
+    /// <summary>Asks those of the sites that are up; null when none refuses.</summary>
+    public async Task<PreflightRefusal?> AskAsync(Operation create, ImmutableArray<string> sites)
+    {
+        if (!create.BodyHash.IsEmpty || (context.ProfileOf(create.Replicant).Trial is null && !names.MayConflict(create))) return null;
+        var asked = context.Mesh.Sites.Where(site =>
+            site is { IsSelf: false, State: SiteState.Up } && sites.Contains(site.Name)
+            && !site.Troubles.ContainsKey(create.Replicant.Service) && !HasPrerequisiteLeft(site.Name, create));
+        var request = new ProposedEntry(create).Encode();
+        var refusals = await Task.WhenAll(asked.Select(site => AskAsync(site.Name, request)));
+
+        // A resource of any name may grant a permission, so a 403 counts only from a site that has nothing left to execute.
+        return refusals.FirstOrDefault(refusal => refusal is not null
+            && (refusal.Status != 403 || groups.All.All(group => group.Open(open => open.IsOpenAt(refusal.Site)).IsEmpty)));
+    }
+
+    // An agent of the first release responds with an error, or not at all.
+    private async Task<PreflightRefusal?> AskAsync(string site, ReadOnlyMemory<byte> request)
+    {
+        try
+        {
+            var response = await _client.PostInTimeAsync(site, "/", request, context.Time, context.Closing);
+            var reader = new EntryReader(response.Body);
+            var (status, message, exists) = (reader.Small(), reader.Text(Bounds.ResponseExcerptSizeMax), reader.Byte());
+            return response.Status == 200 && reader.IsWhole && status is >= 400 and < 500
+                ? new PreflightRefusal(site, status, message, exists != 0) { HasAnotherId = exists == ExistsWithAnotherId }
+                : null;
+        }
+        catch (Exception e) when (e is IOException or TimeoutException)
+        {
+            return null;
+        }
+    }
+
+    // A site that has yet to create the namespace, for example, would refuse a create that it accepts a moment later.
+    private bool HasPrerequisiteLeft(string site, Operation create) => groups.All.Any(group =>
+        group.Sites.Contains(site)
+        && (group.OpenCount > Bounds.PreflightOpenMax
+            || group.Open(open => open.IsOpenAt(site)).Any(earlier =>
+                MayNeed(context.ProfileOf(create.Replicant), create, earlier.Key) || MayFreeName(earlier, create))));
+
+    private bool MayFreeName(OperationView earlier, Operation create) =>
+        earlier.Kind != OperationKind.Create && earlier.Key.Service == create.Replicant.Service
+        && earlier.Key.Collection == create.Replicant.Collection && names.HasUniqueKey(create);
+
+    /// <summary>Whether an operation may need a replicant, or be about it: its path or its body has the name.</summary>
+    public static bool MayNeed(ServiceProfile profile, Operation operation, ReplicantKey other) =>
+        other.MetaId.Length > 0
+        && (operation.Replicant.MetaId == other.MetaId || RequestReferences.Of(profile, operation).Mentions(other.MetaId));
+
+    /// <inheritdoc/>
+    protected override async Task<AgentResponse> HandleAsync(AgentRequest request)
+    {
+        if (request.Body is not { } body) return new(400);
+        if (GroupEntry.Decode(body) is not ProposedEntry { Operation: { Kind: OperationKind.Create } create }) return new(400);
+
+        var refusal = HasPrerequisiteLeft(context.Site, create)
+            ? null
+            : await CheckAsync(variants.ForThisSite(create, null, isDecided: false));
+        byte exists = refusal switch { { HasAnotherId: true } => ExistsWithAnotherId, { AlreadyExists: true } => Exists, _ => 0 };
+        var message = Excerpts.Of(refusal?.Message ?? "");
+        return AgentResponse.Binary(new EntryWriter().Small(refusal?.Status ?? 0).Text(message).Byte(exists).Written);
+    }
+
+    private async Task<PreflightRefusal?> CheckAsync(Operation create)
+    {
+        using var deadline = context.DeadlineIn(Bounds.PreflightTimeMaxMs, context.Closing);
+        try
+        {
+            if (await dryRuns.IsSupportedAsync(create, deadline.Token))
+            {
+                if (await dryRuns.FindRefusalAsync(create, asSent: false) is { } response)
+                {
+                    var body = Encoding.UTF8.GetString(response.Body.Span);
+                    var exists = context.RulesOf(create).Writes.IsAlreadyExists(body);
+                    return new PreflightRefusal(context.Site, response.Status, ResponseText.MessageIn(body), exists);
+                }
+
+                // Only a POST fails when the name is in use. A PUT or a server-side apply would overwrite the other resource.
+                if (create.Method == "POST") return null;
+            }
+
+            return await names.FindConflictAsync(create, deadline.Token);
+        }
+        catch (Exception e) when (e is IOException or OperationCanceledException)
+        {
+            return null;
+        }
+    }
+}

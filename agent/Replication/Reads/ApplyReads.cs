@@ -1,0 +1,77 @@
+using System.Collections.Immutable;
+using System.Text;
+using Cheops.Agent.Calls;
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Planning;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Probing;
+using Cheops.Agent.Requests;
+using Cheops.Agent.Translation.Ids;
+using Cheops.Agent.Translation.Json;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Reads;
+
+/// <summary>
+/// Serves the read with which a client such as <c>kubectl apply</c> finds out what to change. The client patches only what differs from
+/// the one site that it reads. Unless all sites are equal, it is therefore shown so little that its patch says everything.
+/// </summary>
+internal sealed class ApplyReads(
+    ReplicationContext context,
+    ResourceIndex index,
+    LocalInstance instance,
+    SealedCredentials credentials,
+    ReplicaProbe probe,
+    ICollaboration oneSite)
+{
+    public async Task RespondAsync(PlannedRequest request, ImmutableArray<string> sites)
+    {
+        var (exchange, self) = (request.Exchange, context.Site);
+        if (!sites.Contains(self) || ReaderOf(request, sites) is not { } reader)
+        {
+            var site = sites.Contains(self) ? self : context.Mesh.Sites.Nearest(sites);
+            await oneSite.RunAsync(request, new SitePlan(site, site == self));
+            return;
+        }
+
+        if (index.FindMissingHere(request.Service, exchange.Path, sites) is { } record)
+        {
+            var holder = context.Mesh.Sites.Nearest(record.LocalIds.Keys);
+            await oneSite.RunAsync(request with { Replicate = true }, new SitePlan(holder, IsLocal: false));
+            return;
+        }
+
+        var reply = await instance.Reader.GetAsync(reader, instance.Ids.LocalTarget(reader), ReadOptions.None, context.Closing);
+        if (reply.Response is not { } response)
+        {
+            await exchange.RespondAsync(CallProblems.NotConnected(self, request.Service, new IOException(reply.Detail)));
+            return;
+        }
+
+        response = instance.Translation.ToMeta(response, reader.Replicant, reader.Resource, request.Profile);
+        if (response.Status == 200 && Excerpt.Of(response.Body, request.Profile.Apply!.Keeps) is { } excerpt
+            && !await probe.AreAllEqualAsync(reader.WithBody(response.Body), sites))
+        {
+            response = response with { Body = excerpt };
+        }
+
+        await exchange.RespondAsync(response);
+    }
+
+    // Null when the path names no single item.
+    private Operation? ReaderOf(PlannedRequest request, ImmutableArray<string> sites)
+    {
+        var match = request.Profile.Paths.Match(request.Exchange.Path);
+        if (match.Kind != PathKind.Item) return null;
+        var sentTarget = Encoding.ASCII.GetString(request.Exchange.Target);
+        var target = instance.Translation.Translate(sentTarget, request.Profile, request.Service, Direction.ToMeta);
+        var item = target.Split('?')[0].TrimEnd('/');
+        var slash = item.LastIndexOf('/');
+        var key = new ReplicantKey(request.Service, item[..slash], Uri.UnescapeDataString(item[(slash + 1)..]));
+        var client = Principal.ClientOf(request, sites, credentials);
+        return instance.Operations.Read(client, key, match.Resource!.Name) with { Target = target };
+    }
+}

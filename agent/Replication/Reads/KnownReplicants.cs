@@ -1,0 +1,44 @@
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Planning;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Reconciliation;
+using Cheops.Agent.Requests;
+
+namespace Cheops.Agent.Replication.Reads;
+
+/// <summary>What the handling of any request must know of replicants before the request is planned.</summary>
+internal sealed class KnownReplicants(
+    ReplicationContext context, GroupRegistry groups, ResourceIndex index, PendingDeletions deletions) : IReplicants
+{
+    /// <inheritdoc/>
+    public IReplicantIndex Index => index;
+
+    /// <inheritdoc/>
+    public bool AreKnown => index.Expected.IsRecovered && deletions.IsEmpty;
+
+    /// <inheritdoc/>
+    public async ValueTask<string?> WhyUnknownAsync(string service, ReadOnlyMemory<byte> path, bool isRead)
+    {
+        var reason = await groups.WaitForRecoveryAsync(service, path, isRead);
+        if (reason is null) await deletions.CheckPathAsync(service, path);
+        return reason;
+    }
+
+    /// <inheritdoc/>
+    public string Describe(Replicant replicant)
+    {
+        if (replicant.Record is not { } record || groups.Find(record.Group) is not { } group) return "";
+        var (backlog, remaining, mesh) = (group.BacklogOf(record.Key), group.RemainingSites, context.Mesh.Sites);
+        return string.Join("; ", group.Sites.Select(site => $"{site}={StateOf(site)}"));
+
+        string StateOf(string site)
+        {
+            if (!remaining.Contains(site)) return "removed";
+            var isUp = mesh.FirstOrDefault(known => known.Name == site) is { State: SiteState.Up or SiteState.Draining };
+            if (site != context.Site && !isUp) return "unreachable";
+            if (backlog.OpenAt(site) is > 0 and var behind) return $"pending({behind})";
+            return record.LocalIds.ContainsKey(site) ? "applied" : "missing";
+        }
+    }
+}

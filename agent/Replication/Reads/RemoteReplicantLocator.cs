@@ -1,0 +1,139 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using System.Text;
+using Cheops.Agent.Calls;
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Support;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Reads;
+
+/// <summary>How often other sites were asked for a path, and how often they were not, because too many paths were cached.</summary>
+internal readonly record struct LocatorCounters(long Asked, long Shed);
+
+/// <summary>
+/// Finds a replicant that only other sites have, by asking those that hold any. Results are cached for a moment, negative ones too. While
+/// the cache is full no site is asked, so that a flood of 404s stays at this site.
+/// </summary>
+/// <remarks>
+/// Only sites that are up and announce replicas in their heartbeats are asked, nearest first. They know a replicant by its meta-id alone.
+/// </remarks>
+internal sealed class RemoteReplicantLocator(ReplicationContext context, GroupRegistry groups, ResourceIndex index)
+    : AgentService(LinkService, 0)
+{
+    public const string LinkService = "cheops.replicants";
+
+    private readonly Lock _gate = new();
+    private readonly AgentClient _client = context.ClientOf(LinkService, new(1024, Bounds.RemoteTimeMaxMs));
+
+    private readonly ExpiringMap<(string Service, string Path), Task<Found?>> _cache =
+        new(Bounds.RemoteCachedMax, TimeSpan.FromMilliseconds(Bounds.RemoteCacheKeepMs), context.Time);
+
+    private readonly ExpiringMap<(string Service, string Path), bool> _deletedHere =
+        new(Bounds.DeletedPathsKeptMax, TimeSpan.FromMilliseconds(Bounds.DeletedPathKeepMs), context.Time);
+
+    private Holders _holders = new([], []);
+    private LocatorCounters _counters;
+
+    private sealed record Holders(ImmutableArray<SiteStatus> Mesh, ImmutableArray<string> Sites);
+
+    private readonly record struct Found(string Site, OperationId CreatedBy, int Moves, GroupId Group);
+
+    public LocatorCounters Counters
+    {
+        get
+        {
+            lock (_gate) return _counters;
+        }
+    }
+
+    /// <summary>Whether any other site is up that holds replicas.</summary>
+    public bool HasHolders => CurrentHolders().Length > 0;
+
+    /// <summary>This site's own resource at a path is deleted, or may be. For a while the path means no other site's replicant.</summary>
+    public void NoteDeleted(string service, ReadOnlySpan<byte> path) =>
+        _deletedHere.Set((service, Encoding.ASCII.GetString(path)), true);
+
+    /// <summary>Finds the nearest site that has the replicant whose meta-id is in a path.</summary>
+    /// <param name="service">The service.</param>
+    /// <param name="path">The request's path.</param>
+    /// <param name="isRead">Whether the request only reads. A site of the replicant's own group reads its own replica only.</param>
+    /// <returns>Null when no site has it, when different replicants have the name, or when no site was asked.</returns>
+    public async Task<string?> FindAsync(string service, ReadOnlyMemory<byte> path, bool isRead)
+    {
+        if (Lookup((service, Encoding.ASCII.GetString(path.Span))) is not { } lookup || await lookup is not { } found) return null;
+        return isRead && groups.Find(found.Group)?.Sites.Contains(context.Site) == true ? null : found.Site;
+    }
+
+    /// <inheritdoc/>
+    /// <remarks>The target is a slash, the service and the path.</remarks>
+    protected override async Task<AgentResponse> HandleAsync(AgentRequest request)
+    {
+        var end = request.Target.IndexOf('/', 1);
+        var (service, path) = end < 0 ? ("", []) : (request.Target[1..end], Encoding.ASCII.GetBytes(request.Target[end..]));
+        if (!index.MayName(service, path)) return new(404);
+        if (!index.Expected.IsRecovered && await groups.WaitForRecoveryAsync(service, path, isRead: false) is not null) return new(503);
+        return index.FindByMetaId(service, path) is { } record
+            ? AgentResponse.Text(200, $"{record.CreatedBy} {record.Moves} {record.Group}")
+            : new(404);
+    }
+
+    // The mesh swaps its list of sites whole, so a race here only computes the same list twice.
+    private ImmutableArray<string> CurrentHolders()
+    {
+        var (mesh, holders) = (context.Mesh.Sites, Volatile.Read(ref _holders));
+        if (holders.Mesh == mesh) return holders.Sites;
+        var sites = mesh.Where(site => site is { IsSelf: false, IsOccasional: false, HoldsReplicants: true, State: SiteState.Up });
+        holders = new Holders(mesh, [.. sites.NearestFirst().Take(Bounds.RemoteSitesMax).Select(site => site.Name)]);
+        Volatile.Write(ref _holders, holders);
+        return holders.Sites;
+    }
+
+    private Task<Found?>? Lookup((string Service, string Path) key)
+    {
+        lock (_gate)
+        {
+            if (_deletedHere.TryGet(key, out _)) return null;
+            if (_cache.TryGet(key, out var lookup)) return lookup;
+            if (_cache.IsFull)
+            {
+                _counters = _counters with { Shed = _counters.Shed + 1 };
+                return null;
+            }
+
+            _counters = _counters with { Asked = _counters.Asked + 1 };
+            _cache.Set(key, lookup = AskAllAsync($"/{key.Service}{key.Path}"));
+            return lookup;
+        }
+    }
+
+    private async Task<Found?> AskAllAsync(string target)
+    {
+        await Scheduling.Yield();
+        var found = (await Task.WhenAll(CurrentHolders().Select(site => AskAsync(site, target)))).OfType<Found>().ToArray();
+
+        // During a move two groups know the replicant, and the new one counts.
+        return found.DistinctBy(replicant => replicant.CreatedBy).Count() == 1 ? found.MaxBy(replicant => replicant.Moves) : null;
+    }
+
+    private async Task<Found?> AskAsync(string site, string target)
+    {
+        try
+        {
+            return await _client.GetAsync(site, target) is { Status: 200 } response
+                && Encoding.ASCII.GetString(response.Body.Span).Split(' ') is [var create, var moved, var group]
+                && OperationId.TryParse(create, out var createdBy)
+                && int.TryParse(moved, NumberStyles.None, CultureInfo.InvariantCulture, out var moves)
+                && OperationId.TryParse(group, out var groupId)
+                    ? new Found(site, createdBy, moves, new GroupId(groupId.Value))
+                    : null;
+        }
+        catch (IOException)
+        {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,80 @@
+using System.Text;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Support;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Reconciliation;
+
+/// <summary>
+/// Goes back to sites that have refused a replica or a change, with backoff, and soon after the replicant's next change. The namespace or
+/// the permission may exist by now. <see cref="RepairPlanner.RemedyFor"/> chooses what is done.
+/// </summary>
+internal sealed class FailedReplicaRetrier
+{
+    private readonly ReplicationContext _context;
+    private readonly GroupRegistry _groups;
+    private readonly ResourceIndex _index;
+    private readonly RecentChanges _recent;
+    private readonly Reconciler _reconciler;
+    private readonly WorkQueue<(GroupId Group, ReplicantKey Key)> _queue;
+
+    public FailedReplicaRetrier(
+        ReplicationContext context, GroupRegistry groups, ResourceIndex index, RecentChanges recent, Reconciler reconciler)
+    {
+        (_context, _groups, _index, _recent, _reconciler) = (context, groups, index, recent, reconciler);
+        _queue = context.NewQueue<(GroupId, ReplicantKey)>(RetryAsync, new Backoff(Bounds.RepairPauseMinMs, Bounds.RepairPauseMaxMs));
+    }
+
+    /// <summary>A replicant was changed, so the sites that have refused it are asked soon.</summary>
+    public void Hasten(GroupId group, ReplicantKey key) => _queue.Hasten((group, key));
+
+    public void Tick()
+    {
+        var refused = _groups.All.SelectMany(group =>
+            group.Open(IsRetriable).Select(failed => (group.Id, failed.Key)).Distinct().Take(Bounds.RepairsMax));
+        _queue.Sync(refused, Bounds.RepairPauseMinMs);
+        _queue.Tick();
+    }
+
+    private bool IsRetriable(OperationView operation) =>
+        operation.IsDiverged && operation.Sites.Any(site => IsRetriableAt(operation, site));
+
+    // A name that is in use stays in use, unless its holder is terminating. An action, such as a restart, is not expected to come late.
+    private bool IsRetriableAt(OperationView operation, string site) => operation.StepAt(site) == SiteStep.Failed && operation.Kind switch
+    {
+        OperationKind.Create => operation.ResultAt(site) is not { Status: 409 } conflict
+            || _context.ProfileOf(operation.Key).Trial?.MayPass(Encoding.UTF8.GetBytes(conflict.Excerpt)) == true,
+        OperationKind.Update =>
+            operation is { RetrySafety: RetrySafety.Idempotent, User.Length: > 0 } && operation.ResultAt(site)?.Status >= 400,
+        _ => false,
+    };
+
+    // The key leaves the queue when a tick finds no refusal any more. Until then its backoff grows, also after a remedy was proposed.
+    private async Task<WorkResult> RetryAsync((GroupId Group, ReplicantKey Key) item)
+    {
+        if (_groups.Find(item.Group) is not { } group || _index.Find(item.Group, item.Key) is not { } record
+            || ResponsibleSite.ForReplicant(_context.Mesh.Sites, record) != _context.Site)
+        {
+            return WorkResult.Retry;
+        }
+
+        var (refused, closing) = (group.Open(operation => operation.Key == item.Key && IsRetriable(operation)), _context.Closing);
+        switch (RepairPlanner.RemedyFor(record, refused, _recent.Of(item.Key).LastOrDefault()?.Id))
+        {
+            case RefusalRemedy.Retry:
+                foreach (var site in group.Sites.Where(site => IsRetriableAt(refused[0], site)))
+                    await group.ResolveAsync(new OperationResolution(refused[0].Id, site, Resolve.Retry), closing);
+                break;
+            case RefusalRemedy.Copy:
+                await _reconciler.ReconcileAsync(new(RepairTrigger.RefusedCreate, group, record), closing);
+                break;
+            case RefusalRemedy.Overwrite:
+                await _reconciler.ReconcileAsync(new(RepairTrigger.RefusedChange, group, record) { Refused = refused }, closing);
+                break;
+        }
+
+        return WorkResult.Retry;
+    }
+}

@@ -1,0 +1,134 @@
+using System.Collections.Concurrent;
+using System.Text;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Support;
+using Cheops.Agent.Translation.Resources;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Reconciliation;
+
+/// <summary>
+/// Watches deleted replicas that still exist, because the service finishes later or waits for finalizers. Until a replica is gone, its
+/// name means the replicant. The replicas inside a deleted container, or of a deleted kind, are watched in the same way.
+/// </summary>
+internal sealed class PendingDeletions
+{
+    private readonly ReplicationContext _context;
+    private readonly ResourceIndex _index;
+    private readonly LocalInstance _instance;
+    private readonly WorkQueue<Watched> _queue;
+
+    // The deletion's request has the credential of a user who may read the replica.
+    private readonly ConcurrentDictionary<Watched, Operation> _deletions = new();
+    private bool _isRecovered;
+
+    private readonly record struct Watched(GroupId Group, ReplicantKey Key, OperationId CreatedBy)
+    {
+        public static Watched Of(ReplicantRecord record) => new(record.Group, record.Key, record.CreatedBy);
+    }
+
+    public PendingDeletions(ReplicationContext context, ResourceIndex index, LocalInstance instance)
+    {
+        (_context, _index, _instance) = (context, index, instance);
+        _queue = context.NewQueue<Watched>(CheckAsync, new Backoff(Bounds.FollowPauseMinMs, Bounds.FollowPauseMaxMs), isConcurrent: true);
+        context.Events.Subscribe<ReplicaDeleted>(deleted =>
+        {
+            if (deleted.IsTerminating) Watch(deleted.Replicant, deleted.Request);
+            _ = WatchContentsAsync(deleted.Replicant, deleted.Request);
+        });
+    }
+
+    public bool IsEmpty => _queue.IsEmpty;
+
+    public void Tick()
+    {
+        if (!_isRecovered && _index.MayHaveTerminating)
+        {
+            _index.Visit(record =>
+            {
+                if (record.IsTerminating) Watch(record, null);
+                return true;
+            });
+        }
+
+        _isRecovered = true;
+        _queue.Tick();
+    }
+
+    /// <summary>Checks now whether the replica at a request's path is gone. A request does not wait for a check that is running.</summary>
+    public async Task CheckPathAsync(string service, ReadOnlyMemory<byte> path)
+    {
+        if (_index.Find(service, path.Span)?.Record is { IsTerminating: true } record && !_queue.IsRunning(Watched.Of(record)))
+            await _queue.RunNowAsync(Watched.Of(record));
+    }
+
+    private void Watch(ReplicantRecord record, Operation? deletion)
+    {
+        if (deletion is not null) _deletions.TryAdd(Watched.Of(record), deletion with { Replicant = record.Key, Body = default });
+        _queue.Add(Watched.Of(record), Bounds.FollowPauseMinMs);
+    }
+
+    private async Task WatchContentsAsync(ReplicantRecord container, Operation? deletion)
+    {
+        if (_context.ResourceOf(container) is not { } kind) return;
+        if ((kind.Contains.Length > 0 ? kind.Contains : kind.Defines) is not { Length: > 0 } variables) return;
+
+        // The event comes under a group's lock, and the index may read the disk.
+        await Scheduling.Yield();
+        var (name, contents) = (container.LocalIds.GetValueOrDefault(_context.Site, container.Key.MetaId), new List<ReplicantRecord>());
+        _index.Visit(record =>
+        {
+            var isCandidate = record.Key.Service == container.Key.Service && record.LocalIds.ContainsKey(_context.Site);
+            if (isCandidate && ValueOf(variables, record.Key) == name) contents.Add(record);
+            return true;
+        });
+
+        foreach (var record in contents)
+        {
+            _index.MarkTerminating(record.Group, record.Key, record.CreatedBy);
+            Watch(record, deletion);
+        }
+    }
+
+    // The values of path variables, joined by dots as the variables' names are.
+    private string ValueOf(string variables, ReplicantKey key)
+    {
+        var (paths, collection) = (_context.ProfileOf(key).Paths, Encoding.ASCII.GetBytes(key.Collection));
+        var values = variables.Split('.').Select(variable => Encoding.ASCII.GetString(paths.Match(collection).Variable(variable)));
+        return string.Join('.', values);
+    }
+
+    private async Task<WorkResult> CheckAsync(Watched watched)
+    {
+        if (_index.Find(watched.Group, watched.Key) is { IsTerminating: true } record && record.CreatedBy == watched.CreatedBy
+            && !await IsGoneAsync(record, _deletions.GetValueOrDefault(watched)))
+        {
+            return WorkResult.Retry;
+        }
+
+        _context.Closing.ThrowIfCancellationRequested();
+        _index.RemoveTerminated(watched.Group, watched.Key, watched.CreatedBy);
+        _deletions.TryRemove(watched, out _);
+        return WorkResult.Done;
+    }
+
+    private async Task<bool> IsGoneAsync(ReplicantRecord record, Operation? deletion)
+    {
+        var path = record.Key.ItemPath(record.LocalIds.GetValueOrDefault(_context.Site, record.Key.MetaId));
+        var reply = deletion is null ? default : await ReadAsync(deletion);
+
+        // The deleting user's token may expire before the replica is gone. The site's own credential may stand in for this read.
+        if (deletion is null || (reply.Response is { Status: 401 } && !InstanceClient.IsSiteOperation(deletion)))
+            reply = await ReadAsync(_instance.Operations.Read(Principal.CreatorOf(record), record));
+        if (reply.Response is not { Status: 200 } item) return reply.Response?.Status is 404 or 410;
+
+        var identity = ResourceIdentity.Of(_context.ResourceOf(record), item.Body.Span);
+        return ResourceIdentity.AreSame(record.Identities.GetValueOrDefault(_context.Site, ""), identity) == false;
+
+        Task<ServiceReply> ReadAsync(Operation onBehalfOf) =>
+            _instance.Reader.GetAsync(onBehalfOf, path, ReadOptions.WithFallback, _context.Closing);
+    }
+}

@@ -1,0 +1,146 @@
+using System.Collections.Immutable;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Resources;
+using Cheops.Proto.Operations;
+using Cheops.Proto.Problems;
+
+namespace Cheops.Agent.Replication.Reconciliation;
+
+/// <summary>What is to be done so that all sites have this site's state of a resource.</summary>
+/// <param name="Record">The replicant, with the replicas that the other sites turned out to have.</param>
+internal sealed record RepairPlan(ReplicantRecord Record)
+{
+    /// <summary>Why nothing may be done; null when the plan may go ahead.</summary>
+    public Problem? Refusal { get; init; }
+
+    /// <summary>Whether <see cref="Record"/> must be recorded, because a resource is adopted or a copy is made.</summary>
+    public bool RecordsAdoption { get; init; }
+
+    /// <summary>The sites that get a copy.</summary>
+    public ImmutableArray<string> CopyTo { get; init; } = [];
+
+    /// <summary>What the copy does where its name turns out to be in use.</summary>
+    public NameConflictPolicy OnConflict { get; init; }
+
+    /// <summary>Whether this site's state is PUT to all replicas.</summary>
+    public bool Overwrites { get; init; }
+
+    /// <summary>The sites that have the state without a copy once the plan is done, so that their earlier failures are void.</summary>
+    public ImmutableArray<string> UpToDate { get; init; } = [];
+}
+
+/// <summary>What to do in the background about operations that sites have refused.</summary>
+internal enum RefusalRemedy
+{
+    /// <summary>Nothing: a person must repair it.</summary>
+    None,
+
+    /// <summary>Retry the one refused operation, as its own user.</summary>
+    Retry,
+
+    /// <summary>Reconcile, by <see cref="RepairTrigger.RefusedCreate"/>.</summary>
+    Copy,
+
+    /// <summary>Reconcile, by <see cref="RepairTrigger.RefusedChange"/>.</summary>
+    Overwrite,
+}
+
+/// <summary>Decides from observations what a repair does. It is pure.</summary>
+internal static class RepairPlanner
+{
+    /// <param name="self">The site whose state the others are to get.</param>
+    /// <param name="record">The replicant, or the record that the resource would get.</param>
+    /// <param name="observations">One observation for each other site of the group.</param>
+    /// <param name="policy">What may be done.</param>
+    /// <param name="replacesOthers">Whether the operator has said <c>--replace</c>.</param>
+    /// <param name="refusingSites">The sites that have refused the changes that the repair is about.</param>
+    public static RepairPlan Plan(
+        string self,
+        ReplicantRecord record,
+        ImmutableArray<ReplicaObservation> observations,
+        RepairPolicy policy,
+        bool replacesOthers,
+        IReadOnlyCollection<string> refusingSites)
+    {
+        replacesOthers &= policy.MayReplaceOthers;
+        if (WhyRefused(self, record.Key, observations, replacesOthers) is { } refusal) return new(record) { Refusal = refusal };
+
+        var holders = observations.RemoveAll(observation => !HasReplica(observation, record));
+        var copyTo = SitesOf(observations.Except(holders));
+        var differing = SitesOf(holders.Where(site => site.Condition == ReplicaCondition.Differs));
+        var mayOverwrite = policy.Replicas == Overwriting.All
+            || (policy.Replicas == Overwriting.RefusingSites && differing.All(refusingSites.Contains));
+        return new RepairPlan(WithReplicas(record, holders, copyTo))
+        {
+            RecordsAdoption = !copyTo.IsEmpty || holders.Any(site => !record.LocalIds.ContainsKey(site.Site)),
+            CopyTo = copyTo,
+            OnConflict = replacesOthers ? NameConflictPolicy.Replace : NameConflictPolicy.AdoptIfEqual,
+            Overwrites = mayOverwrite && !differing.IsEmpty,
+            UpToDate = !mayOverwrite ? []
+                : differing.IsEmpty ? SitesOf(holders.Where(site => site.Condition == ReplicaCondition.Same))
+                : SitesOf(holders).Add(self),
+        };
+    }
+
+    /// <summary>Chooses the remedy for a replicant's refused operations.</summary>
+    /// <param name="record">The replicant.</param>
+    /// <param name="refused">Its operations whose refusal may have passed.</param>
+    /// <param name="lastChange">Its latest accepted operation; null when that is not remembered.</param>
+    public static RefusalRemedy RemedyFor(ReplicantRecord record, ImmutableArray<OperationView> refused, OperationId? lastChange)
+    {
+        // Without an asserted user, only the user has the credential for a copy.
+        if (record.User.Length > 0 && refused.Any(operation => operation.Kind == OperationKind.Create)) return RefusalRemedy.Copy;
+        if (refused.IsEmpty || refused.Any(operation => operation.Kind != OperationKind.Update)) return RefusalRemedy.None;
+
+        // Repeating an older change would undo the later ones.
+        if (refused is [var only] && only.Id == lastChange) return RefusalRemedy.Retry;
+        return refused.All(operation => operation.User == refused[0].User) ? RefusalRemedy.Overwrite : RefusalRemedy.None;
+    }
+
+    /// <summary>Why a create may not take the other sites' resources of its name for its replicas; null when they are all equal.</summary>
+    public static Problem? WhyNotEqual(string self, ReplicantKey key, ImmutableArray<ReplicaObservation> observations) =>
+        observations.FirstOrDefault(site => site.Condition is ReplicaCondition.Differs or ReplicaCondition.Refused) is { } other
+            ? ReplicationProblems.NameConflict(
+                key, other, $"cheops replicants add-site {key.DisplayPath()} {self}", $"at {other.Site}, then repeat this")
+            : null;
+
+    // A site that cannot be asked keeps the replica that it is known to have. Otherwise the outcome of its copy decides.
+    private static bool HasReplica(ReplicaObservation observation, ReplicantRecord record) => observation.Condition switch
+    {
+        ReplicaCondition.Same => true,
+        ReplicaCondition.Differs => observation.IsReplica,
+        ReplicaCondition.Unknown => record.LocalIds.ContainsKey(observation.Site),
+        _ => false,
+    };
+
+    private static Problem? WhyRefused(string self, ReplicantKey key, ImmutableArray<ReplicaObservation> observations, bool replacesOthers)
+    {
+        if (observations.FirstOrDefault(site => site.Condition == ReplicaCondition.Refused) is { } refused)
+        {
+            return ReplicationProblems.NotAdopted(
+                $"{refused.Site} does not let you see whether it has {key.MetaId}: {refused.Detail}", 403);
+        }
+
+        var other = observations.FirstOrDefault(site => site is { Condition: ReplicaCondition.Differs, IsReplica: false });
+        if (replacesOthers || other is null) return null;
+        var command = $"cheops replicants add-site {key.DisplayPath()} {other.Site} --replace";
+        return ReplicationProblems.NameConflict(key, other, command, $"at {self}, which changes it to what {self} has");
+    }
+
+    private static ReplicantRecord WithReplicas(
+        ReplicantRecord record, ImmutableArray<ReplicaObservation> holders, ImmutableArray<string> lacking)
+    {
+        var (ids, identities) = (record.LocalIds.RemoveRange(lacking), record.Identities.RemoveRange(lacking));
+        foreach (var holder in holders.Where(holder => holder.LocalId.Length > 0))
+        {
+            ids = ids.SetItem(holder.Site, holder.LocalId);
+            identities = identities.SetItem(holder.Site, holder.Identity.Length > 0 ? holder.Identity : ResourceIdentity.ByName);
+        }
+
+        return record with { LocalIds = ids, Identities = identities };
+    }
+
+    private static ImmutableArray<string> SitesOf(IEnumerable<ReplicaObservation> observations) =>
+        [.. observations.Select(observation => observation.Site)];
+}

@@ -1,0 +1,50 @@
+using System.Collections.Immutable;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Model;
+using Cheops.Proto.Operations;
+using Cheops.Proto.Problems;
+
+namespace Cheops.Agent.Replication.Reconciliation;
+
+/// <summary>Asks the <see cref="Reconciler"/> to bring a group's sites to what this site has of one resource.</summary>
+/// <param name="Trigger">The occasion, which chooses the <see cref="RepairPolicy"/>.</param>
+/// <param name="Group">The group.</param>
+/// <param name="Key">The replicant; or a resource of this site that is none yet, by its local id.</param>
+/// <param name="Resource">The kind of resource.</param>
+internal sealed record RepairRequest(RepairTrigger Trigger, ISiteGroup Group, ReplicantKey Key, string Resource)
+{
+    public RepairRequest(RepairTrigger trigger, ISiteGroup group, ReplicantRecord record)
+        : this(trigger, group, record.Key, record.Resource) => (Record, Operator) = (record, record.Operator);
+
+    /// <summary>The replicant as the caller knows it; null when it knows none.</summary>
+    public ReplicantRecord? Record { get; }
+
+    /// <summary>The replication operator of a resource that becomes a replicant, and of the copies.</summary>
+    public byte Operator { get; init; }
+
+    /// <summary>The client, for <see cref="RepairTrigger.ScopedWrite"/>.</summary>
+    public Principal? Client { get; init; }
+
+    /// <summary>The refused changes, for <see cref="RepairTrigger.RefusedChange"/>.</summary>
+    public ImmutableArray<OperationView> Refused { get; init; } = [];
+
+    /// <summary>Whether the operator has said <c>--replace</c>.</summary>
+    public bool ReplacesOthers { get; init; }
+}
+
+/// <summary>The result of a <see cref="RepairRequest"/>.</summary>
+/// <param name="Record">The replicant; null when this site has no such resource, or when nothing was adopted.</param>
+/// <param name="Problem">Why the repair was refused or is incomplete; null when it was not.</param>
+/// <param name="Observations">What the other sites had; the default value when they were not asked.</param>
+internal sealed record RepairResult(
+    ReplicantRecord? Record, Problem? Problem = null, ImmutableArray<ReplicaObservation> Observations = default)
+{
+    /// <summary>The create that was made of this site's replica. It is in the group's order only if some site needed it.</summary>
+    public OperationId? Copy { get; init; }
+
+    /// <summary>Whether the resource belongs to this site and can be no replicant. <see cref="Problem"/> says why.</summary>
+    public bool IsSiteLocal { get; init; }
+
+    /// <summary>Which sites may lack a change that came during the adoption, and what to do; empty for none.</summary>
+    public string Warning { get; init; } = "";
+}

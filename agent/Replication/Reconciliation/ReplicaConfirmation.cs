@@ -1,0 +1,27 @@
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Resources;
+using Cheops.Proto.Http;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Reconciliation;
+
+/// <summary>Records, on a person's word, that the resource under a replica's name at this site is the replica.</summary>
+internal sealed class ReplicaConfirmation(ReplicationContext context, ResourceIndex index, LocalInstance instance)
+{
+    /// <returns>Why the resource is not taken for the replica; null when it is.</returns>
+    public async Task<string?> ConfirmAsync(ReplicantRecord record, CancellationToken cancellation)
+    {
+        if (!record.LocalIds.TryGetValue(context.Site, out var localId))
+            return $"{context.Site} has no replica of {record.Key}; 'cheops replicants add-site' gives it one";
+
+        var reader = instance.Operations.Read(Principal.CreatorOf(record), record);
+        var reply = await instance.Reader.GetAsync(reader, record.Key.ItemPath(localId), ReadOptions.WithFallback, cancellation);
+        if (reply.Response is not { Status: 200 } item) return $"it cannot be read here: {reply.Describe()}";
+
+        var identity = ResourceIdentity.Of(context.ResourceOf(record), item.Body.Span);
+        index.RememberIdentity(record.Group, record.Key, record.CreatedBy, identity.Length > 0 ? identity : ResourceIdentity.ByName);
+        return null;
+    }
+}

@@ -1,0 +1,139 @@
+using System.Collections.Immutable;
+using Cheops.Agent.Interception;
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Planning;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Probing;
+using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Agent.Translation.Changes;
+using Cheops.Agent.Translation.Shares;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+using Cheops.Proto.Problems;
+using Cheops.Proto.Scopes;
+
+namespace Cheops.Agent.Replication.Shares;
+
+/// <summary>
+/// The policy of a resource that is divided between sites (<c>%</c>). Its operation carries the client's totals in JSON, and their
+/// division in a header. Each site executes it with its own share (<see cref="ShareVariant"/>), and the client sees the totals.
+/// </summary>
+internal sealed class DividedPolicy(
+    ReplicationContext context, IReplicationProtocol protocol, ResourceIndex index, DryRuns dryRuns, LocalShareReporter reporter)
+    : OperatorPolicy(ReplicationOperator.Divided, protocol)
+{
+    private const string Json = "application/json";
+
+    /// <summary>A site's own controller, such as an autoscaler, changes the site's share at once, also while the site is cut off.</summary>
+    public override WriteOutcome? Route(WriteContext write)
+    {
+        var request = write.Request;
+        if (request.Workflow is not null || !request.Profile.IsOfSite(request.User?.Name)) return null;
+        var forward = new WriteOutcome.Forward(context.Site);
+        if (write.Replicant is not { Shares.Length: > 0 } record) return forward;
+        var isChange = RequestShape.Of(request, write.Plan.Replicant).Shape is { Kind: OperationKind.Update };
+        return isChange ? forward with { Then = () => reporter.Note(record) } : forward;
+    }
+
+    /// <inheritdoc/>
+    public override async ValueTask<WriteOutcome?> AdmitAsync(WriteContext write)
+    {
+        var key = write.Operation.Replicant;
+        if (write.Group.MembersLacking(PeerFeature.Shares) is { Length: > 0 } old)
+        {
+            return ReplicationProblems.UpgradeFirst(
+                $"{string.Join(" and ", old)} would not understand that {key.Service}'s {key.MetaId} is divided between sites: "
+                + "upgrade it first");
+        }
+
+        var sent = write.Operation;
+        if (sent is { HasBody: true, Kind: not OperationKind.Delete } && context.ResourceOf(sent) is { Divisible.IsEmpty: false } resource
+            && await DivideAsync(write, resource) is { } refusal)
+        {
+            return refusal;
+        }
+
+        // A number that the agent put into a server-side apply would be taken away by the next apply. So there is nothing to divide.
+        if (sent is not { Kind: OperationKind.Create, Method: "PATCH" } || IsContainer(write)) return null;
+        if (OperationHeaders.SharesOf(write.Operation).Length > 0) return null;
+        write.Operation = sent;
+        write.Warn(context.Site, $"this is at {context.Site} alone: what is applied does not say the number that is divided between sites");
+        return new WriteOutcome.RunLocally();
+    }
+
+    /// <summary>A total that equals this site's share changes nothing in a dry run, and yet divides anew.</summary>
+    public override bool MayFilterNoOp(WriteContext write) => OperationHeaders.SharesOf(write.Operation).Length == 0;
+
+    /// <summary>A container, such as a namespace, is whole at each site. Any other resource would be mistaken for a share.</summary>
+    public override bool MayAdoptEqual(WriteContext write) => IsContainer(write);
+
+    /// <inheritdoc/>
+    public override BufferedResponse Present(BufferedResponse response, Submission submission)
+    {
+        var operation = submission.Operation;
+        var recorded = Division.Parse(index.Find(submission.Group.Id, operation.Key)?.Shares ?? "");
+        if (response.Status >= 300) return response;
+        if ((Division.ParseChange(operation.Shares)?.After(recorded) ?? recorded) is not { } division) return response;
+        var fields = context.ResourceOf(operation.Key, operation.Resource)?.Divisible ?? [];
+        var body = DividedNumbers.Change(
+            response.Body, fields, (field, share) => division.Totals.Any(total => total.Name == field) ? division.TotalOf(field) : share);
+        return response with { Body = body };
+    }
+
+    private bool IsContainer(WriteContext write) => context.ResourceOf(write.Operation) is { HoldsOthers: true };
+
+    // Puts the division of the body's totals into the write's operation.
+    private async Task<WriteOutcome?> DivideAsync(WriteContext write, ResourceProfile resource)
+    {
+        if (!write.Operation.BodyHash.IsEmpty) return NotDivisible($"its body has more than {Bounds.BodyMemorySizeMax} bytes");
+        if (await NormalizeAsync(write, resource) is { } refusal) return refusal;
+
+        var operation = write.Operation;
+        if (operation.Kind == OperationKind.Create
+            && resource.Indivisible.FirstOrDefault(mark => RequestMarks.AnyIn(resource, [mark], operation.Body)) is { } found)
+        {
+            return ReplicationProblems.NotReplicable(
+                $"what has {found.Field}={found.Value} cannot be divided between sites: each site would do the same part of it. "
+                + "Name one site in the scope, or several with '&'");
+        }
+
+        // The totals are put into the response, so it must be in JSON if the client accepts that.
+        if (operation.Header("Accept").Contains(Json, StringComparison.Ordinal)) operation = operation.WithHeader("Accept", Json);
+        var totals = DividedNumbers.In(operation.Body, resource.Divisible);
+        write.Operation = totals.IsEmpty ? operation : operation.With(ChangeFor(write, totals));
+        return null;
+    }
+
+    // The numbers must stand in JSON. A dry run converts another encoding, and fills in the default of a number that is left out.
+    private async Task<WriteOutcome?> NormalizeAsync(WriteContext write, ResourceProfile resource)
+    {
+        var operation = write.Operation;
+        var isWhole = operation.Method is "POST" or "PUT";
+        var lacksNumber = isWhole && DividedNumbers.In(operation.Body, [resource.Divisible[0]]).IsEmpty;
+        if (operation.IsJson() && context.BinaryFormatOf(operation) is null && !lacksNumber) return null;
+
+        var result = isWhole ? await dryRuns.RunAsync(operation, asSent: true, Bounds.DividedDryRunTimeMaxMs) : null;
+        if (result is { Status: >= 400 }) return new WriteOutcome.Relay(result);
+        if (result is null && !operation.IsJson())
+            return NotDivisible($"neither does it say them in JSON, nor did {operation.Replicant.Service} in time: repeat it");
+        if (result is not null) operation = operation.WithBody(RequestBodies.WithoutSiteSpecific(resource, Json, result.Body));
+        write.Operation = operation.WithHeader("Content-Type", Json);
+        return null;
+    }
+
+    // The header has only what changes, so weights that an operator sets before the decision stay.
+    private static Division ChangeFor(WriteContext write, ImmutableArray<Named> totals)
+    {
+        if (Division.Parse(write.Replicant?.Shares ?? "") is { } known && known.With(totals) is var changed)
+            return changed.Since(known) with { Totals = changed.Totals };
+        var weights = Composition.SitesOf(write.Plan).Select(static site => new Named(site, 1));
+        var equal = new Division([.. weights], []) { Layout = write.Plan.Layout };
+        return equal.For(write.Group.RemainingSites).With(totals);
+    }
+
+    private static Problem NotDivisible(string reason) =>
+        ReplicationProblems.NotReplicable($"its numbers are divided between sites, and {reason}");
+}

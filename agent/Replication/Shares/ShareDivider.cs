@@ -1,0 +1,65 @@
+using System.Collections.Immutable;
+using System.Text;
+using System.Text.Json.Nodes;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Json;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Shares;
+
+/// <summary>Changes a replicant's division on behalf of the site's operator, by a merge patch that keeps the totals.</summary>
+internal sealed class ShareDivider(ReplicationContext context, GroupRegistry groups, OperationFactory operations)
+{
+    /// <summary>Sets the sites' weights. A site that is not named gets nothing.</summary>
+    /// <returns>The new division.</returns>
+    /// <exception cref="CommandException">The division is not changed.</exception>
+    public async Task<Division> SetWeightsAsync(ReplicantRecord record, ImmutableArray<Named> weights, CancellationToken cancellation)
+    {
+        var sites = groups.Require(record).RemainingSites;
+        if (Division.Parse(record.Shares) is not { } division)
+            throw new CommandException(409, $"{record.Key} is not divided: each of its sites has all of it");
+        if (weights.FirstOrDefault(weight => !sites.Contains(weight.Name)) is { } stranger)
+            throw new CommandException(422, $"{stranger.Name} is none of its sites, which are {string.Join(", ", sites)}");
+
+        var unnamed = sites.Where(site => weights.All(weight => weight.Name != site)).Select(static site => new Named(site, 0));
+        var changed = (division.ByWeights() with { Weights = [.. weights, .. unnamed] }).For(sites);
+        await ChangeAsync(record, changed.Since(division), cancellation);
+        return changed;
+    }
+
+    /// <summary>
+    /// Submits a change as <see cref="Division.After"/> takes it. The change has only the members that differ, so a total or weights that
+    /// a person sets at the same time stay.
+    /// </summary>
+    /// <exception cref="CommandException">The division is not changed.</exception>
+    public async Task ChangeAsync(ReplicantRecord record, Division change, CancellationToken cancellation)
+    {
+        var group = groups.Require(record);
+        var patch = operations.Read(Principal.Operator(record.Key.Service, context.ProfileOf(record.Key)), record)
+            .WithBody(TotalsPatch(change.After(Division.Parse(record.Shares))))
+            .WithHeader("Accept", "application/json")
+            .WithHeader("Content-Type", "application/merge-patch+json")
+            .With(change);
+        patch = patch with { Operator = record.Operator, Method = "PATCH" };
+        var (_, operation, response) = await group.SubmitAsync(patch, reissue: null, cancellation);
+        if (operation.Decision == Decision.Accepted) return;
+        var reason = response is null
+            ? operation.ResultAt(operation.Decider)?.Excerpt
+            : ResponseText.MessageIn(Encoding.UTF8.GetString(response.Body.Span));
+        throw new CommandException(502, $"it was not changed at {operation.Decider}: {reason}");
+    }
+
+    private static ReadOnlyMemory<byte> TotalsPatch(Division division)
+    {
+        var root = new JsonObject();
+        foreach (var total in division.Totals)
+        {
+            var (holder, names) = (root, FieldPath.Parse(total.Name)!.Segments);
+            foreach (var name in names[..^1]) holder = (JsonObject)(holder[name] ??= new JsonObject());
+            holder[names[^1]] = total.Number;
+        }
+
+        return Encoding.UTF8.GetBytes(root.ToJsonString());
+    }
+}

@@ -1,0 +1,50 @@
+using System.Collections.Immutable;
+using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Json;
+using Cheops.Agent.Translation.Shares;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Shares;
+
+/// <summary>Replaces the totals in a divided resource's operation by this site's shares.</summary>
+internal sealed class ShareVariant(ReplicationContext context) : IReplicaVariant
+{
+    /// <inheritdoc/>
+    public Operation ForThisSite(Operation operation, ReplicantRecord? replicant, bool isDecided)
+    {
+        if (operation.Body.IsEmpty || DividedFields(operation) is not { IsEmpty: false } fields) return operation;
+        var (site, recorded) = (context.Site, Division.Parse(replicant?.Shares ?? ""));
+        var change = Division.ParseChange(OperationHeaders.SharesOf(operation));
+
+        // One site's report of its own share must not undo what another site has given itself and has not reported yet.
+        if (change is { Weights.IsEmpty: true, Own.IsEmpty: false } && change.Own.All(own => own.Name != site))
+            return operation.WithBody("{}"u8.ToArray());
+
+        // A following site takes its newest share, not that of the operation's time. A copy has the share of the site where it was read.
+        if ((change is null || (isDecided && recorded is not null) ? recorded : change.After(recorded))?.At(site) is not { } division)
+            return operation;
+
+        var body = recorded is not null && operation.IsJsonPatch()
+            ? DividedNumbers.Tested(operation.Body, fields, isDecided ? null : recorded.TotalOf)
+            : operation.Body;
+        return operation.WithBody(DividedNumbers.Change(
+            body, fields, (field, total) => division.Totals.Any(divided => divided.Name == field) ? division.ShareOf(site, field) : total));
+    }
+
+    /// <inheritdoc/>
+    public IEnumerable<FieldPath> VaryingFields(ReplicantRecord replicant) =>
+        replicant.Operator == Operation.Divided ? context.ResourceOf(replicant)?.Divisible ?? [] : [];
+
+    /// <inheritdoc/>
+    public ReadOnlyMemory<byte> Align(Operation operation, ReadOnlyMemory<byte> desired, ReadOnlyMemory<byte> observed)
+    {
+        if (DividedFields(operation) is not { IsEmpty: false } fields) return desired;
+        if (DividedNumbers.In(observed, fields) is not { IsEmpty: false } shares) return desired;
+        return DividedNumbers.Change(desired, fields, (field, share) => shares.FirstOrDefault(own => own.Name == field)?.Number ?? share);
+    }
+
+    private ImmutableArray<FieldPath> DividedFields(Operation operation) =>
+        operation.Operator == Operation.Divided ? context.ResourceOf(operation)?.Divisible ?? [] : [];
+}

@@ -1,0 +1,59 @@
+using Cheops.Agent.Identity;
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Admin;
+using Cheops.Agent.Replication.Bodies;
+using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Transport;
+using Cheops.Store.Table;
+
+namespace Cheops.Agent.Replication;
+
+/// <summary>What replication at a site is made from.</summary>
+internal sealed record SiteReplicationParts
+{
+    public required string Site { get; init; }
+
+    public required ProfileSet Profiles { get; init; }
+
+    public required IMesh Mesh { get; init; }
+
+    public required IReplicantTable Table { get; init; }
+
+    public required Journal Journal { get; init; }
+
+    public required BlobStore Blobs { get; init; }
+
+    public required IReplicaService Service { get; init; }
+
+    public required CredentialSeal Seal { get; init; }
+
+    /// <summary>The stored sealing keys of other sites, for those that are not heard now.</summary>
+    public required SiteKeys SiteKeys { get; init; }
+
+    /// <summary>The stored versions of entries that other sites' agents read.</summary>
+    public SiteKeys SiteVersions { get; init; } = SiteKeys.InMemory();
+
+    /// <summary>This site's own credentials for its services.</summary>
+    public IServiceCredentials Credentials { get; init; } = NoServiceCredentials.Instance;
+
+    public required Deadlines Deadlines { get; init; }
+
+    public required TimeProvider Time { get; init; }
+
+    public required RandomBytes Random { get; init; }
+
+    /// <summary>Makes the protocol that orders the operations.</summary>
+    public required Func<ProtocolParts, IReplicationProtocol> Protocol { get; init; }
+
+    /// <summary>After how long a silence the other sites take over a site's shares; null for never.</summary>
+    public TimeSpan? TakeOverAfter { get; init; }
+
+    /// <summary>Removes an invited site from the mesh, as <see cref="GroupCommands"/> needs it.</summary>
+    public Func<string, string, Task<bool>> RemoveFromMesh { get; init; } = static (_, _) => Task.FromResult(false);
+
+    /// <summary>Writes a warning to the log.</summary>
+    public required Action<string> Warn { get; init; }
+}

@@ -1,0 +1,65 @@
+using System.Collections.Immutable;
+using Cheops.Agent.Replication.Model;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Status;
+
+/// <summary>The log's line for each <see cref="Notice"/>.</summary>
+internal static class ReplicationLog
+{
+    private const string SeeOperations = "'cheops operations' shows it";
+
+    /// <summary>Has every notice of a site written as a warning.</summary>
+    public static void Subscribe(ReplicationContext context, Action<string> warn) =>
+        context.Events.Subscribe<Notice>(notice => warn(LineFor(notice, context.Site)));
+
+    public static string LineFor(Notice notice, string site) => notice switch
+    {
+        OperationWaiting e => $"{Name(e.Operation)} waits at {site}: {e.Reason}; it is tried again",
+        AttemptInterrupted e =>
+            $"{Name(e.Operation)}: {(e.Error is IOException ? e.Error.Message : e.Error.ToString())}; it is tried again",
+        OperationFailed e => $"{Name(e.Operation)} has failed at {site}: {e.Reason}; {SeeOperations}",
+        OperationRefused e =>
+            $"{Name(e.Operation)} at {site} {(e.IsInDoubt ? "is in doubt: it may have been executed before" : "has failed")}; "
+            + $"the service answered {e.Status}; {SeeOperations}",
+        OperationInDoubt e => $"{Name(e.Operation)} is in doubt at {site}: {e.Reason}; {SeeOperations}",
+        ReplicaUnconfirmed e =>
+            $"{Name(e.Operation)} is in doubt at {site}: {e.Reason}; "
+            + "'cheops operations retry' takes it for the replica, 'skip' leaves it alone",
+        BodyLost e => $"{Name(e.Operation)} cannot be carried out at {site}: {e.Reason}; {SeeOperations}",
+        PreferenceDropped e => $"{Name(e.Operation)}: {site} cannot give it what it asks for, and chooses itself: {e.Response}",
+        DeciderReplaced e => $"{e.Silent} is silent: {e.Decider} decides operation {e.Operation}",
+        SealingKeyUnknown e =>
+            $"{e.Site} has never told by which key credentials are sealed for it: "
+            + "it has to carry operations out with a credential of its own until it is heard",
+        WritersConflict e => $"{e.Summary} ({e.Key})",
+        DriftDetected e =>
+            $"replicas are not what they were made to be, of {e.Compared} compared with those at {site}: "
+            + string.Join("; ", e.Sites.Select(drift => $"{drift.Site}: {drift.Missing} missing, {drift.Different} different"))
+            + ". Was an application put back to a backup? 'cheops replicants check' lists them, "
+            + "and 'cheops replicants repair', at a site that is right, brings the others to what that has",
+        SharesTakenOver e =>
+            $"{string.Join(" and ", e.Sites)} has been silent for {WrittenTime.Of(e.Silence)}: "
+            + $"the other sites have taken over its share of {e.Key}, now {Shares(e.Now)}",
+        SharesReturned e => $"{string.Join(" and ", e.Sites)} is back, and has its share of {e.Key} again: {Shares(e.Now)}",
+        RebalancingDelayed e => $"replication: what is divided is not divided anew yet between the sites that it has now: {e.Reason}",
+        MoveWaiting e => $"the move of {e.Key} to {Group(e.To)} waits: {e.Reason}",
+        WitnessMissing e =>
+            $"the group of {Group(e.Sites)} has no witness yet: no third site is there, or known to both; "
+            + "until one is, nothing is changed at either while the other is not reached",
+        EntrySkipped e =>
+            $"entry {e.Index} of group {Group(e.Sites)} is not understood and was passed over: is this agent older than the others?",
+        RemovalNotRecorded e => $"replication: which sites were removed from {Group(e.Sites)} is not recorded yet: {e.Reason}",
+        HousekeepingFailed e => $"replication: {e.Reason}",
+        FinalCheckpointFailed e => $"replication: {e.Reason}; the next start applies the log's entries again",
+        _ => $"replication: {notice.GetType().Name}",
+    };
+
+    private static string Name(OperationView operation) => $"operation {operation.Id} on {operation.Key}";
+
+    private static string Group(ImmutableArray<string> sites) => string.Join(" & ", sites);
+
+    private static string Shares(Division division) =>
+        string.Join(", ", division.Sites.Select(site => $"{site}={division.ShareOf(site, division.Totals[0].Name)}"));
+}

@@ -1,0 +1,84 @@
+using System.Collections.Immutable;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Reads;
+using Cheops.Agent.Replication.Reconciliation;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Status;
+
+/// <summary>Takes snapshots of replication at this site, for the API and the metrics. It asks no service and no other site.</summary>
+internal sealed class ReplicationStatus(
+    string site,
+    GroupRegistry groups,
+    IGroupAdministration administration,
+    ResourceIndex index,
+    ReplicaChecks checks,
+    WriteConflictDetector conflicts,
+    RemoteReplicantLocator locator)
+{
+    public LocatorCounters Lookups => locator.Counters;
+
+    public ImmutableArray<GroupView> Groups() =>
+        [.. administration.DescribeGroups().OrderBy(group => string.Join('&', group.Sites), StringComparer.Ordinal)];
+
+    /// <summary>The records of one service, or of all with an empty name, in the index's order.</summary>
+    public Listing<ReplicantRecord> Records(string service, int limit)
+    {
+        var records = new List<ReplicantRecord>();
+        index.Visit(record =>
+        {
+            if (service.Length == 0 || record.Key.Service == service) records.Add(record);
+            return records.Count <= limit;
+        });
+        return new([.. records.Take(limit)], records.Count > limit);
+    }
+
+    public ReplicantView Describe(ReplicantRecord record)
+    {
+        var group = groups.Find(record.Group);
+        var backlog = group?.BacklogOf(record.Key);
+        var replicas = (group?.Sites ?? [.. record.LocalIds.Keys]).Select(member =>
+        {
+            var (pending, state) = (backlog?.OpenAt(member) ?? 0, ReplicaCheck.RecordedState(record, backlog, member));
+            var seemsIntact = pending == 0 && state is ReplicaState.Known or ReplicaState.KnownByNameOnly;
+            var finding = seemsIntact ? checks.LastWrongAt(record.Key, member) : null;
+            return new ReplicaView(member, record.LocalIds.GetValueOrDefault(member), pending, finding?.State ?? state, finding);
+        });
+        return new(record, [.. replicas], backlog?.MovingTo ?? [], conflicts.WritersOf(record.Key) ?? []);
+    }
+
+    /// <summary>Each group's moves and its newest operations, at most <paramref name="limit"/> of either.</summary>
+    /// <param name="withFinished">Whether the operations that have finished lately are included.</param>
+    /// <param name="limit">The limit for each group.</param>
+    public Listing<GroupActivity> Activity(bool withFinished, int limit)
+    {
+        var (activity, hasMore) = (ImmutableArray.CreateBuilder<GroupActivity>(), false);
+        foreach (var group in groups.All)
+        {
+            var moves = administration.DescribeMoves(group.Id);
+            var operations = withFinished ? group.History() : group.Open(static _ => true);
+            activity.Add(new([.. moves.Take(limit)], [.. operations.TakeLast(limit).Select(operation => Describe(group, operation))]));
+            hasMore |= moves.Length > limit || operations.Length > limit;
+        }
+
+        return new(activity.ToImmutable(), hasMore);
+    }
+
+    public OperationStatus Describe(ISiteGroup group, OperationView operation) =>
+        new(group.Id, operation, operation.StepAt(site) == SiteStep.Pending ? group.WhyWaiting(operation.Id) : null);
+
+    /// <summary>Finds an operation that is open or has finished lately.</summary>
+    public (ISiteGroup Group, OperationView Operation)? FindOperation(OperationId id)
+    {
+        foreach (var group in groups.All)
+        {
+            if (group.Find(id) is { } operation) return (group, operation);
+        }
+
+        return null;
+    }
+
+    public MoveView? FindMove(OperationId id) =>
+        groups.All.SelectMany(group => administration.DescribeMoves(group.Id)).FirstOrDefault(move => move.Id == id);
+}

@@ -1,0 +1,93 @@
+using System.Text;
+using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Bodies;
+using Cheops.Agent.Planning;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Bodies;
+using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Agent.Requests;
+using Cheops.Agent.Support;
+using Cheops.Agent.Translation.Changes;
+using Cheops.Proto.Http;
+using Cheops.Proto.Operations;
+using Cheops.Proto.Scopes;
+using Cheops.Store.Bodies;
+using HttpMethod = Cheops.Proto.Http.HttpMethod;
+
+namespace Cheops.Agent.Replication.Writes;
+
+/// <summary>
+/// Sends a request into the write pipeline that may concern replicants although its plan names none: the deletion of a collection, and a
+/// create of a part of a replicant, of a replicant that was just deleted, or under a default scope. Other requests go to the next
+/// collaboration.
+/// </summary>
+internal sealed class CollectionRequests(
+    WriteParts parts, WritePipeline pipeline, DefaultScopes defaults, UserFinder users, IBodyStore bodies, ICollaboration next)
+    : ICollaboration
+{
+    // Stands in until the body, or the list, shows the sites.
+    private static readonly AllPlan Unplaced = new(ReplicationOperator.Eventual, []);
+
+    /// <inheritdoc/>
+    public ValueTask RunAsync(PlannedRequest request, Plan plan) =>
+        request.Exchange.Request.Method is HttpMethod.Delete or HttpMethod.Post or HttpMethod.Put or HttpMethod.Patch
+        && (MayConcernReplicants(request) || defaults.MayApply(request))
+            ? InspectAsync(request, plan)
+            : next.RunAsync(request, plan);
+
+    private bool MayConcernReplicants(in PlannedRequest request)
+    {
+        if (!parts.Index.Any && !parts.Deletions.MayHaveAny) return false;
+        var path = request.Exchange.Path;
+        var match = request.Profile.Paths.Match(path);
+        return match.Resource is { Visibility: Visibility.Global } resource && request.Exchange.Request.Method switch
+        {
+            HttpMethod.Delete => match.Kind == PathKind.Collection,
+            HttpMethod.Post => match.Kind == PathKind.Collection && (resource.IsPart || parts.Deletions.AnyIn(request.Service, path)),
+            _ => match.Kind == PathKind.Item && parts.Deletions.Has(request.Service, path),
+        };
+    }
+
+    private async ValueTask InspectAsync(PlannedRequest request, Plan plan)
+    {
+        await Scheduling.Yield();
+        var exchange = request.Exchange;
+        var resource = request.Profile.Paths.Match(exchange.Path).Resource!;
+        var isDeletion = exchange.Request.Method == HttpMethod.Delete;
+        var members = isDeletion ? parts.Index.ListCollection(request.Service, exchange.Path) : [];
+        var shape = isDeletion
+            ? new RequestShape(resource, Encoding.ASCII.GetString(exchange.Path).TrimEnd('/'), "", OperationKind.Delete, IsIdempotent: true)
+            : RequestShape.Of(request, null).Shape;
+        var isDryRun = RequestMarks.AnyIn(resource, Encoding.ASCII.GetString(TargetParts.QueryOf(exchange.Target)));
+        if ((isDeletion && members.IsEmpty) || shape?.Kind is null || isDryRun)
+        {
+            await next.RunAsync(request with { Replicate = !members.IsEmpty }, plan);
+            return;
+        }
+
+        // Over a link, the other site's agent has named the user already.
+        var (user, problem) = exchange.Origin.Link is null ? await users.FindAsync(exchange, request.Profile, Unplaced) : default;
+        var asUser = request with { User = user ?? request.User };
+        var (place, placeProblem) = problem is null && defaults.MayApply(request) ? await defaults.PlaceOfAsync(asUser) : default;
+        if (!MayConcernReplicants(request) && place is null && placeProblem is null)
+        {
+            await next.RunAsync(request, plan);
+            return;
+        }
+
+        // A collaboration above may spool the body already.
+        var needsSpool = request.Kept is null && exchange.Request.Framing != BodyFraming.None;
+        await using var spooled = needsSpool ? new ReplayableBody(exchange.Body, bodies) : null;
+        var (body, policy) = (request.Kept ?? spooled, parts.Policies.Of(Unplaced.Operator));
+        await pipeline.HandleAsync(new WriteContext(asUser with { Kept = body }, Unplaced, policy, new BlobLease(parts.Blobs))
+        {
+            Sites = [parts.Context.Site],
+            Source = isDeletion ? SiteSource.Collection : SiteSource.Unresolved,
+            Shape = shape,
+            Refusal = problem ?? placeProblem,
+            Members = members,
+            Original = request with { Kept = body },
+            DefaultSites = name => place is null ? default : defaults.SitesFor(asUser, place, name),
+        });
+    }
+}

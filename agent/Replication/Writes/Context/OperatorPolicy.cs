@@ -1,0 +1,52 @@
+using Cheops.Agent.Interception;
+using Cheops.Agent.Replication.Model;
+using Cheops.Proto;
+using Cheops.Proto.Scopes;
+
+namespace Cheops.Agent.Replication.Writes.Context;
+
+/// <summary>
+/// Everything in which one replication operator's writes differ from another's. The pipeline and its steps ask the policy, and never
+/// test for an operator. The defaults are those of <c>&amp;</c>.
+/// </summary>
+internal class OperatorPolicy(ReplicationOperator replicationOperator, IReplicationProtocol protocol)
+{
+    public ReplicationOperator Operator => replicationOperator;
+
+    /// <summary>The protocol that orders the operations of new replicants.</summary>
+    public IReplicationProtocol Protocol => protocol;
+
+    /// <summary>How long the response waits for the other sites that are up to execute the write.</summary>
+    public virtual int ReplicaWaitMs => Bounds.ReplicaWaitMaxMs;
+
+    /// <summary>Runs before any other step, while the body is unread.</summary>
+    public virtual WriteOutcome? Route(WriteContext write) => null;
+
+    /// <summary>Runs once the group is known, before the other checks. It may change the operation.</summary>
+    public virtual ValueTask<WriteOutcome?> AdmitAsync(WriteContext write) => default;
+
+    /// <summary>Whether a repeated write may bypass the group when it changes nothing at any site.</summary>
+    public virtual bool MayFilterNoOp(WriteContext write) => true;
+
+    /// <summary>Whether a create may take an equal resource of its name at another site for its replica.</summary>
+    public virtual bool MayAdoptEqual(WriteContext write) => true;
+
+    /// <summary>The response that the client gets of the deciding site's.</summary>
+    public virtual BufferedResponse Present(BufferedResponse response, Submission submission) => response;
+}
+
+/// <summary>The policy of each operator.</summary>
+/// <param name="plain">The policy of <c>&amp;</c>. It also serves a stored replicant whose operator has no policy in this version.</param>
+/// <param name="others">The other policies.</param>
+internal sealed class OperatorPolicies(OperatorPolicy plain, params OperatorPolicy[] others)
+{
+    public OperatorPolicy Of(ReplicationOperator replicationOperator)
+    {
+        foreach (var policy in others)
+        {
+            if (policy.Operator == replicationOperator) return policy;
+        }
+
+        return plain;
+    }
+}

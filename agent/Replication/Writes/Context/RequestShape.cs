@@ -1,0 +1,66 @@
+using System.Text;
+using System.Text.Unicode;
+using Cheops.Agent.Calls;
+using Cheops.Agent.Planning;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Changes;
+using Cheops.Agent.Translation.Text;
+using Cheops.Proto.Http;
+using Cheops.Proto.Operations;
+using Cheops.Proto.Problems;
+using HttpMethod = Cheops.Proto.Http.HttpMethod;
+
+namespace Cheops.Agent.Replication.Writes.Context;
+
+/// <summary>What a request does to which replicant, as far as its head says.</summary>
+/// <param name="Resource">The kind of resource.</param>
+/// <param name="Collection">The path of its collection.</param>
+/// <param name="MetaId">The id in the path; empty for none.</param>
+/// <param name="Kind">What the request does; null for a request that is never replicated.</param>
+/// <param name="IsIdempotent">Whether executing it twice has the effect of once.</param>
+internal sealed record RequestShape(ResourceProfile Resource, string Collection, string MetaId, OperationKind? Kind, bool IsIdempotent)
+{
+    /// <summary>Classifies a request, or says why it cannot be replicated.</summary>
+    /// <param name="request">The request.</param>
+    /// <param name="known">The replicant that its path names; null for none.</param>
+    public static (RequestShape? Shape, Problem? Problem) Of(in PlannedRequest request, Replicant? known)
+    {
+        var head = request.Exchange.Request;
+        var path = request.Exchange.Path;
+        var match = request.Profile.Paths.Match(path);
+        var contentType = head.TryGet(KnownField.ContentType, out var type) ? head.Value(type) : default;
+        var rule = OperationRules.Of(match, head.MethodBytes, contentType, out var refusal);
+        var query = TargetParts.QueryOf(request.Exchange.Target);
+        var isDryRun = !query.IsEmpty && match.Resource is { } kind && RequestMarks.AnyIn(kind, Encoding.ASCII.GetString(query));
+        if (refusal is not null && !isDryRun) return NotReplicable(head, Encoding.ASCII.GetString(path), refusal);
+        if (rule is null || isDryRun) return (new RequestShape(match.Resource!, "", "", null, false), null);
+
+        var text = Encoding.ASCII.GetString(path).TrimEnd('/');
+        if (match.Kind == PathKind.Collection || (match.Kind == PathKind.Convention && head.Method == HttpMethod.Post))
+            return (new RequestShape(match.Resource!, text, "", OperationKind.Create, false), null);
+
+        var action = Encoding.ASCII.GetString(match.Action).TrimEnd('/');
+        var item = text[..^action.Length];
+        var slash = item.LastIndexOf('/');
+        if ((known?.MetaId ?? DecodeId(item[(slash + 1)..])) is not { } id)
+            return NotReplicable(head, item, "its id has bytes that are no UTF-8, or control characters; a replicant's id is text");
+
+        var operation = action.Length > 0 ? OperationKind.Update
+            : head.Method == HttpMethod.Delete ? OperationKind.Delete
+            : known is null && head.Method is HttpMethod.Put or HttpMethod.Patch ? OperationKind.Create
+            : OperationKind.Update;
+        return (new RequestShape(match.Resource!, known?.Record?.Key.Collection ?? item[..slash], id, operation, rule.Idempotent), null);
+    }
+
+    private static (RequestShape?, Problem?) NotReplicable(RequestHead head, string path, string reason) =>
+        (null, ReplicationProblems.NotReplicable($"{Encoding.ASCII.GetString(head.MethodBytes)} {path}: {reason}"));
+
+    // An id is a key at every site and is printed for people, so it must be text.
+    private static string? DecodeId(string segment)
+    {
+        var encoded = Encoding.UTF8.GetBytes(segment);
+        var bytes = PercentEncoding.Decode(encoded, new byte[encoded.Length]);
+        return Utf8.IsValid(bytes) && Encoding.UTF8.GetString(bytes) is var id && !id.Any(char.IsControl) ? id : null;
+    }
+}

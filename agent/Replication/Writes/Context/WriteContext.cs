@@ -1,0 +1,160 @@
+using System.Collections.Immutable;
+using System.Text;
+using Cheops.Agent.Calls;
+using Cheops.Agent.Planning;
+using Cheops.Agent.Replication.Bodies;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Support;
+using Cheops.Proto.Operations;
+using Cheops.Proto.Problems;
+
+namespace Cheops.Agent.Replication.Writes.Context;
+
+/// <summary>Where a write's sites come from.</summary>
+internal enum SiteSource
+{
+    /// <summary>The plan: the scope names them, or the path names a replicant.</summary>
+    Plan,
+
+    /// <summary>Not known before the body is read: a create without a scope.</summary>
+    Unresolved,
+
+    /// <summary>The replicant of which the new resource is a part.</summary>
+    Owner,
+
+    /// <summary>A replicant of the same name that was deleted a moment ago.</summary>
+    RecentDeletion,
+
+    /// <summary>The operator's default scope.</summary>
+    DefaultScope,
+
+    /// <summary>The write deletes a collection, whose replicants each have their own sites.</summary>
+    Collection,
+
+    /// <summary>The write deletes one replicant of such a collection.</summary>
+    CollectionMember,
+}
+
+/// <summary>One write on its way through the pipeline. Each step finds here what the steps before it have found out.</summary>
+internal sealed class WriteContext(PlannedRequest request, AllPlan plan, OperatorPolicy policy, BlobLease lease) : IDisposable
+{
+    private readonly List<byte[]> _warnings = [];
+    private WriteContext? _parent;
+    private Operation? _operation;
+    private DeadlineScope? _deadline;
+
+    public PlannedRequest Request => request;
+
+    /// <summary>Holds a large body until the group does.</summary>
+    public BlobLease Lease => lease;
+
+    public AllPlan Plan { get; private set; } = plan;
+
+    public OperatorPolicy Policy { get; private set; } = policy;
+
+    /// <summary>The sites, in ordinal order.</summary>
+    public required ImmutableArray<string> Sites { get; set; }
+
+    public SiteSource Source { get; set; }
+
+    public bool IsPlanned => Source == SiteSource.Plan;
+
+    /// <summary>Whether the scope itself names sites for the service. Only then may an existing resource become a replicant.</summary>
+    public bool NamesSites => request.Workflow?.Scope.LocationOf(request.Service, addressed: true) is not null;
+
+    /// <summary>The replicant that the request's path names; null for none.</summary>
+    public ReplicantRecord? Replicant => Plan.Replicant?.Record;
+
+    // ---- given with a write that has no plan ----
+
+    /// <summary>The request as it came, with its body kept. It is passed on untouched if the write concerns this site alone.</summary>
+    public PlannedRequest? Original { get; init; }
+
+    /// <summary>Why the request's user, or its default scope, could not be determined; null when they could.</summary>
+    public Problem? Refusal { get; init; }
+
+    /// <summary>The default scope's sites for a new resource of some name, or why it cannot be made. No sites mean here alone.</summary>
+    public Func<string, (ImmutableArray<string> Sites, Problem? Problem)> DefaultSites { get; init; } = static _ => default;
+
+    /// <summary>The replicants in the collection that the write deletes.</summary>
+    public ImmutableArray<Replicant> Members { get; init; } = [];
+
+    // ---- found by the steps, in this order ----
+
+    public RequestShape Shape { get; set; } = null!;
+
+    /// <summary>The operation as it is to be proposed, or was proposed last.</summary>
+    public Operation Operation
+    {
+        get => _operation!;
+        set => (_operation, (_parent ?? this).LastOperationId) = (value, value.Id);
+    }
+
+    /// <summary>The id that an error names: that of this write's operation, or of its last member's.</summary>
+    public OperationId LastOperationId { get; private set; }
+
+    /// <summary>Whether the body says that the request changes nothing, or makes a resource that belongs to its site.</summary>
+    public bool IsSiteLocal { get; set; }
+
+    public ISiteGroup Group { get; set; } = null!;
+
+    /// <summary>Cancelled when the client has waited long enough for a decision.</summary>
+    public CancellationToken Cancellation => _deadline?.Token ?? default;
+
+    /// <summary>Whether the write repeats an earlier change that was reverted since.</summary>
+    public bool RepeatsRevertedChange { get; set; }
+
+    /// <summary>The address of the resource by its natural key, under which its deletion is remembered; null for none.</summary>
+    public string? NameAddress { get; set; }
+
+    /// <summary>The decision, with the operation's latest progress.</summary>
+    public WriteOutcome.Decided Result { get; set; } = null!;
+
+    /// <summary>The operation's latest progress.</summary>
+    public OperationView Progress
+    {
+        get => Result.Submission.Operation;
+        set => Result = Result with { Submission = Result.Submission with { Operation = value } };
+    }
+
+    /// <summary>The values of the <c>Warning</c> headers that the client gets with any outcome.</summary>
+    public IReadOnlyList<byte[]> Warnings => _warnings;
+
+    /// <summary>Whether this site has decided the write, found that it has no replica, and sent nothing to its service.</summary>
+    public bool FoundNoReplicaAt(string self) =>
+        Progress.Decider == self && Progress.Decision == Decision.NotExecuted && Progress.ResultAt(self)?.Status == ServiceResult.NoReplica;
+
+    /// <summary>Adds a warning that names this site.</summary>
+    public void Warn(string site, string text) => _warnings.Add(Encoding.ASCII.GetBytes(WarningHeader.Of(site, text)));
+
+    /// <summary>Adds a warning about replicas.</summary>
+    public void Warn(string text) => _warnings.Add(WarningHeader.Unattributed(text));
+
+    public void StartDeadline(DeadlineScope deadline) => _deadline = deadline;
+
+    /// <summary>Gives a write without a plan its sites and its operator.</summary>
+    public void Place(SiteSource source, ImmutableArray<string> sites, OperatorPolicy byPolicy, string self)
+    {
+        (Source, Sites, Policy) = (source, sites, byPolicy);
+        Plan = new AllPlan(byPolicy.Operator, [.. sites.Select(site => new SitePlan(site, site == self))], Plan.Replicant);
+        Operation = Operation with { Operator = (byte)byPolicy.Operator };
+    }
+
+    /// <summary>A write of its own, with its own deadline, that deletes one replicant of this write's collection.</summary>
+    public WriteContext ForMember(Replicant member, OperatorPolicy byPolicy, Operation deletion) =>
+        new(request, new AllPlan(byPolicy.Operator, [], member), byPolicy, lease)
+        {
+            _parent = this,
+            Sites = member.Sites,
+            Source = SiteSource.CollectionMember,
+            Shape = Shape,
+            Operation = deletion with { Operator = (byte)byPolicy.Operator },
+        };
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        _deadline?.Dispose();
+        if (_parent is null) lease.Dispose();
+    }
+}

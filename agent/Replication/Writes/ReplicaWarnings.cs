@@ -1,0 +1,76 @@
+using System.Globalization;
+using Cheops.Agent.Calls;
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Json;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Writes;
+
+/// <summary>The <c>Warning</c> headers of an operation: one for each site that has not executed it, with the reason.</summary>
+internal static class ReplicaWarnings
+{
+    /// <summary>The headers' values, in the order of the operation's sites, and within <see cref="Bounds.WarningsSizeMax"/>.</summary>
+    /// <param name="operation">The operation.</param>
+    /// <param name="mesh">What is known of the sites.</param>
+    /// <param name="queue">The replicant's unfinished operations.</param>
+    public static List<byte[]> Of(OperationView operation, IReadOnlyCollection<SiteStatus> mesh, IReadOnlyList<OperationView> queue)
+    {
+        var (warnings, size) = (new List<byte[]>(), 0);
+        foreach (var site in operation.Sites)
+        {
+            if (ReasonAt(site, operation, mesh, queue) is not { } reason) continue;
+            var warning = WarningHeader.Unattributed($"{NameOf(operation.Key)} at {site}: {reason}");
+            size += warning.Length;
+            if (size > Bounds.WarningsSizeMax) break;
+            warnings.Add(warning);
+        }
+
+        return warnings;
+    }
+
+    private static string NameOf(ReplicantKey key)
+    {
+        var kind = key.Collection[(key.Collection.LastIndexOf('/') + 1)..];
+        return key.MetaId.Length > 0 ? $"{kind}/{key.MetaId}" : kind;
+    }
+
+    // Null when the site has done what the decision says.
+    private static string? ReasonAt(
+        string site, OperationView operation, IReadOnlyCollection<SiteStatus> mesh, IReadOnlyList<OperationView> queue)
+    {
+        var result = operation.ResultAt(site);
+        return operation.StepAt(site) switch
+        {
+            SiteStep.Applied when operation.IsRefused => "carried out there, and refused elsewhere",
+            SiteStep.Applied or SiteStep.Removed => null,
+            SiteStep.Skipped when operation.IsRefused => null,
+            SiteStep.Failed when result is { Status: > 0 and < 400 } =>
+                $"accepted there, and failed since: {ResponseText.MessageIn(result.Excerpt)}",
+            SiteStep.Failed => $"refused there{Quote(result)}",
+            SiteStep.Skipped => $"left out there{Quote(result)}",
+            SiteStep.InDoubt => "it is not known whether it was carried out there; 'cheops operations' shows it",
+            _ => WhyPending(operation, mesh.FirstOrDefault(known => known.Name == site), queue),
+        };
+    }
+
+    private static string WhyPending(OperationView operation, SiteStatus? site, IReadOnlyList<OperationView> queue)
+    {
+        if (site is not ({ IsSelf: true } or { State: SiteState.Up or SiteState.Draining }))
+        {
+            var since = site?.HeardAt?.UtcDateTime.ToString(" 'since' yyyy-MM-dd HH:mm:ss 'UTC'", CultureInfo.InvariantCulture);
+            return $"not done there yet: the site is away{since}";
+        }
+
+        if (site.Troubles.TryGetValue(operation.Key.Service, out var trouble))
+            return $"not done there yet: {operation.Key.Service} does not answer ({trouble})";
+        return queue.Any(earlier => earlier.Position < operation.Position && earlier.IsOpenAt(site.Name))
+            ? $"waits there for an earlier change of it; 'cheops operations' at {site.Name} tells why"
+            : "still under way there";
+    }
+
+    private static string Quote(ServiceResult? result) =>
+        (result is { Status: > 0 } ? $" ({result.Status})" : "")
+        + (result is { Excerpt.Length: > 0 } ? $": {ResponseText.MessageIn(result.Excerpt)}" : "");
+}

@@ -1,0 +1,51 @@
+using Cheops.Agent.Calls;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Reconciliation;
+using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Agent.Translation.Ids;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Writes.Steps;
+
+/// <summary>
+/// Makes a replicant of this site's resource before a write that names several sites changes it. For a client that applies a manifest to
+/// a replicant, it first gives a copy to each site that has lost its replica.
+/// </summary>
+internal sealed class AdoptExisting(string site, ScopedRepair repair, IdTranslation translation) : IWriteStep
+{
+    /// <inheritdoc/>
+    public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
+    {
+        var (request, operation) = (write.Request, write.Operation);
+
+        // For other changes of a replicant an extra round trip is not worth it. RepairMissing follows them where a site reports a loss.
+        if (write.Plan.Replicant is not null && !AppliesManifest(write)) return null;
+        if (!write.Group.Sites.Contains(site)) return null;
+
+        RepairResult result;
+        try
+        {
+            result = await repair.RunAsync(write, write.Group);
+        }
+        catch (IOException e)
+        {
+            return CallProblems.NotConnected(site, request.Service, e);
+        }
+
+        if ((result.IsSiteLocal ? result.Problem!.Detail : result.Warning) is { Length: > 0 } warning) write.Warn(warning);
+        if (result.IsSiteLocal) return new WriteOutcome.RunLocally();
+        if (result.Problem is not null) return result.Problem;
+
+        // The request was captured as a create, or with a local id. It changes the new replicant now.
+        if (write.Plan.Replicant is null && result.Record is { } record)
+        {
+            var target = translation.Translate(operation.Target, request.Profile, request.Service, Direction.ToMeta);
+            write.Operation = operation with { Kind = OperationKind.Update, Replicant = record.Key, Target = target };
+        }
+
+        return null;
+    }
+
+    private static bool AppliesManifest(WriteContext write) =>
+        write.Operation.IsDeclarative() && write.Request.Profile.Apply?.IsBy(write.Request.Exchange.Request) == true;
+}

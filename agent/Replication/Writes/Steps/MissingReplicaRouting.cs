@@ -1,0 +1,25 @@
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Writes.Context;
+
+namespace Cheops.Agent.Replication.Writes.Steps;
+
+/// <summary>
+/// Forwards a write to a site that has a replica when this site has none, as after somebody deleted it past the agent. If this site has a
+/// resource of its own under the name, the write stays, and <see cref="CheckReplica"/> refuses it.
+/// </summary>
+internal sealed class MissingReplicaRouting(
+    ReplicationContext context, ResourceIndex index, OperationFactory operations, SealedCredentials credentials, OwnResources own)
+    : IWriteStep
+{
+    /// <inheritdoc/>
+    public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
+    {
+        var request = write.Request;
+        if (index.FindMissingHere(request.Service, request.Exchange.Path, write.Sites) is not { } record) return null;
+        var reader = operations.Read(Principal.ClientOf(request, [context.Site], credentials), record);
+        return await own.ExistsAsync(reader) == false ? new WriteOutcome.Forward(context.Mesh.Sites.Nearest(record.LocalIds.Keys)) : null;
+    }
+}

@@ -1,0 +1,24 @@
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Writes.Steps;
+
+/// <summary>Finds the group of a known replicant, or founds the group of a new one's sites. The client's deadline starts here.</summary>
+internal sealed class OpenGroup(ReplicationContext context, GroupRegistry groups) : IWriteStep
+{
+    /// <inheritdoc/>
+    public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
+    {
+        write.Request.Exchange.WatchClient();
+        write.StartDeadline(context.DeadlineIn(Bounds.OperationWaitMaxMs));
+        write.Group = write.Replicant is not { } record ? await write.Policy.Protocol.OpenAsync(write.Sites, write.Cancellation)
+            : groups.Find(record.Group) is { IsReady: true } group ? group
+            : throw new GroupException(
+                GroupError.NotFounded,
+                $"{context.Site} has lost what it knew of the group of {record.Key.MetaId}, "
+                + "and no other member has told it yet; try again");
+        return null;
+    }
+}

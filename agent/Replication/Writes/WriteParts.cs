@@ -1,0 +1,49 @@
+using Cheops.Agent.Replication.Bodies;
+using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Probing;
+using Cheops.Agent.Replication.Reconciliation;
+using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Agent.Replication.Writes.Steps;
+
+namespace Cheops.Agent.Replication.Writes;
+
+/// <summary>What the steps of the <see cref="WritePipeline"/> are made from.</summary>
+internal sealed record WriteParts
+{
+    public required ReplicationContext Context { get; init; }
+
+    public required GroupRegistry Groups { get; init; }
+
+    public required ResourceIndex Index { get; init; }
+
+    public required LocalInstance Instance { get; init; }
+
+    public required SealedCredentials Credentials { get; init; }
+
+    public required RequestBuilder Requests { get; init; }
+
+    public required DirectSender Sender { get; init; }
+
+    public required DryRuns DryRuns { get; init; }
+
+    public required Preflight Preflight { get; init; }
+
+    public required ReplicaProbe Probe { get; init; }
+
+    public required Reconciler Reconciler { get; init; }
+
+    public required FailedReplicaRetrier Retrier { get; init; }
+
+    public required RecentChanges Changes { get; init; }
+
+    public required WriteConflictDetector Conflicts { get; init; }
+
+    public required RecentDeletions Deletions { get; init; }
+
+    public required BlobStore Blobs { get; init; }
+
+    public required OperatorPolicies Policies { get; init; }
+}

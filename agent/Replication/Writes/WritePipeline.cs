@@ -1,0 +1,141 @@
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Agent.Replication.Writes.Steps;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Writes;
+
+/// <summary>
+/// The way of every replicated write. The steps run in order, each only where its condition holds, until one gives an outcome.
+/// <see cref="WriteResponder"/> then responds.
+/// </summary>
+internal sealed class WritePipeline
+{
+    private readonly WriteResponder _responder;
+
+    // Makes one operation of a request, and finds its sites.
+    private readonly Step[] _capture;
+
+    // Has one operation decided. The deletion of a collection runs these steps once for each replicant.
+    private readonly Step[] _commit;
+
+    private readonly record struct Step(Func<WriteContext, bool> When, Func<WriteContext, ValueTask<WriteOutcome?>> Run);
+
+    public WritePipeline(WriteParts parts, WriteResponder responder)
+    {
+        var (context, site, instance, deletions) = (parts.Context, parts.Context.Site, parts.Instance, parts.Deletions);
+        var capture = new OperationCapture(context, parts.Credentials, instance);
+        var own = new OwnResources(context, instance.Reader, parts.Reconciler);
+        var repair = new ScopedRepair(parts.Reconciler, parts.Credentials);
+        var awaitReplicas = new AwaitReplicas(context);
+        _responder = responder;
+
+        _capture =
+        [
+            // Route: another site may have to decide. The body is still unread.
+            When(Always, w => w.IsPlanned ? w.Policy.Route(w) : w.Refusal),
+            When(w => !w.Sites.Contains(site), w => new WriteOutcome.Forward(context.Mesh.Sites.Nearest(w.Sites))),
+            When(w => w.IsPlanned, new ClassifyRequest(site)),
+            When(NamesItem, new BlockedSiteRouting(context, parts.Groups, parts.Index)),
+            When(NamesItem, new MissingReplicaRouting(context, parts.Index, instance.Operations, parts.Credentials, own)),
+
+            // Capture: the body may show that the write concerns this site alone, or which sites it concerns.
+            When(Always, capture),
+            When(w => w.IsSiteLocal, new SiteLocalResource(site)),
+            When(w => w.Shape.Resource.IsOfUser, new OtherUsersResource(context, instance.Reader)),
+            When(
+                w => w.Source == SiteSource.Unresolved,
+                new ResolveSites(site, parts.Index, parts.Groups, deletions, parts.Policies, capture)),
+            When(w => w.Source == SiteSource.Collection, new DeleteCollection(context, instance, parts.Policies, capture, CommitAsync)),
+        ];
+
+        _commit =
+        [
+            // Admit: everything that can refuse the write before anything is changed.
+            When(Always, new OpenGroup(context, parts.Groups)),
+            new(Always, w => w.Policy.AdmitAsync(w)),
+            When(w => NamesItem(w) && w.NamesSites && !IsDeletion(w), new AdoptExisting(site, repair, instance.Translation)),
+            When(w => w.Operation.Replicant.MetaId.Length > 0, new CheckReplica(site, parts.Index, own)),
+            When(
+                w => w.Replicant is not null && w.Operation.IsDeclarative() && w.Policy.MayFilterNoOp(w),
+                new NoOpWriteFilter(context, parts.Changes, instance, parts.Requests, parts.Sender, parts.DryRuns, parts.Probe)),
+            new(w => w.IsPlanned && IsDeletion(w), ReadNameAsync),
+
+            // A part goes where its owner is, and a replacement where its predecessor was, whatever a site would say.
+            When(
+                w => w.Operation.Kind == OperationKind.Create && w.Source is SiteSource.Plan or SiteSource.DefaultScope,
+                new PreflightCreate(parts.Preflight, parts.DryRuns, parts.Reconciler)),
+
+            // Commit.
+            When(Always, new Submit(capture)),
+
+            // After the decision.
+            Then(w => IsAccepted(w) && IsDeletion(w), RememberDeletion),
+            Then(w => IsAccepted(w) && !w.IsPlanned && !IsDeletion(w), w => deletions.Remove(w.Operation.Replicant, w.NameAddress)),
+            Then(w => w.RepeatsRevertedChange, WarnOfConflict),
+            When(w => w.Source != SiteSource.CollectionMember, awaitReplicas),
+            When(w => IsAccepted(w) && w.Operation.Kind == OperationKind.Update, new RepairMissing(repair, parts.Retrier, awaitReplicas)),
+            new(w => w.IsPlanned && w.FoundNoReplicaAt(site), ChangeOwnResourceAsync),
+        ];
+
+        // The name is read before the deletion, while the resource still exists.
+        async ValueTask<WriteOutcome?> ReadNameAsync(WriteContext write)
+        {
+            write.NameAddress = await deletions.ReadNameAddressAsync(write);
+            return null;
+        }
+
+        void RememberDeletion(WriteContext write) =>
+            deletions.Add(write.Operation.Replicant, write.NameAddress, new(write.Group.Sites, write.Operation.Operator));
+
+        void WarnOfConflict(WriteContext write)
+        {
+            if (parts.Conflicts.NoteReverted(write.Progress.Key) is { } conflict) write.Warn(conflict.Summary);
+        }
+
+        // The path does not name a replica after all. Without a scope the client means whatever this site has under that name.
+        async ValueTask<WriteOutcome?> ChangeOwnResourceAsync(WriteContext write) => write.NamesSites
+            ? await own.WhyNotDecidedAsync(write.Operation, parts.Index.Find(write.Operation.Replicant))
+            : new WriteOutcome.RunLocally(write.Replicant);
+    }
+
+    /// <summary>Runs a write and responds to its client.</summary>
+    public async Task HandleAsync(WriteContext write)
+    {
+        using (write) await _responder.RespondAsync(write, RunAsync(write));
+    }
+
+    private async Task<WriteOutcome> RunAsync(WriteContext write) => await RunAsync(_capture, write) ?? await CommitAsync(write);
+
+    private async Task<WriteOutcome> CommitAsync(WriteContext write) => await RunAsync(_commit, write) ?? write.Result;
+
+    private static async ValueTask<WriteOutcome?> RunAsync(Step[] steps, WriteContext write)
+    {
+        foreach (var step in steps)
+        {
+            if (step.When(write) && await step.Run(write) is { } outcome) return outcome;
+        }
+
+        return null;
+    }
+
+    private static Step When(Func<WriteContext, bool> condition, IWriteStep step) => new(condition, step.RunAsync);
+
+    private static Step When(Func<WriteContext, bool> condition, Func<WriteContext, WriteOutcome?> step) =>
+        new(condition, write => new(step(write)));
+
+    private static Step Then(Func<WriteContext, bool> condition, Action<WriteContext> action) => When(condition, write =>
+    {
+        action(write);
+        return null;
+    });
+
+    private static bool Always(WriteContext write) => true;
+
+    private static bool NamesItem(WriteContext write) => write.IsPlanned && write.Shape.MetaId.Length > 0;
+
+    private static bool IsDeletion(WriteContext write) => write.Operation.Kind == OperationKind.Delete;
+
+    private static bool IsAccepted(WriteContext write) => write.Progress.Decision == Decision.Accepted;
+}

@@ -1,0 +1,142 @@
+using Cheops.Agent.Calls;
+using Cheops.Agent.Interception;
+using Cheops.Agent.Planning;
+using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Agent.Requests;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+using Cheops.Proto.Problems;
+using Cheops.Proto.Scopes;
+using Cheops.Store;
+using Cheops.Store.Contents;
+
+namespace Cheops.Agent.Replication.Writes;
+
+/// <summary>Turns the outcome of a write, or its exception, into the client's response. No other code responds to a write.</summary>
+internal sealed class WriteResponder(ReplicationContext context, IdTranslation translation, DirectSender sender, ICollaboration oneSite)
+{
+    private readonly string _site = context.Site;
+
+    public async Task RespondAsync(WriteContext write, Task<WriteOutcome> running)
+    {
+        var exchange = write.Request.Exchange;
+        WriteOutcome outcome;
+        try
+        {
+            outcome = await running;
+            write.Lease.Complete();
+
+            // The client's own request carries its workflow on, so it is preferred whenever its body can be sent again.
+            if (outcome is WriteOutcome.RunLocally local && write.Original is not { Kept: null or { NotKept: null } })
+                outcome = await SendCapturedAsync(write, local.Replicant);
+        }
+        catch (Exception e) when (ProblemOf(e, write.LastOperationId) is { } problem)
+        {
+            outcome = new WriteOutcome.Reject(problem);
+        }
+        catch (IOException)
+        {
+            exchange.NoteClientGone();
+            return;
+        }
+
+        AddWarnings(exchange, write.Warnings);
+        switch (outcome)
+        {
+            case WriteOutcome.Forward forward:
+                await oneSite.RunAsync(write.Request with { Replicate = true }, new SitePlan(forward.Site, forward.Site == _site));
+                forward.Then?.Invoke();
+                break;
+            case WriteOutcome.RunLocally:
+                await oneSite.RunAsync(write.Original!.Value, new SitePlan(_site, IsLocal: true));
+                break;
+            case WriteOutcome.Reject reject:
+                await exchange.RespondAsync(reject.Problem);
+                break;
+            case WriteOutcome.Relay relay:
+                await RelayAsync(write, relay.Response, write.Operation.Replicant);
+                break;
+            case WriteOutcome.Unchanged unchanged:
+                await RespondUnchangedAsync(write, unchanged);
+                break;
+            case WriteOutcome.Decided decided:
+                await RespondDecidedAsync(write, decided);
+                break;
+        }
+    }
+
+    private async Task<WriteOutcome> SendCapturedAsync(WriteContext write, ReplicantRecord? replicant)
+    {
+        var (reply, service) = (await sender.SendAsync(write.Operation, replicant), write.Request.Service);
+        if (reply.Response is { } response) return new WriteOutcome.Relay(response);
+        return new WriteOutcome.Reject(reply.Kind == ReplyKind.Lost
+            ? CallProblems.Lost() with { Detail = $"{service} at {_site} may have carried the request out: {reply.Detail}" }
+            : CallProblems.NotConnected(_site, service, new IOException(reply.Detail)));
+    }
+
+    private ValueTask RespondUnchangedAsync(WriteContext write, WriteOutcome.Unchanged unchanged)
+    {
+        var (exchange, key, pending) = (write.Request.Exchange, write.Operation.Replicant, unchanged.Pending);
+        var states = write.Group.Sites.Select(site =>
+            $"{site}={OperationView.NameOf(pending?.StepAt(site) == SiteStep.Pending ? SiteStep.Pending : SiteStep.Applied)}");
+        exchange.ResponseEdits.Added.Add("Cheops-Replicas"u8, string.Join("; ", states));
+        if (pending is not null) AddWarnings(exchange, ReplicaWarnings.Of(pending, context.Mesh.Sites, write.Group.BacklogOf(key).Queue));
+        return RelayAsync(write, unchanged.Response, key);
+    }
+
+    private ValueTask RespondDecidedAsync(WriteContext write, WriteOutcome.Decided decided)
+    {
+        var (exchange, submission) = (write.Request.Exchange, decided.Submission);
+        var operation = submission.Group.Find(submission.Operation.Id) ?? submission.Operation;
+        var shown = decided.Copy ?? operation;
+        exchange.ResponseEdits.Added
+            .Add("Cheops-Operation"u8, operation.Id.ToString())
+            .Add("Cheops-Replicas"u8, shown.Describe())
+            .Add("Cheops-Plan"u8, string.Join($" {ScopePrinter.PrintOperator(decided.Policy.Operator)} ", operation.Sites));
+        if (decided.RepairWarning is { } warning) AddWarnings(exchange, [WarningHeader.Unattributed(warning)]);
+        AddWarnings(exchange, ReplicaWarnings.Of(shown, context.Mesh.Sites, submission.Group.BacklogOf(operation.Key).Queue));
+
+        return ProblemOf(operation, hasResponse: submission.Response is not null) is { } problem
+            ? exchange.RespondAsync(problem)
+            : RelayAsync(write, decided.Policy.Present(submission.Response!, submission), operation.Key);
+    }
+
+    private ValueTask RelayAsync(WriteContext write, BufferedResponse response, ReplicantKey key) =>
+        write.Request.Exchange.RespondAsync(translation.ToMeta(response, key, write.Operation.Resource, write.Request.Profile));
+
+    private static void AddWarnings(Exchange exchange, IReadOnlyList<byte[]> warnings)
+    {
+        foreach (var warning in warnings) exchange.ResponseEdits.Added.Add("Warning"u8, warning);
+    }
+
+    // Null when the client gets the service's own response. A refusal is passed on only when it is certain that no site has executed it.
+    private Problem? ProblemOf(OperationView operation, bool hasResponse)
+    {
+        var (id, result, isNowhere) = (operation.Id, operation.ResultAt(operation.Decider), operation.IsRefused && operation.IsFinished);
+        return operation.Decision switch
+        {
+            null => ReplicationProblems.Undecided(id, $"it may have been executed at {operation.Decider}: {result?.Excerpt}", 502),
+            Decision.NotExecuted when isNowhere => ReplicationProblems.NotExecuted(id, result ?? new ServiceResult(0, "", "")),
+            Decision.Refused when !hasResponse && operation.Decider == _site && result is { Excerpt.Length: > 0 } =>
+                ReplicationProblems.Unconfirmed(id, result),
+            { } decision when hasResponse && (decision == Decision.Accepted || isNowhere) => null,
+            { } decision => ReplicationProblems.DecidedElsewhere(id, decision, operation.Decider, result?.Status ?? 0, isNowhere),
+        };
+    }
+
+    // Null when the client is lost, or the exception is a bug.
+    private Problem? ProblemOf(Exception error, OperationId id) => error switch
+    {
+        HttpRefusalException refused => ReplicationProblems.BadBody(refused),
+        ContentException notStored => ReplicationProblems.BodyNotStored(notStored),
+        ReplicantMovedException moved => RequestProblems.Refused(
+            new PlanRefusal(PlanRefusalKind.OtherSites, moved.Message, 409), context.Mesh.Sites.Select(site => site.Name)),
+        GroupException group => ReplicationProblems.NotReplicated(group, id),
+        OperationCanceledException => ReplicationProblems.Undecided(id, $"not decided within {Bounds.OperationWaitMaxMs / 1000} s", 504),
+        IOException disk when DiskErrors.IsOfDisk(disk) => Problems.OfDisk(disk),
+        _ => null,
+    };
+}

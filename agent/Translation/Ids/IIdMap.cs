@@ -1,0 +1,44 @@
+using Cheops.Agent.Profiles;
+
+namespace Cheops.Agent.Translation.Ids;
+
+/// <summary>Which way ids are translated.</summary>
+public enum Direction
+{
+    /// <summary>From meta-ids to this site's ids, for requests to the service instance here.</summary>
+    ToLocal,
+    /// <summary>From this site's ids to meta-ids, for responses of the service instance here.</summary>
+    ToMeta,
+}
+
+/// <summary>
+/// Maps meta-ids to the local ids of this site's replicas, and back. Ids are bare UTF-8, neither percent-encoded nor escaped. Thread-safe,
+/// and never blocks.
+/// </summary>
+/// <remarks>
+/// <c>resource</c> is the resource's name in its profile. Under the REST convention all resources have the same name, so <c>resource</c> is
+/// then the collection's normalized path with meta-ids, such as <c>/v1/orders</c>. That keeps order 7 and item 7 apart.
+/// </remarks>
+public interface IIdMap
+{
+    /// <summary>Finds a replica's local id; false when this site has no replica with the meta-id, or both ids are equal.</summary>
+    bool TryToLocal(string service, string resource, ReadOnlySpan<byte> metaId, out string localId);
+
+    /// <summary>Finds a replica's meta-id; false when the local id is not a replica's, or both ids are equal.</summary>
+    bool TryToMeta(string service, string resource, ReadOnlySpan<byte> localId, out string metaId);
+
+    /// <summary>Whether a resource of a service may have a local id that differs from its meta-id. False is certain and cheap.</summary>
+    bool HasAny(string service);
+
+    /// <summary>Like <see cref="HasAny"/>, but also for the services that this service's resources refer to.</summary>
+    bool HasAnyFor(ServiceProfile profile, string service)
+    {
+        if (HasAny(service)) return true;
+        foreach (var other in profile.RefersTo)
+        {
+            if (HasAny(other)) return true;
+        }
+
+        return false;
+    }
+}

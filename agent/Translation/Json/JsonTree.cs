@@ -1,0 +1,54 @@
+using System.Globalization;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+
+namespace Cheops.Agent.Translation.Json;
+
+/// <summary>Parses the JSON of clients and services into a mutable tree.</summary>
+internal static class JsonTree
+{
+    private static readonly JsonDocumentOptions Options = new() { MaxDepth = 128 };
+
+    /// <summary>
+    /// Parses a text. Of duplicate members the last counts; <see cref="JsonNode"/> alone would throw when their object is first used.
+    /// </summary>
+    /// <exception cref="JsonException">The text is not JSON.</exception>
+    public static JsonNode? Parse(ReadOnlySpan<byte> text)
+    {
+        try
+        {
+            return JsonNode.Parse(text, documentOptions: Options with { AllowDuplicateProperties = false });
+        }
+        catch (JsonException)
+        {
+            return Of(JsonElement.Parse(text, Options));
+        }
+    }
+
+    /// <summary>Like <see cref="Parse"/>, but null for a text that is not JSON.</summary>
+    public static JsonNode? TryParse(ReadOnlySpan<byte> text)
+    {
+        try
+        {
+            return Parse(text);
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>A node's value as an integer; null for any other node.</summary>
+    public static long? NumberIn(JsonNode? value) =>
+        value?.GetValueKind() == JsonValueKind.Number
+        && long.TryParse(value.ToJsonString(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) ? number : null;
+
+    private static JsonNode? Of(JsonElement element)
+    {
+        if (element.ValueKind == JsonValueKind.Array) return new JsonArray([.. element.EnumerateArray().Select(Of)]);
+        if (element.ValueKind != JsonValueKind.Object) return JsonValue.Create(element);
+        var members = new JsonObject();
+        foreach (var member in element.EnumerateObject()) members[member.Name] = Of(member.Value);
+        return members;
+    }
+}

@@ -1,0 +1,55 @@
+using System.Text;
+using System.Text.Json;
+
+namespace Cheops.Agent.Translation.Json;
+
+/// <summary>Finds the text for people in a service's response body, which may be truncated.</summary>
+internal static class ResponseText
+{
+    /// <summary>The body's <c>message</c> at any depth, or else the whole body.</summary>
+    public static string MessageIn(string body) => TextIn(body, "message") ?? body;
+
+    /// <summary>The first non-empty string member of a name, at any depth; null for none.</summary>
+    public static string? TextIn(string body, string name)
+    {
+        var bytes = Encoding.UTF8.GetBytes(body);
+        var reader = new Utf8JsonReader(bytes, isFinalBlock: false, default);
+        try
+        {
+            while (reader.Read())
+            {
+                if (reader.TokenType != JsonTokenType.PropertyName || !reader.ValueTextEquals(name)) continue;
+                var rest = bytes.AsSpan((int)reader.BytesConsumed);
+                if (!reader.Read()) return CutText(rest);
+                if (reader.TokenType == JsonTokenType.String && reader.GetString() is { Length: > 0 } text) return text;
+            }
+        }
+        catch (Exception e) when (e is JsonException or InvalidOperationException)
+        {
+            // The body is not JSON, but a page or plain text.
+        }
+
+        return null;
+    }
+
+    // The body may be cut inside an escape, or between the two escapes of one character.
+    private static string? CutText(ReadOnlySpan<byte> rest)
+    {
+        const int EscapeSizeMax = 12;
+        rest = rest.TrimStart(" \t\r\n"u8);
+        for (var left = 0; rest is [(byte)'"', _, ..] && left < EscapeSizeMax; left++, rest = rest[..^1])
+        {
+            try
+            {
+                var reader = new Utf8JsonReader([.. rest, (byte)'"']);
+                if (reader.Read()) return reader.GetString();
+            }
+            catch (Exception e) when (e is JsonException or InvalidOperationException)
+            {
+                // Try again with one byte less.
+            }
+        }
+
+        return null;
+    }
+}

@@ -1,0 +1,103 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using System.Text;
+using Cheops.Proto;
+
+namespace Cheops.Agent.Translation.Resources;
+
+/// <summary>How much of one site's state a client was shown.</summary>
+public enum Shown : byte
+{
+    /// <summary>Nothing. The whole state is still to come.</summary>
+    Nothing,
+    /// <summary>A part. The client cannot continue from it, and must be shown the state anew.</summary>
+    Part,
+    /// <summary>The whole state as of a version. Later changes are still to come.</summary>
+    All,
+}
+
+/// <summary>
+/// A client's position at one site. <paramref name="Number"/> is the site's own version: that of the state shown, or that of a single
+/// resource.
+/// </summary>
+public readonly record struct SiteVersion(Shown Shown, long Number);
+
+/// <summary>A version that stands for the versions of several sites. Immutable.</summary>
+/// <remarks>
+/// It is one integer without leading zeros, which grows when a site's version does, because clients such as Kubernetes' demand that. It is
+/// written as 1, then twelve digits for each site's name, then for each site <see cref="Shown"/> in one digit and its version in nineteen.
+/// The names' digits identify the sites, so a changed scope is noticed and the remaining sites continue.
+/// </remarks>
+public sealed class JointVersion
+{
+    private const int IdSize = 12;
+    private const int VersionSize = 20;
+    private const long IdsEnd = 1_000_000_000_000;
+
+    /// <summary>The length of the shortest joint version.</summary>
+    public const int SizeMin = 1 + IdSize + VersionSize;
+
+    /// <summary>The length of the longest joint version.</summary>
+    public const int SizeMax = 1 + Bounds.JointVersionSitesMax * (IdSize + VersionSize);
+
+    private readonly ImmutableSortedDictionary<long, SiteVersion> _sites;
+
+    private JointVersion(ImmutableSortedDictionary<long, SiteVersion> sites) => _sites = sites;
+
+    /// <summary>The version that stands for no site.</summary>
+    public static JointVersion None { get; } = new(ImmutableSortedDictionary<long, SiteVersion>.Empty);
+
+    /// <summary>The number of sites.</summary>
+    public int Count => _sites.Count;
+
+    /// <summary>The position at a site; null when the version does not stand for that site.</summary>
+    public SiteVersion? Of(string site) => _sites.TryGetValue(IdOf(site), out var version) ? version : null;
+
+    /// <summary>This version with another position at one site.</summary>
+    public JointVersion With(string site, SiteVersion version) => new(_sites.SetItem(IdOf(site), version));
+
+    /// <summary>Whether the version stands for exactly these sites.</summary>
+    public bool IsOf(IReadOnlyCollection<string> sites) => sites.Count == Count && sites.All(site => _sites.ContainsKey(IdOf(site)));
+
+    /// <summary>The version's digits; empty for no site, or for more than <see cref="Bounds.JointVersionSitesMax"/> sites.</summary>
+    public override string ToString()
+    {
+        if (Count is 0 or > Bounds.JointVersionSitesMax) return "";
+        var text = new StringBuilder("1", 1 + Count * (IdSize + VersionSize));
+        foreach (var id in _sites.Keys) text.Append(id.ToString("D12", CultureInfo.InvariantCulture));
+        foreach (var version in _sites.Values)
+            text.Append((char)('0' + (int)version.Shown)).Append(version.Number.ToString("D19", CultureInfo.InvariantCulture));
+        return text.ToString();
+    }
+
+    /// <summary>Parses the result of <see cref="ToString"/>; null for any other text, such as a site's own version.</summary>
+    public static JointVersion? Read(ReadOnlySpan<char> text)
+    {
+        var count = (text.Length - 1) / (IdSize + VersionSize);
+        if (text.Length is < SizeMin or > SizeMax || text.Length != 1 + count * (IdSize + VersionSize) || text[0] != '1') return null;
+        var sites = ImmutableSortedDictionary.CreateBuilder<long, SiteVersion>();
+        var ids = text.Slice(1, count * IdSize);
+        var versions = text[(1 + count * IdSize)..];
+        var before = -1L;
+        for (var i = 0; i < count; i++)
+        {
+            var version = versions.Slice(i * VersionSize, VersionSize);
+            if (!TryNumber(ids.Slice(i * IdSize, IdSize), out var id) || id <= before) return null;
+            if (version[0] is < '0' or > '2' || !TryNumber(version[1..], out var number)) return null;
+            sites[before = id] = new SiteVersion((Shown)(version[0] - '0'), number);
+        }
+
+        return new JointVersion(sites.ToImmutable());
+    }
+
+    private static bool TryNumber(ReadOnlySpan<char> digits, out long number) =>
+        long.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out number);
+
+    // FNV-1a gives the same id at every agent and in every run.
+    private static long IdOf(string site)
+    {
+        var hash = 14695981039346656037UL;
+        foreach (var b in Encoding.UTF8.GetBytes(site)) hash = (hash ^ b) * 1099511628211UL;
+        return (long)(hash % (ulong)IdsEnd);
+    }
+}

@@ -1,0 +1,114 @@
+using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
+using System.Text;
+using System.Text.Json;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Translation.Json;
+
+namespace Cheops.Agent.Translation.Resources;
+
+/// <summary>
+/// Finds the differences between two resources of one kind. Site-specific and bookkeeping fields are ignored, and an empty value equals an
+/// absent one.
+/// </summary>
+public static class ResourceDiff
+{
+    /// <summary>The most differences that are reported.</summary>
+    public const int ReportedMax = 3;
+
+    private static readonly JsonDocumentOptions Reading = new() { MaxDepth = 128 };
+
+    private static readonly ConditionalWeakTable<ResourceProfile, BodyChanges> Ignored = [];
+
+    /// <summary>
+    /// The paths of the fields in which two representations differ, without their values. <paramref name="resource"/> is null for an
+    /// unknown kind. Unless <paramref name="isWhole"/>, only the fields that <paramref name="other"/> has are compared.
+    /// </summary>
+    /// <returns>At most <see cref="ReportedMax"/> paths; null when either body is not JSON.</returns>
+    public static ImmutableArray<string>? Differences(
+        ResourceProfile? resource, ReadOnlyMemory<byte> one, ReadOnlyMemory<byte> other, bool isWhole)
+    {
+        if (one.IsEmpty || other.IsEmpty) return null;
+        try
+        {
+            using var first = JsonDocument.Parse(one, Reading);
+            using var second = JsonDocument.Parse(other, Reading);
+            var found = ImmutableArray.CreateBuilder<string>();
+            Compare(first.RootElement, second.RootElement, resource is null ? null : IgnoredOf(resource).Root, "", isWhole, found);
+            return found.ToImmutable();
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Whether two representations both have all of these fields, with equal values.</summary>
+    public static bool AreEqual(ImmutableArray<FieldPath> fields, ReadOnlyMemory<byte> one, ReadOnlyMemory<byte> other)
+    {
+        try
+        {
+            using var first = JsonDocument.Parse(one, Reading);
+            using var second = JsonDocument.Parse(other, Reading);
+            return fields.All(field => JsonElements.At(first.RootElement, field) is var here
+                && !IsNothing(here) && IsSame(here, JsonElements.At(second.RootElement, field)));
+        }
+        catch (JsonException)
+        {
+            return false;
+        }
+    }
+
+    private static BodyChanges IgnoredOf(ResourceProfile resource) => Ignored.GetValue(resource, static resource => new BodyChanges(
+        [.. resource.SiteSpecific, .. resource.Bookkeeping, .. resource.Sameness, .. resource.Rules.Fields.Timestamps],
+        keep: resource.SiteSpecificExcept.AsSpan()));
+
+    private static void Compare(
+        JsonElement one, JsonElement other, FieldNode<FieldEdit>? node, string path, bool isWhole, ImmutableArray<string>.Builder found)
+    {
+        if (found.Count == ReportedMax) return;
+        if (node?.Data is { IsRemoved: true } edit && !IsKept(edit, one) && !IsKept(edit, other)) return;
+        if (one.ValueKind == JsonValueKind.Object || other.ValueKind == JsonValueKind.Object)
+        {
+            if (!IsObjectOrNothing(one) || !IsObjectOrNothing(other)) found.Add(path);
+            else CompareMembers(one, other, node, path, isWhole, found);
+        }
+        else if (one.ValueKind == JsonValueKind.Array && other.ValueKind == JsonValueKind.Array
+            && one.GetArrayLength() == other.GetArrayLength())
+        {
+            var at = 0;
+            foreach (var (first, second) in one.EnumerateArray().Zip(other.EnumerateArray()))
+                Compare(first, second, node?.Each, $"{path}[{at++}]", isWhole, found);
+        }
+        else if (!IsSame(one, other))
+        {
+            found.Add(path);
+        }
+    }
+
+    private static void CompareMembers(
+        JsonElement one, JsonElement other, FieldNode<FieldEdit>? node, string path, bool isWhole, ImmutableArray<string>.Builder found)
+    {
+        var names = NamesOf(other);
+        foreach (var name in isWhole ? NamesOf(one).Union(names) : names)
+        {
+            var (first, second) = (JsonElements.MemberOf(one, name), JsonElements.MemberOf(other, name));
+            Compare(first, second, node?.Find(Encoding.UTF8.GetBytes(name)), path.Length == 0 ? name : $"{path}.{name}", isWhole, found);
+        }
+    }
+
+    private static IEnumerable<string> NamesOf(JsonElement element) =>
+        element.ValueKind == JsonValueKind.Object ? element.EnumerateObject().Select(member => member.Name) : [];
+
+    private static bool IsObjectOrNothing(JsonElement element) =>
+        element.ValueKind is JsonValueKind.Object or JsonValueKind.Null or JsonValueKind.Undefined;
+
+    private static bool IsKept(FieldEdit edit, JsonElement element) =>
+        edit.Kept is { } kept && element.ValueKind == JsonValueKind.String && element.ValueEquals(kept);
+
+    private static bool IsSame(JsonElement one, JsonElement other) => IsNothing(one) ? IsNothing(other) : JsonElements.AreSame(one, other);
+
+    private static bool IsNothing(JsonElement element) =>
+        element.ValueKind is JsonValueKind.Null or JsonValueKind.Undefined
+        || (element.ValueKind == JsonValueKind.Array && element.GetArrayLength() == 0);
+}

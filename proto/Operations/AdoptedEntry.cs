@@ -1,0 +1,46 @@
+using System.Collections.Immutable;
+
+namespace Cheops.Proto.Operations;
+
+/// <summary>
+/// Makes existing resources a replicant of this group, or restores the replicas that some of a replicant's sites have lost. The record
+/// says which sites have a replica. The other sites execute the copies.
+/// </summary>
+/// <param name="Record">The replicant, with the ids of the replicas that exist.</param>
+/// <param name="Copies">The operations that create the replica at the other sites, in order. Each counts as accepted.</param>
+public sealed record AdoptedEntry(ReplicantRecord Record, ImmutableArray<Operation> Copies) : GroupEntry
+{
+    private protected override byte Tag => 11;
+
+    /// <inheritdoc/>
+    public override byte Needs => Record.Shares.Length == 0 ? (byte)2 : (byte)3;
+
+    private protected override void Write(EntryWriter writer)
+    {
+        writer.Bytes(Record.Encode(ReplicantRecord.ReadWith(writer.Version)).Span).Small(Copies.Length);
+        foreach (var copy in Copies)
+        {
+            var inner = new EntryWriter();
+            copy.Write(inner);
+            writer.Bytes(inner.Written.Span);
+        }
+    }
+
+    internal static AdoptedEntry? Read(ref EntryReader reader)
+    {
+        var record = ReplicantRecord.Decode(reader.Bytes(Bounds.GroupEntrySizeMax));
+        var copies = ImmutableArray.CreateBuilder<Operation>();
+        for (var left = reader.Count(Bounds.MoveCopiesMax); left > 0; left--)
+        {
+            var inner = new EntryReader(reader.Bytes(Bounds.GroupEntrySizeMax));
+            copies.Add(Operation.Read(ref inner));
+            if (!inner.IsWhole) return null;
+        }
+
+        return record is null ? null : new AdoptedEntry(record, copies.ToImmutable());
+    }
+
+    private protected override bool IsValid =>
+        Record is { Key.MetaId.Length: > 0, LocalIds.Count: > 0 }
+        && Copies.All(copy => copy is { IsValid: true, Kind: not OperationKind.Move } && copy.Replicant == Record.Key);
+}

@@ -1,0 +1,34 @@
+using System.Text;
+using Cheops.Agent.Applications.Kubernetes;
+
+namespace Cheops.Tests.Unit.Applications.Kubernetes;
+
+public sealed class ManagedFieldsTests
+{
+    [Theory]
+    [InlineData("""{"manager":"kube-controller-manager","subresource":"scale","fieldsV1":{"f:spec":{"f:replicas":{}}}}""",
+        """{"a":1,"containers":[{"name":"x","image":"i"}]}""")]
+    [InlineData("""{"manager":"keda","subresource":"scale","fieldsV1":{"f:spec":{"f:replicas":{}}}}""",
+        """{"a":1,"containers":[{"name":"x","image":"i"}]}""")]
+    [InlineData(
+        """{"manager":"kube-x","fieldsV1":{"f:spec":{"f:containers":{"k:{\"name\":\"x\"}":{".":{},"f:image":{}},"""
+        + """ "k:{\"name\":\"y\"}":{"f:image":{}}}}}}""", """{"replicas":3,"a":1,"containers":[{"name":"x"}]}""")]
+    [InlineData("""{"manager":"kubectl","fieldsV1":{"f:spec":{"f:replicas":{}}}}""",
+        """{"replicas":3,"a":1,"containers":[{"name":"x","image":"i"}]}""")]
+    [InlineData("""{"manager":"kube-x","fieldsV1":{"f:spec":{"f:gone":{"f:a":{}},"v:1":{},"f:a":7}}}""",
+        """{"replicas":3,"a":1,"containers":[{"name":"x","image":"i"}]}""")]
+    public void What_controllers_have_set_is_left_out(string entry, string spec)
+    {
+        var body = Encoding.UTF8.GetBytes(
+            $$$"""{"metadata":{"managedFields":[{{{entry}}}]},"spec":{"replicas":3,"a":1,"containers":[{"name":"x","image":"i"}]}}""");
+        Assert.Contains($"\"spec\":{spec}", Encoding.UTF8.GetString(ManagedFields.Without(body, body).Span), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("{\"managedFields\"")]
+    [InlineData("""{"metadata":{"managedFields":7}}""")]
+    [InlineData("""{"spec":{"replicas":3}}""")]
+    public void What_says_nothing_of_them_stays_as_it_is(string body) =>
+        Assert.Equal("{ }", Encoding.UTF8.GetString(ManagedFields.Without("{ }"u8.ToArray(), Encoding.UTF8.GetBytes(body)).Span));
+}

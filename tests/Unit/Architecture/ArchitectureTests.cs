@@ -1,0 +1,168 @@
+using System.Runtime.CompilerServices;
+using System.Text.RegularExpressions;
+
+namespace Cheops.Tests.Unit.Architecture;
+
+/// <summary>Which folder of the agent may name which. The rules have no exceptions: move the type, or pass in what it needs.</summary>
+public sealed class ArchitectureTests
+{
+    private const string Root = "Cheops.Agent";
+    private const string Top = ".";
+    private const int FilesMax = 30;
+
+    /// <summary>All folders, lowest first. A folder may name only those before it, in its own line too.</summary>
+    private static readonly string[] Order =
+    [
+        // Helpers, bytes and sockets.
+        "Support", "Translation/Text", "Translation/Json", "Transport",
+
+        // Links between sites, and the settings, which name them.
+        "Mesh", "Mesh/Protocol", "Mesh/Relaying", "Mesh/Node", "Mesh/Nats", "Membership/State", "Settings", "Redirection",
+
+        // What is known of applications, and the pure code that uses it.
+        "Applications", "Profiles", "Translation/Ids", "Translation/Changes", "Translation/Resources", "Translation/Shares",
+        "Workflows", "Planning",
+
+        // One request at one site.
+        "Interception", "Logging", "Calls/Bodies", "Calls", "Identity", "Requests", "Api", "Membership",
+
+        // One request at several sites.
+        "Otherwise", "Spread/Fetching", "Spread/Merging", "Spread/Watching", "Spread", "Spread/Known",
+
+        // Replication.
+        "Replication/Model", "Replication/Bodies", "Replication/Index", "Replication/Instance", "Replication/Execution",
+        "Replication/Probing",
+        "Replication/Consensus/State", "Replication/Consensus/Groups", "Replication/Consensus/Moves", "Replication/Consensus",
+        "Replication/Reconciliation", "Replication/Writes/Context", "Replication/Writes/Steps", "Replication/Writes",
+        "Replication/Reads", "Replication/Shares", "Replication/Status", "Replication/Admin", "Replication",
+
+        // The applications' own code, the composition, the command line, and Program.cs.
+        "Applications/Rest", "Applications/Kubernetes", "Applications/OpenStack",
+        "Hosting/Lifecycle", "Hosting", "Cli/Core", "Cli/Named", "Cli/Running", "Cli", Top,
+    ];
+
+    private static readonly string[] ApplicationWords =
+    [
+        "X-Auth-Token", "X-Subject-Token", "OS-EXT-", "X-Remote-", "TokenReview", "managedFields", "resourceVersion", "deletionTimestamp",
+        "creationTimestamp", "generateName", "ownerReferences", "propagationPolicy", "strategic-merge", "apply-patch", "k8s.io",
+    ];
+
+    // The compiler's and the source generators' helper types are in other namespaces.
+    private static readonly List<CompiledType> Types =
+        AssemblyReader.Read(typeof(Agent.Hosting.Agent).Assembly, name => name == "Program" || IsIn(name, Root, '.'));
+
+    private static readonly (string Folder, string Name, string Text)[] Files = ReadFiles();
+
+    [Fact]
+    public void The_table_has_each_folder_once() =>
+        Assert.Equal(Files.Select(file => file.Folder).Distinct().Order(StringComparer.Ordinal), Order.Order(StringComparer.Ordinal));
+
+    [Fact]
+    public void A_folder_names_only_earlier_ones() => AssertNone(
+        from type in Types
+        from named in type.Types
+        where IsIn(named, Root, '.') && Array.IndexOf(Order, FolderOf(named[..named.LastIndexOf('.')])) > Array.IndexOf(Order, Folder(type))
+        select $"{PathOf(type)} names {named}");
+
+    [Theory]
+    [InlineData("Cheops.Agent.Replication", "Replication Hosting")]
+    [InlineData("Cheops.Agent.Replication.Consensus", "Replication/Consensus Hosting")]
+    [InlineData("Cheops.Raft", "Replication/Consensus Hosting")]
+    [InlineData("Cheops.Agent.Applications.Kubernetes", "Applications/Kubernetes Hosting Cli")]
+    [InlineData("Cheops.Agent.Applications.OpenStack", "Applications/OpenStack Hosting Cli")]
+    [InlineData("Cheops.Agent.Applications.Rest", "Applications/Rest Hosting Cli")]
+    public void A_namespace_is_named_only_in_its_folders(string space, string folders)
+    {
+        var naming = Types.Where(type => type.Types.Any(named => IsIn(named, space, '.'))).ToArray();
+        Assert.NotEmpty(naming);
+        AssertNone(
+            from type in naming
+            where !folders.Split(' ').Any(folder => IsIn(Folder(type), folder))
+            select $"{PathOf(type)} names {string.Join(", ", type.Types.Where(named => IsIn(named, space, '.')))}");
+    }
+
+    // Cli configures the applications' clients, so it has to use their words.
+    [Fact]
+    public void Generic_code_has_no_words_of_an_application() => AssertNone(
+        from type in Types
+        where !IsIn(Folder(type), "Applications") && !IsIn(Folder(type), "Cli")
+        from word in ApplicationWords
+        where type.Literals.Any(literal => literal.Contains(word, StringComparison.OrdinalIgnoreCase))
+        select $"{PathOf(type)} has a literal with {word}");
+
+    [Fact]
+    public void One_place_responds_to_a_write() => Assert.Equal(
+        ["Replication/Writes/WriteResponder"],
+        CallersOf("Interception.Exchange.RespondAsync").Where(caller => IsIn(caller, "Replication/Writes")));
+
+    [Fact]
+    public void Only_the_reader_and_the_senders_call_the_instance() => Assert.Equal(
+        ["Replication/Execution/DirectSender", "Replication/Execution/OperationSender", "Replication/Instance/ReplicaReader"],
+        CallersOf("Replication.Instance.InstanceClient.SendAsync").Where(caller => caller != "Replication/Instance/InstanceClient"));
+
+    [Theory]
+    [InlineData("DriftScanner")]
+    [InlineData("ReplicaChecks")]
+    [InlineData("ApplyReads")]
+    [InlineData("NoOpWriteFilter")]
+    public void An_observer_cannot_repair(string observer)
+    {
+        var reconciler = Types.Single(type => type.Name == "Reconciler");
+        Assert.DoesNotContain($"{reconciler.Namespace}.{reconciler.Name}", Types.Single(type => type.Name == observer).Types);
+    }
+
+    [Fact]
+    public void The_namespace_is_the_folder() => AssertNone(
+        from file in Files
+        where file.Folder != Top
+        let expected = $"{Root}.{file.Folder.Replace('/', '.')}"
+        where !Matches(file.Text, @"^namespace ([\w.]+)").SequenceEqual([expected])
+        select $"{file.Folder}/{file.Name} is not in the namespace {expected}");
+
+    [Fact]
+    public void A_folder_has_few_files() => AssertNone(
+        from folder in Files.CountBy(file => file.Folder)
+        where folder.Value > FilesMax
+        select $"{folder.Key} has {folder.Value} files, more than {FilesMax}");
+
+    [Fact]
+    public void A_type_is_declared_in_one_file() => AssertNone(
+        from file in Files
+        from name in Matches(file.Text, @"^[a-z ]*\bpartial (?:record )?(?:class|struct|interface|record) (\w+)").Distinct()
+        group file.Name by $"{file.Folder}/{name}" into type
+        where type.Count() > 1
+        select $"{type.Key} is declared in {string.Join(", ", type)}");
+
+    private static void AssertNone(IEnumerable<string> violations)
+    {
+        var all = string.Join('\n', violations.Order(StringComparer.Ordinal));
+        Assert.True(all.Length == 0, all);
+    }
+
+    private static IEnumerable<string> CallersOf(string method) =>
+        Types.Where(type => type.Methods.Contains($"{Root}.{method}")).Select(PathOf).Order(StringComparer.Ordinal);
+
+    private static bool IsIn(string name, string parent, char separator = '/') =>
+        name == parent || name.StartsWith(parent + separator, StringComparison.Ordinal);
+
+    private static string FolderOf(string space) => space.Length > Root.Length ? space[(Root.Length + 1)..].Replace('.', '/') : Top;
+
+    private static string Folder(CompiledType type) => FolderOf(type.Namespace);
+
+    private static string PathOf(CompiledType type) => $"{Folder(type)}/{type.Name}";
+
+    private static IEnumerable<string> Matches(string text, string pattern) =>
+        Regex.Matches(text, pattern, RegexOptions.Multiline).Select(match => match.Groups[1].Value);
+
+    private static (string Folder, string Name, string Text)[] ReadFiles([CallerFilePath] string source = "")
+    {
+        var agent = Path.GetFullPath("../../../agent", Path.GetDirectoryName(source)!);
+        return
+        [
+            .. from path in Directory.EnumerateFiles(agent, "*.cs", SearchOption.AllDirectories)
+               let folder = Path.GetRelativePath(agent, Path.GetDirectoryName(path)!)
+               where !IsIn(folder, "bin") && !IsIn(folder, "obj")
+               select (folder, Path.GetFileName(path), File.ReadAllText(path)),
+        ];
+    }
+}

@@ -1,0 +1,1 @@
+global using static Cheops.Tests.Simulation.Worlds.RaftInternals;
