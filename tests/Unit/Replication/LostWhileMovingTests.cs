@@ -1,5 +1,4 @@
 using Cheops.Agent.Replication.Bodies;
-using Cheops.Proto.Http;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Tests.Unit.Replication;

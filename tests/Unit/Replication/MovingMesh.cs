@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Replication.Consensus.State;
-using Cheops.Proto.Http;
 using Cheops.Proto.Operations;
 using static Cheops.Tests.Unit.Replication.MoveStateTests;
 

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Hosting;
-using Cheops.Agent.Replication.Consensus.State;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Operations;
