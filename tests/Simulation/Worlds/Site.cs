@@ -137,9 +137,13 @@ internal sealed partial class Site
     /// <summary>A client connects to the agent; null when nobody listens.</summary>
     public Channel? Connect(string service = World.Service) => _agent?.Connect(service);
 
-    /// <summary>Asks the agent's API.</summary>
-    public async Task<ApiAnswer?> AskApiAsync(ApiRequest request) =>
-        _agent?.Api is { } api ? await _agent.Life.Begin(() => api.AnswerAsync(request).AsTask()) : null;
+    /// <summary>Asks the agent's API; null when no agent runs.</summary>
+    public async Task<ApiAnswer?> AskApiAsync(ApiRequest request)
+    {
+        // The call runs the agent's code at once, which would let a frozen agent send to other sites.
+        while (_agent is { Life.IsStill: true }) await Task.Delay(TimeSpan.FromMilliseconds(100), _world.Clock);
+        return _agent?.Api is { } api ? await _agent.Life.Begin(() => api.AnswerAsync(request).AsTask()) : null;
+    }
 
     /// <summary>Runs something of the agent in its life.</summary>
     public Task<T> Begin<T>(Func<SiteReplication, Task<T>> begin) => _agent!.Life.Begin(() => begin(_agent.Replication!));
