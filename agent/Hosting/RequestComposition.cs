@@ -92,6 +92,7 @@ internal static class RequestComposition
             Deletions = deletions,
         };
         var scopes = new ScopeCache();
+        IAgentService[] receivers = parts.Known is null ? [] : [parts.Known.Receiver];
         return new RequestHandler(new RequestSteps
         {
             Profiles = parts.Profiles,
@@ -103,7 +104,9 @@ internal static class RequestComposition
             Lending = lending,
             Users = users,
             Collaborations = collaborations,
-            OfSites = new SiteRequests(parts.Site, parts.Profiles, scopes, parts.Workflows, replicants, planner, collaborations, [.. parts.Offered, .. parts.Known is { } news ? [news.News] : (IAgentService[])[], .. parts.Replication?.Services ?? []]),
+            OfSites = new SiteRequests(
+                parts.Site, parts.Profiles, scopes, parts.Workflows, replicants, planner, collaborations,
+                [.. parts.Offered, .. receivers, .. parts.Replication?.Services ?? []]),
         });
     }
 }

@@ -8,32 +8,19 @@ using Cheops.Store.Log;
 namespace Cheops.Raft.Log;
 
 /// <summary>
-/// One group's log in the log of its site: entries, term and vote, and how far it is committed. Knows nothing of Raft's
-/// rules but what a record means. Safe for use by many at once.
+/// One group's log in the log of its site: entries, term and vote, and how far it is committed. It writes each record, and then changes
+/// its <see cref="GroupLogState"/>. Knows nothing of Raft's rules but what a record means. Safe for use by many at once.
 /// </summary>
-/// <remarks>
-/// The type is long because appending, committing and writing forward change the same index, rosters and vote under the same two locks,
-/// and its invariants are about all of them. What can be told without the rest has a type of its own: <see cref="EntryIndex"/>,
-/// <see cref="RecentEntries"/>.
-/// </remarks>
 [SuppressMessage("Design", "CA1001", Justification = "A semaphore without a wait handle holds nothing to dispose of.")]
-internal sealed partial class GroupLog
+internal sealed class GroupLog
 {
     private readonly IOperationLog _log;
-    private readonly EntryIndex _entries;
-    private readonly RecentEntries _recent;
+    private readonly GroupLogState _state;
 
     // Held while a record is given its place, so that entries lie in the order of their indices.
     private readonly SemaphoreSlim _appending = new(1, 1);
 
-    // Guards all that can change below; never held while anything is awaited.
-    private readonly Lock _gate = new();
-    private readonly PriorityQueue<TaskCompletionSource, long> _commitWaiters = new();
-    private readonly SortedList<long, FoundingRecord> _rosters = [];
-    private long _term;
     private long _candidateTerm;
-    private string? _votedFor;
-    private long _commitIndex;
     private long _recordedCommit;
     private FoundingRecord? _founding;
     private (long Index, long Term)? _restoring;
@@ -46,14 +33,8 @@ internal sealed partial class GroupLog
     /// <param name="appliedIndex">Index of the last entry that the machine has applied durably: it is committed.</param>
     public GroupLog(GroupId id, IOperationLog log, RecoveredGroup recovered, RecentBudget budget, long appliedIndex)
     {
-        (Id, _log, _entries, _recent) = (id, log, recovered.Entries, new RecentEntries(budget));
-        (_term, _votedFor) = (recovered.Term, recovered.VotedFor);
-        _restoring = recovered.Restoring;
-        _commitIndex = Math.Min(Math.Max(recovered.CommitIndex, appliedIndex), _entries.Last);
-        _commitIndex = Math.Max(_commitIndex, _entries.First - 1);
-        foreach (var (index, roster) in recovered.Rosters) _rosters.Add(index, roster);
-        _recordedCommit = _commitIndex;
-        if (Invariants.AreChecked) Check();
+        (Id, _log, _state) = (id, log, new GroupLogState(id, recovered, budget, appliedIndex));
+        (_restoring, _recordedCommit) = (recovered.Restoring, CommitIndex);
     }
 
     /// <summary>The group.</summary>
@@ -63,81 +44,31 @@ internal sealed partial class GroupLog
     public Action<long>? Committed { get; set; }
 
     /// <summary>The term.</summary>
-    public long Term
-    {
-        get
-        {
-            lock (_gate) return _term;
-        }
-    }
+    public long Term => _state.Vote.Term;
 
     /// <summary>The last term in which this site campaigned: the only one in which it can lead.</summary>
     public long CandidateTerm => Volatile.Read(ref _candidateTerm);
 
     /// <summary>Whom this site has voted for in the term; null for nobody.</summary>
-    public string? VotedFor
-    {
-        get
-        {
-            lock (_gate) return _votedFor;
-        }
-    }
+    public string? VotedFor => _state.Vote.VotedFor;
 
     /// <summary>Index of the first entry that is there.</summary>
-    public long FirstIndex
-    {
-        get
-        {
-            lock (_gate) return _entries.First;
-        }
-    }
+    public long FirstIndex => _state.Indices.First;
 
     /// <summary>Index of the last entry.</summary>
-    public long LastIndex
-    {
-        get
-        {
-            lock (_gate) return _entries.Last;
-        }
-    }
+    public long LastIndex => _state.Indices.Last;
 
     /// <summary>Index of the last entry known as committed.</summary>
-    public long CommitIndex
-    {
-        get
-        {
-            lock (_gate) return _commitIndex;
-        }
-    }
+    public long CommitIndex => _state.Indices.Commit;
 
     /// <summary>Last index and its term, as one.</summary>
-    public (long Index, long Term) Last
-    {
-        get
-        {
-            lock (_gate) return (_entries.Last, _entries.TermOf(_entries.Last) ?? 0);
-        }
-    }
+    public (long Index, long Term) Last => _state.Last;
 
-    /// <summary>What the first entry after <paramref name="index"/> says that changes the members' incarnations; null when there is none.</summary>
-    public FoundingRecord? RosterAfter(long index)
-    {
-        lock (_gate)
-        {
-            foreach (var (at, roster) in _rosters)
-            {
-                if (at > index) return roster;
-            }
-
-            return null;
-        }
-    }
+    /// <summary>The roster of the first entry after <paramref name="index"/> that changes the members' incarnations, if any.</summary>
+    public FoundingRecord? RosterAfter(long index) => _state.RosterAfter(index);
 
     /// <summary>The term of an entry; null when it is not there any more, or not yet.</summary>
-    public long? TermOf(long index)
-    {
-        lock (_gate) return _entries.TermOf(index);
-    }
+    public long? TermOf(long index) => _state.TermOf(index);
 
     /// <summary>The term and vote are changed; durable when it completes.</summary>
     public async ValueTask VoteAsync(long term, string? votedFor)
@@ -146,9 +77,9 @@ internal sealed partial class GroupLog
         long position;
         try
         {
-            if (Invariants.AreChecked) CheckVote(term, votedFor);
+            if (Invariants.AreChecked) _state.CheckVote(term, votedFor);
             position = await WriteAsync(GroupRecordKind.Vote, 0, term, votedFor is null ? default : Encoding.ASCII.GetBytes(votedFor));
-            lock (_gate) (_term, _votedFor) = (term, votedFor);
+            _state.Vote = (term, votedFor);
         }
         finally
         {
@@ -172,22 +103,70 @@ internal sealed partial class GroupLog
     /// <exception cref="OperationLogException">It is not there, or cannot be read.</exception>
     public async ValueTask<LoggedEntry> ReadAsync(long index, CancellationToken cancellation = default)
     {
-        long position, term;
-        lock (_gate)
-        {
-            if (_recent.Find(index) is { } held) return held;
-            if (index < _entries.First || index > _entries.Last)
-            {
-                throw new OperationLogException(
-                    OperationLogError.NoRecord, $"group {Id} holds entries {_entries.First} to {_entries.Last}, not {index}");
-            }
-
-            (position, term) = (_entries.PositionOf(index), _entries.TermOf(index)!.Value);
-        }
-
+        var (held, position, term) = _state.Locate(index);
+        if (held is { } entry) return entry;
         var record = await _log.ReadAsync(position, cancellation);
         return LoggedEntry.Read(term, record.Payload)
             ?? throw new OperationLogException(OperationLogError.Damaged, $"entry {index} of group {Id} at position {position} is none");
+    }
+
+    /// <summary>
+    /// At the leader: appends an entry of its term. Completes when the entry has its place, not when it is durable: the
+    /// leader counts its own copy when <see cref="CommitAsync"/> has waited for it.
+    /// </summary>
+    /// <param name="term">The term in which this site leads.</param>
+    /// <param name="kind">What the entry is.</param>
+    /// <param name="data">What it carries; copied.</param>
+    /// <param name="room">What of the room in the site's log it may take.</param>
+    /// <param name="cancellation">Cancels the waiting; then nothing was appended.</param>
+    /// <returns>Its index; 0 when the term has passed, and nothing was appended.</returns>
+    public async ValueTask<long> TryAppendAsync(
+        long term, EntryKind kind, ReadOnlyMemory<byte> data, RoomFor room = RoomFor.Record, CancellationToken cancellation = default)
+    {
+        await _appending.WaitAsync(cancellation);
+        try
+        {
+            // No other leader has appended anything in this term, and none can: terms change under the same semaphore.
+            if (Term != term) return 0;
+            var (_, commit, last) = _state.Indices;
+            await AppendAsync(last + 1, LoggedEntry.Make(term, kind, commit, data.Span), room, cancellation);
+            return last + 1;
+        }
+        finally
+        {
+            _appending.Release();
+        }
+    }
+
+    /// <summary>
+    /// At a follower: takes entries from the leader. An entry that is there with the same term is passed over; one with
+    /// another term is dropped with all after it, unless it is committed. Durable when it completes.
+    /// </summary>
+    /// <param name="start">Index of the first of them; not past the end of the log.</param>
+    /// <param name="entries">The entries.</param>
+    /// <param name="cancellation">Cancels the waiting; some of them may have been appended.</param>
+    public async ValueTask TakeAsync(long start, IReadOnlyList<LoggedEntry> entries, CancellationToken cancellation = default)
+    {
+        if (entries.Count == 0) return;
+        var last = start + entries.Count - 1;
+        await _appending.WaitAsync(cancellation);
+        long? position;
+        try
+        {
+            for (var index = start; index <= last; index++)
+            {
+                var entry = entries[(int)(index - start)];
+                if (!_state.Has(index, entry.Term)) await AppendAsync(index, entry, RoomFor.Record, cancellation);
+            }
+
+            position = _state.PositionOf(last);
+        }
+        finally
+        {
+            _appending.Release();
+        }
+
+        if (position >= _log.DurableUntil) await WaitDurableAsync(position.Value);
     }
 
     /// <summary>
@@ -196,40 +175,15 @@ internal sealed partial class GroupLog
     /// <returns>How many entries were not known as committed before.</returns>
     public async ValueTask<long> CommitAsync(long index)
     {
-        long position;
-        lock (_gate)
-        {
-            index = Math.Min(index, _entries.Last);
-            if (index <= _commitIndex) return 0;
-            position = _entries.PositionOf(index);
-        }
-
-        if (position >= _log.DurableUntil) await WaitDurableAsync(position);
-        long before;
-        lock (_gate)
-        {
-            before = _commitIndex;
-            if (index <= before) return 0;
-            _commitIndex = index;
-            if (Invariants.AreChecked) Check();
-            while (_commitWaiters.TryPeek(out _, out var awaited) && awaited <= index) _commitWaiters.Dequeue().TrySetResult();
-        }
-
-        Committed?.Invoke(index);
-        return index - before;
+        if (_state.Uncommitted(index) is not { } entry) return 0;
+        if (entry.Position >= _log.DurableUntil) await WaitDurableAsync(entry.Position);
+        var count = _state.Commit(entry.Index);
+        if (count > 0) Committed?.Invoke(entry.Index);
+        return count;
     }
 
     /// <summary>Completes when the entry at an index is committed; at once when it is.</summary>
-    public Task WaitCommittedAsync(long index)
-    {
-        lock (_gate)
-        {
-            if (index <= _commitIndex) return Task.CompletedTask;
-            var waiter = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            _commitWaiters.Enqueue(waiter, index);
-            return waiter.Task;
-        }
-    }
+    public Task WaitCommittedAsync(long index) => _state.WaitCommittedAsync(index);
 
     /// <summary>Records how far the group is committed, as far as no record tells yet; not durable when it completes.</summary>
     public async ValueTask RecordCommitAsync()
@@ -242,14 +196,102 @@ internal sealed partial class GroupLog
 
     /// <summary>Records how the group was founded; durable when it completes.</summary>
     /// <returns>The record's position.</returns>
-    public async ValueTask<long> RecordFoundingAsync(FoundingRecord founding, RoomFor room = RoomFor.Record)
+    public ValueTask<long> RecordFoundingAsync(FoundingRecord founding, RoomFor room = RoomFor.Record) =>
+        RecordAsync(GroupRecordKind.Founding, founding.Index, 0, () => _founding = founding, founding.ToBytes(), room);
+
+    /// <summary>Notes that the machine is about to be replaced by a snapshot; durable when it completes.</summary>
+    public async ValueTask RecordRestoringAsync(long index, long term) =>
+        await RecordAsync(GroupRecordKind.Restoring, index, term, () => _restoring = (index, term));
+
+    /// <summary>
+    /// Everything up to an entry is replaced by a snapshot, which the machine has taken over; durable when it completes.
+    /// </summary>
+    public async ValueTask ReplaceAsync(long index, long term) => await RecordAsync(GroupRecordKind.Snapshot, index, term, () =>
+    {
+        (_restoring, _recordedCommit) = (null, Math.Max(_recordedCommit, index));
+        _state.ReplaceBySnapshot(index, term);
+    });
+
+    /// <summary>Lets go of the entries in memory; they are read from the log from now on.</summary>
+    public void Forget() => _state.Forget(_log.DurableUntil);
+
+    /// <summary>
+    /// Writes forward what the group needs and has before a position, so that this part of the site's log can go. Durable
+    /// when it completes.
+    /// </summary>
+    /// <param name="before">The position.</param>
+    /// <param name="neededFrom">Index of the first entry that the machine needs; older ones before the position are dropped.</param>
+    /// <param name="founding">How the group was founded.</param>
+    /// <returns>Position of the oldest record that the group needs from now on.</returns>
+    /// <exception cref="OperationLogException">There is no room for it, or the log failed; the old records are needed still.</exception>
+    public async ValueTask<long> ForwardAsync(long before, long neededFrom, FoundingRecord founding)
+    {
+        await _appending.WaitAsync();
+        long oldest, last;
+        try
+        {
+            // Until the old records go these tell the same once more; after that they are all there is.
+            founding = _founding ?? founding;
+            oldest = await AgainAsync(GroupRecordKind.Founding, founding.Index, 0, founding.ToBytes());
+            await AgainAsync(GroupRecordKind.Vote, 0, Term, VotedFor is { } voted ? Encoding.ASCII.GetBytes(voted) : default);
+            var (first, term) = _state.DropBefore(before, neededFrom);
+            await AgainAsync(GroupRecordKind.Begin, first - 1, term, default);
+            if (_restoring is { } restoring) await AgainAsync(GroupRecordKind.Restoring, restoring.Index, restoring.Term, default);
+            var commit = CommitIndex;
+            last = await AgainAsync(GroupRecordKind.Commit, commit, 0, default);
+            _recordedCommit = Math.Max(_recordedCommit, commit);
+            // All up to the last one that lies there, without a gap: some were written again before, and lie further on.
+            for (long index = first, until = _state.LastBefore(before); index <= until; index++)
+            {
+                var entry = await ReadAsync(index);
+                last = await AgainAsync(GroupRecordKind.EntryAgain, index, entry.Term, entry.Bytes);
+                _state.Move(index, last);
+            }
+        }
+        finally
+        {
+            _appending.Release();
+        }
+
+        await WaitDurableAsync(last);
+        return Math.Min(oldest, OldestNeeded(0) ?? oldest);
+    }
+
+    /// <summary>Position of the oldest entry that the machine needs or that is not committed; null when there is none.</summary>
+    /// <param name="neededFrom">Index of the first entry that the machine needs.</param>
+    public long? OldestNeeded(long neededFrom) => _state.OldestNeeded(neededFrom);
+
+    /// <summary>Bytes that <see cref="ForwardAsync"/> would write, about; when it is more than a bound, some number past that.</summary>
+    /// <param name="before">The position.</param>
+    /// <param name="neededFrom">Index of the first entry that the machine needs.</param>
+    /// <param name="max">The bound.</param>
+    /// <exception cref="OperationLogException">An entry cannot be read.</exception>
+    public async ValueTask<long> SizeToForwardAsync(long before, long neededFrom, long max)
+    {
+        // The five records that tell of the group itself.
+        var size = 5L * Bounds.LogRecordOverhead;
+        for (long index = _state.FirstNeeded(neededFrom), until = _state.LastBefore(before); index <= until && size <= max; index++)
+            size += (await ReadAsync(index)).Bytes.Length + Bounds.LogRecordOverhead;
+        return size;
+    }
+
+    private async ValueTask AppendAsync(long index, LoggedEntry entry, RoomFor room, CancellationToken cancellation)
+    {
+        var position = await WriteAsync(GroupRecordKind.Entry, index, entry.Term, entry.Bytes, room, cancellation);
+        _state.Append(index, entry, position, _log.DurableUntil);
+        _recordedCommit = Math.Max(_recordedCommit, entry.CommitIndex);
+    }
+
+    // The change is made before any other record is written, and the record is durable when this completes.
+    private async ValueTask<long> RecordAsync(
+        GroupRecordKind kind, long index, long term, Action change, ReadOnlyMemory<byte> payload = default, RoomFor room = RoomFor.Record)
     {
         await _appending.WaitAsync();
         long position;
         try
         {
-            position = await WriteAsync(GroupRecordKind.Founding, founding.Index, 0, founding.ToBytes(), room);
-            _founding = founding;
+            position = await WriteAsync(kind, index, term, payload, room);
+            change();
         }
         finally
         {
@@ -260,17 +302,12 @@ internal sealed partial class GroupLog
         return position;
     }
 
-    /// <summary>Lets go of the entries in memory; they are read from the log from now on.</summary>
-    public void Forget()
-    {
-        lock (_gate)
-        {
-            if (_entries.Last < _entries.First || _entries.PositionOf(_entries.Last) < _log.DurableUntil) _recent.Clear();
-        }
-    }
+    private ValueTask<long> AgainAsync(GroupRecordKind kind, long index, long term, ReadOnlyMemory<byte> payload) =>
+        WriteAsync(kind, index, term, payload, RoomFor.Reclaiming);
 
     private ValueTask<long> WriteAsync(
-        GroupRecordKind kind, long index, long term, ReadOnlyMemory<byte> payload, RoomFor room = RoomFor.Record, CancellationToken cancellation = default)
+        GroupRecordKind kind, long index, long term, ReadOnlyMemory<byte> payload, RoomFor room = RoomFor.Record,
+        CancellationToken cancellation = default)
     {
         var record = new LogRecord { Group = Id, Kind = (byte)kind, Index = (ulong)index, Term = (ulong)term, Payload = payload };
         return _log.AppendAsync(record, room, cancellation);

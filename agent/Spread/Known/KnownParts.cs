@@ -25,7 +25,8 @@ internal sealed class KnownParts : IDisposable
         var readers = new KnownReaders(tokens);
         Looks = new KnownLooks(site, things, readers, time);
         Shown = new KnownShown(site, things, readers);
-        News = new KnownNews(mesh, things, deadlines, time);
+        Sender = new KnownSender(mesh, things, deadlines, time);
+        Receiver = new KnownReceiver(things);
     }
 
     /// <summary>Notices what becomes of this site's.</summary>
@@ -34,9 +35,12 @@ internal sealed class KnownParts : IDisposable
     /// <summary>Shows people those of other sites.</summary>
     public KnownShown Shown { get; }
 
-    /// <summary>Tells other sites, and takes in what they tell.</summary>
-    public KnownNews News { get; }
+    /// <summary>Sends this site's resources to other sites.</summary>
+    public KnownSender Sender { get; }
+
+    /// <summary>Stores those that other sites send.</summary>
+    public KnownReceiver Receiver { get; }
 
     /// <summary>Tells nothing more.</summary>
-    public void Dispose() => News.Dispose();
+    public void Dispose() => Sender.Dispose();
 }

@@ -10,7 +10,7 @@ namespace Cheops.Agent.Spread.Known;
 
 /// <summary>
 /// The resources that live at one site and are known at others: those of this site, which it alone changes, and those of others, as they tell
-/// (<see cref="KnownNews"/>). What they were when they were heard last is on the disk alone.
+/// (<see cref="KnownSender"/>). What they were when they were heard last is on the disk alone.
 /// </summary>
 internal sealed class KnownThings
 {
@@ -139,6 +139,14 @@ internal sealed class KnownThings
         {
             _warn($"what was known of {thing.Path} cannot be removed: {e.Message}");
         }
+    }
+
+    /// <summary>Removes the resources that were deleted long ago, and those of sites that have left the mesh.</summary>
+    public void RemoveExpired(Func<string, bool> isMember)
+    {
+        var deletedBefore = _time.GetUtcNow().ToUnixTimeMilliseconds() - Bounds.KnownEndingKeepMs;
+        foreach (var thing in All.Where(thing => (thing.IsEnding && thing.HeardUnixMs < deletedBefore) || !isMember(thing.Site)).ToArray())
+            Remove(thing);
     }
 
     private void Replace(KnownThing before, KnownThing? now)

@@ -81,7 +81,7 @@ internal sealed class MadeAtFirst(string site, Places places, IMesh mesh, KnownP
     {
         if (PathOf(request, answer) is not { } path || !await known!.Looks.LookAsync(places, request, new KnownThing(site, request.Service, path) { Others = others })) return others;
         var there = others.Where(other => mesh.Sites.Any(one => one.Name == other && one.State == SiteState.Up)).ToArray();
-        var isKnown = await Task.WhenAll(there.Select(known.News.TellAsync));
+        var isKnown = await Task.WhenAll(there.Select(known.Sender.SendNowAsync));
         return [.. there.Where((_, i) => !isKnown[i])];
     }
 

@@ -51,7 +51,7 @@ public sealed class ArchitectureTests
     private static readonly List<CompiledType> Types =
         AssemblyReader.Read(typeof(Agent.Hosting.Agent).Assembly, name => name == "Program" || IsIn(name, Root, '.'));
 
-    private static readonly (string Folder, string Name, string Text)[] Files = ReadFiles();
+    private static readonly (string Folder, string Name, string Text)[] Files = ReadFiles("agent");
 
     [Fact]
     public void The_table_has_each_folder_once() =>
@@ -125,9 +125,13 @@ public sealed class ArchitectureTests
         where folder.Value > FilesMax
         select $"{folder.Key} has {folder.Value} files, more than {FilesMax}");
 
-    [Fact]
-    public void A_type_is_declared_in_one_file() => AssertNone(
-        from file in Files
+    [Theory]
+    [InlineData("agent")]
+    [InlineData("raft")]
+    [InlineData("store")]
+    [InlineData("proto")]
+    public void A_type_is_declared_in_one_file(string project) => AssertNone(
+        from file in ReadFiles(project)
         from name in Matches(file.Text, @"^[a-z ]*\bpartial (?:record )?(?:class|struct|interface|record) (\w+)").Distinct()
         group file.Name by $"{file.Folder}/{name}" into type
         where type.Count() > 1
@@ -154,13 +158,13 @@ public sealed class ArchitectureTests
     private static IEnumerable<string> Matches(string text, string pattern) =>
         Regex.Matches(text, pattern, RegexOptions.Multiline).Select(match => match.Groups[1].Value);
 
-    private static (string Folder, string Name, string Text)[] ReadFiles([CallerFilePath] string source = "")
+    private static (string Folder, string Name, string Text)[] ReadFiles(string project, [CallerFilePath] string source = "")
     {
-        var agent = Path.GetFullPath("../../../agent", Path.GetDirectoryName(source)!);
+        var root = Path.GetFullPath($"../../../{project}", Path.GetDirectoryName(source)!);
         return
         [
-            .. from path in Directory.EnumerateFiles(agent, "*.cs", SearchOption.AllDirectories)
-               let folder = Path.GetRelativePath(agent, Path.GetDirectoryName(path)!)
+            .. from path in Directory.EnumerateFiles(root, "*.cs", SearchOption.AllDirectories)
+               let folder = Path.GetRelativePath(root, Path.GetDirectoryName(path)!)
                where !IsIn(folder, "bin") && !IsIn(folder, "obj")
                select (folder, Path.GetFileName(path), File.ReadAllText(path)),
         ];

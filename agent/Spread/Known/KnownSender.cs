@@ -1,0 +1,132 @@
+using System.Collections.Concurrent;
+using System.Text;
+using Cheops.Agent.Calls;
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Support;
+using Cheops.Agent.Transport;
+using Cheops.Proto;
+
+namespace Cheops.Agent.Spread.Known;
+
+/// <summary>
+/// Keeps other sites' copies of this site's <see cref="KnownThings"/> up to date. It sends a site the states of all, and then the
+/// resources that the site's <see cref="KnownReceiver"/> asks for. Only this site changes them, so no agreement is needed.
+/// </summary>
+internal sealed class KnownSender : IDisposable
+{
+    private static readonly CallLimits Limits = new(Bounds.KnownStatesSizeMax, Bounds.KnownTellTimeMaxMs);
+    private static readonly TimeSpan ResendPeriod = TimeSpan.FromMilliseconds(Bounds.KnownTellAgainMs);
+
+    private readonly IMesh _mesh;
+    private readonly KnownThings _things;
+    private readonly AgentClient _client;
+    private readonly TimeProvider _time;
+    private readonly ConcurrentDictionary<string, Peer> _peers = new(StringComparer.Ordinal);
+    private readonly WorkQueue<string> _queue;
+    private readonly ITimer _timer;
+    private long _expiredAt;
+
+    /// <summary>Starts the periodic sending.</summary>
+    public KnownSender(IMesh mesh, KnownThings things, Deadlines deadlines, TimeProvider time)
+    {
+        (_mesh, _things, _time, _expiredAt) = (mesh, things, time, time.GetTimestamp());
+        _client = new AgentClient(KnownReceiver.ServiceName, Limits, mesh, deadlines);
+        _queue = new WorkQueue<string>(SyncAsync, Backoff.Constant(Bounds.KnownRetryMs), time) { IsConcurrent = true };
+        var period = TimeSpan.FromMilliseconds(Bounds.HeartbeatMs);
+        _timer = time.CreateTimer(static state => ((KnownSender)state!).Tick(), this, period, period);
+    }
+
+    private sealed class Peer
+    {
+        /// <summary>The <see cref="KnownThings.Version"/> that the site has; 0 when that is unknown.</summary>
+        public long Version { get; set; }
+
+        /// <summary>When the last attempt ended; null before the first.</summary>
+        public long? AttemptedAt { get; set; }
+
+        /// <summary>Whether the site may have a copy, also of a resource that is gone.</summary>
+        public bool MayHaveCopies { get; set; } = true;
+    }
+
+    /// <summary>Brings a site up to date without waiting for the next tick.</summary>
+    /// <returns>Whether the site has every change that was made before the call.</returns>
+    public async Task<bool> SendNowAsync(string site)
+    {
+        // An attempt that is running may have read an older version, and is then followed by another.
+        for (var version = _things.Version; PeerOf(site).Version < version;)
+        {
+            _queue.Add(site);
+            if (!await _queue.RunNowAsync(site)) return false;
+        }
+
+        return true;
+    }
+
+    private Peer PeerOf(string site) => _peers.GetOrAdd(site, static _ => new Peer());
+
+    private bool IsUpToDate(Peer peer) =>
+        peer.Version == _things.Version && peer.AttemptedAt is { } at && _time.GetElapsedTime(at) < ResendPeriod;
+
+    private void Tick()
+    {
+        var sites = _mesh.Sites;
+        if (_time.GetElapsedTime(_expiredAt) > ResendPeriod)
+        {
+            _expiredAt = _time.GetTimestamp();
+            _things.RemoveExpired(name => sites.Any(site => site.Name == name));
+        }
+
+        if (_things.Version == 0) return;
+        var stale = new List<string>();
+        foreach (var other in sites)
+        {
+            if (other.IsSelf) continue;
+            if (other.State == SiteState.Up && !IsUpToDate(PeerOf(other.Name))) stale.Add(other.Name);
+
+            // A site that was unreachable may have lost its copies.
+            if (other.State != SiteState.Up && _peers.TryGetValue(other.Name, out var peer)) peer.Version = 0;
+        }
+
+        _queue.Sync(stale);
+        _queue.Tick();
+    }
+
+    private async Task<WorkResult> SyncAsync(string site)
+    {
+        await Scheduling.Yield();
+        var (peer, version) = (PeerOf(site), _things.Version);
+        if (IsUpToDate(peer)) return WorkResult.Done;
+        peer.Version = 0;
+        try
+        {
+            var own = _things.Own.Where(thing => thing.Others.Contains(site)).ToArray();
+            if (own.Length > 0 || (peer.AttemptedAt is not null && peer.MayHaveCopies)) await SendAsync(site, peer, own);
+        }
+        finally
+        {
+            peer.AttemptedAt = _time.GetTimestamp();
+        }
+
+        peer.Version = version;
+        return WorkResult.Done;
+    }
+
+    private async Task SendAsync(string site, Peer peer, KnownThing[] own)
+    {
+        peer.MayHaveCopies = true;
+        var states = string.Join('\n', own.Select(static thing => thing.State));
+        var wanted = Encoding.ASCII.GetString((await PostAsync(site, "/states", Encoding.ASCII.GetBytes(states))).Span).Split('\n');
+        foreach (var thing in own.Where(thing => wanted.Contains(thing.State)))
+            await PostAsync(site, "/thing", (thing with { Others = [], Text = _things.TextOf(thing) }).Write());
+        peer.MayHaveCopies = own.Length > 0;
+    }
+
+    private async Task<ReadOnlyMemory<byte>> PostAsync(string site, string path, ReadOnlyMemory<byte> body)
+    {
+        var response = await _client.PostAsync(site, path, body);
+        return response.Status == 200 ? response.Body : throw new IOException($"{site} responds to {path} with {response.Status}");
+    }
+
+    /// <summary>Stops the periodic sending.</summary>
+    public void Dispose() => _timer.Dispose();
+}
