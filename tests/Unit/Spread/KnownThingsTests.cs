@@ -135,6 +135,35 @@ public sealed class KnownThingsTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_site_that_was_unreachable_gets_what_was_created_and_loses_what_was_deleted_meanwhile()
+    {
+        await MakeAsync("Site1", "Site1 + Site2", "a");
+        var before = Assert.Single(_sites["Site2"].KnownFiles.Names);
+        _sites.Down.Add("Site2");
+        await MakeAsync("Site1", "Site1 + Site2", "b");
+        Assert.Equal(200, Status(await AskAsync("Site1", "DELETE", $"{Maps}/a")));
+        Assert.Equal([before], _sites["Site2"].KnownFiles.Names);
+
+        _sites.Down.Remove("Site2");
+        await _sites.UntilAsync("Site2 has only b", () => _sites["Site2"].KnownFiles.Names.ToArray() is [var one] && one != before);
+        Assert.Equal("b@Site1", await ListAsync("Site2"));
+    }
+
+    [Fact]
+    public async Task Concurrent_creates_are_known_at_the_other_site_when_they_respond()
+    {
+        var creates = Enumerable.Range(0, 12).Select(async number =>
+        {
+            await Task.Delay(TimeSpan.FromMilliseconds(number), _sites.Time);
+            var body = $$"""{"metadata":{"name":"c{{number}}","namespace":"n"} }""";
+            var response = await _sites["Site1"].AskAsync("kube", "POST", Maps, "Scope: Site1 + Site2\r\n", body);
+            Assert.Equal((201, null), (Status(response), response.Field("Warning")));
+            return _sites["Site2"].KnownFiles.Names.Contains(new KnownThing("Site1", "kube", $"{Maps}/c{number}").Name);
+        });
+        Assert.DoesNotContain(false, await _sites.WithTimeAsync(Task.WhenAll(creates)));
+    }
+
+    [Fact]
     public async Task While_its_sites_service_hangs_it_is_read_so_after_seconds()
     {
         await MakeAsync("Site1", "Site1 + Site2", "a");
