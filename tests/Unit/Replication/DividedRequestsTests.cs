@@ -128,6 +128,31 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_total_that_waits_behind_new_weights_does_not_put_the_old_ones_back()
+    {
+        const string body = """{"metadata":{"name":"web"},"spec":{"replicas":6}}""";
+        await AskAsync("Site1", "POST", Deployments, Json + "Scope: everywhere\r\n", body);
+        await HaveAsync("2 2 2");
+        var (held, released) = (new TaskCompletionSource(), new TaskCompletionSource());
+        _sites["Site1"].Services["kube"] = async asked =>
+        {
+            if (!asked.FirstLine.StartsWith("GET", StringComparison.Ordinal) && held.TrySetResult()) await released.Task;
+            return await _clusters["Site1"].AnswerAsync(asked);
+        };
+        var record = _sites["Site1"].Replication!.Index.Find(new ReplicantKey("kube", Deployments, "web"))!;
+        var weighing = DivideAsync(record, [new Named("Site1", 1), new Named("Site3", 2)], default);
+        await _sites.UntilAsync("the weights are being decided", () => held.Task.IsCompleted);
+
+        var scaling = _sites["Site2"].AskAsync("kube", "PATCH", Web, Patch, """{"spec":{"replicas":9}}""");
+        var group = _sites["Site2"].Replication!.Protocol.Find(record.Group)!;
+        await _sites.UntilAsync("the total waits behind them", () => group.BacklogOf(record.Key).Queue.Length == 2);
+        released.SetResult();
+        await _sites.WithTimeAsync(weighing);
+        await _sites.WithTimeAsync(scaling);
+        await HaveAsync("3 0 6");
+    }
+
+    [Fact]
     public async Task Another_set_of_sites_divides_anew()
     {
         await AskAsync("Site1", "POST", Deployments, Json + "Scope: Site1 % Site2\r\n", """{"metadata":{"name":"web"},"spec":{"replicas":7}}""");

@@ -130,6 +130,21 @@ public sealed class RemoteReplicantLocatorTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task An_id_that_two_replicants_have_means_neither()
+    {
+        const string id = "0b5c1c0e-7a51-4c4b-9d2e-3f6a8e1d4b77";
+        const string body = $$"""{"id":"{{id}}"}""";
+        Assert.Equal("201", Status(await AskAsync("Site1", "shop", "POST", Things, Both, body)));
+        Assert.Equal("201", Status(await AskAsync("Site4", "shop", "POST", Things, "Scope: Site4 & Site5\r\n" + Json, body)));
+        await QuietAsync();
+
+        foreach (var method in (string[])["GET", "DELETE"]) AssertOwn404(await AskAsync("Site3", "shop", method, $"{Things}/{id}"));
+        await QuietAsync();
+        Assert.Equal([1, 1, 0, 1, 1], _names.Select(site => _stores[site].Values.Count));
+        Assert.Equal(4, QuestionsAsked());
+    }
+
+    [Fact]
     public async Task A_name_means_what_the_site_has_that_is_asked()
     {
         await MakePodAsync("Site1", "Scope: Site1 & Site2\r\n", "web");
@@ -316,7 +331,9 @@ public sealed class RemoteReplicantLocatorTests : IAsyncLifetime
 
         private string Make(string path, JsonElement body)
         {
-            var name = body.TryGetProperty("metadata", out var metadata) ? metadata.GetProperty("name").GetString()! : (_next++).ToString(CultureInfo.InvariantCulture);
+            var name = body.TryGetProperty("metadata", out var metadata) ? metadata.GetProperty("name").GetString()!
+                : body.TryGetProperty("id", out var id) ? id.GetString()!
+                : (_next++).ToString(CultureInfo.InvariantCulture);
             var value = _values[$"{path}/{name}"] = body.TryGetProperty("value", out var given) ? given.GetString()! : "";
             return SimulatedSites.Answer(201, Text($"{path}/{name}", value), Json);
         }
@@ -324,7 +341,10 @@ public sealed class RemoteReplicantLocatorTests : IAsyncLifetime
         private static string Text(string path, string value)
         {
             var name = path[(path.LastIndexOf('/') + 1)..];
-            return path.StartsWith(Pods, StringComparison.Ordinal) ? $$$"""{"metadata":{"name":"{{{name}}}"},"value":"{{{value}}}"}""" : $$"""{"id":{{name}},"value":"{{value}}"}""";
+            var id = name.All(char.IsAsciiDigit) ? name : $"\"{name}\"";
+            return path.StartsWith(Pods, StringComparison.Ordinal)
+                ? $$$"""{"metadata":{"name":"{{{name}}}"},"value":"{{{value}}}"}"""
+                : $$"""{"id":{{id}},"value":"{{value}}"}""";
         }
     }
 }
