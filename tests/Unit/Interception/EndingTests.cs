@@ -92,6 +92,31 @@ public sealed class EndingTests
         Assert.Contains("\r\nConnection: close\r\n", head, StringComparison.Ordinal);
         Assert.Contains("\"site\":\"Here\",\"service\":\"shop\"", await client.ReadToEndAsync(), StringComparison.Ordinal);
     }
+
+    [Fact]
+    public async Task The_response_to_a_late_head_has_no_header_that_was_meant_for_the_request_before()
+    {
+        await using var rig = new Rig(new LateWarningHandler());
+        var client = rig.Connect();
+        await client.GetAsync("/warm");
+        Assert.Equal("done", await client.ReadAnswerAsync());
+        await client.SendAsync("GET /next HTTP/1.1\r\n");
+        await rig.UntilHeadBegunAsync();
+        await rig.PassTimeUntilEndedAsync(2 * Bounds.HeadTimeMaxMs);
+        var head = await client.ReadHeadAsync();
+        Assert.StartsWith("HTTP/1.1 408 ", head, StringComparison.Ordinal);
+        Assert.DoesNotContain("Warning", head, StringComparison.Ordinal);
+    }
+
+    // Adds a header when the response has left already.
+    private sealed class LateWarningHandler : IExchangeHandler
+    {
+        public async ValueTask HandleAsync(Exchange exchange)
+        {
+            await exchange.RespondAsync(200, "text/plain", "done"u8.ToArray());
+            exchange.ResponseEdits.Added.Add("Warning"u8, "299 - \"late\"");
+        }
+    }
 }
 
 /// <summary>A drain and a request that race on real threads. No time passes, and either may win.</summary>
