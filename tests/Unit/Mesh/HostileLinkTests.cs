@@ -53,7 +53,7 @@ public sealed class HostileLinkTests
             iter: 10);
 
     [Fact]
-    public void An_opening_is_late_by_when_it_was_sent_and_one_of_a_former_life_is_none()
+    public void An_opening_that_is_late_malformed_or_of_a_former_life_is_not_executed()
     {
         var mesh = new SimulatedMesh(7, "Site1", "Site2");
         mesh.Simulator.Run(async () =>
@@ -88,9 +88,11 @@ public sealed class HostileLinkTests
             await SendAsync(FrameKind.Open, 2, 1, 24_000, theirs.FromSession + 1, 0, opening);
             await SendAsync(FrameKind.Open, 4, 1, 24_000 - Bounds.OpenTimeMaxMs - 1000, theirs.FromSession, 0, opening);
             await SendAsync(FrameKind.Open, 6, 2, 24_000, theirs.FromSession, 0, opening);
+            byte[] cutShort = [.. BitConverter.GetBytes(head.Length + 1), .. head.Span];
+            await SendAsync(FrameKind.Open, 8, 3, 24_000, theirs.FromSession, 0, cutShort);
             await mesh.Simulator.Wait(TimeSpan.FromSeconds(1));
             Assert.Equal(1, executed);
-            Assert.Equal([(4UL, LinkError.Late)], resets.Where(reset => reset.Stream != 6));
+            Assert.Equal([(4UL, LinkError.Late), (8UL, LinkError.ServiceRefused)], resets.Where(reset => reset.Stream != 6));
 
             ValueTask SendAsync(FrameKind kind, ulong stream, ulong sequence, uint sentAt, uint to, ulong offset, ReadOnlyMemory<byte> payload)
             {
