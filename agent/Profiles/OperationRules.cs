@@ -101,6 +101,10 @@ public static class OperationRules
         return [.. resource.Makes.Where(made => made.Request == request)];
     }
 
+    /// <summary>Whether the profile says that bodies at a path below an item have the item's own fields.</summary>
+    public static bool HasItemFields(in PathMatch match) =>
+        match.Resource is { } resource && RuleOf(resource, Encoding.UTF8.GetString(match.Action).TrimEnd('/')) == ActionRule.AsItem;
+
     // Where clients choose names, one may look like a UUID, and be the same at sites that know nothing of each other.
     private static bool IsUnique(ResourceProfile resource, ReadOnlySpan<byte> id)
     {

@@ -212,6 +212,8 @@ public enum ActionRule
     Never,
     /// <summary>It changes the item at its site alone: refused where the item is a replicant, or is to be shared.</summary>
     Local,
+    /// <summary>An operation whose body has the item's own fields, so that the site-specific ones are not copied.</summary>
+    AsItem,
 }
 
 /// <summary>A mark by which a request says that it changes nothing, such as <c>?dryRun=All</c>, or a member of the body that only reading actions have.</summary>

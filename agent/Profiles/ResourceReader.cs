@@ -256,7 +256,7 @@ internal sealed class ResourceReader
             if (PathTemplate.Parse(name, out _) is not { Variables.IsEmpty: true })
                 all.Mistake(path, $"'{name}' is not a path below an item, such as /file");
             else if (all.TextOf(element, path) is { } rule)
-                actions[name.TrimEnd('/')] = all.ChoiceOf(rule, path, ActionRule.Never, ("operation", ActionRule.Operation), ("never", ActionRule.Never), ("local", ActionRule.Local));
+                actions[name.TrimEnd('/')] = all.ChoiceOf(rule, path, ActionRule.Never, ("operation", ActionRule.Operation), ("never", ActionRule.Never), ("local", ActionRule.Local), ("asItem", ActionRule.AsItem));
         }
 
         return actions.ToFrozenDictionary();

@@ -58,8 +58,8 @@ internal sealed class RequestBuilder(ReplicationContext context, BlobStore blobs
         var operation = job.Operation;
 
         // A PUT replaces everything, so the replica's own values take the place of the deciding site's.
-        if (!replica.IsEmpty && operation.Method == "PUT"
-            && SiteFields.Fit(RequestBodies.AsReplaced(context.ResourceOf(operation)!), operation.Body, replica) is { } fitted)
+        if (!replica.IsEmpty && operation.Method == "PUT" && context.KindOfBody(operation) is { } resource
+            && SiteFields.Fit(RequestBodies.AsReplaced(resource), operation.Body, replica) is { } fitted)
         {
             return ids.ToLocal(operation, fitted);
         }
@@ -93,7 +93,7 @@ internal sealed class RequestBuilder(ReplicationContext context, BlobStore blobs
     /// <summary>Whether a following site must read its replica to build the request.</summary>
     public bool NeedsReplica(Operation operation) =>
         (operation is { Method: "PUT", Body.IsEmpty: false } && (operation.IsJson() || context.BinaryFormatOf(operation) is not null)
-            && context.ResourceOf(operation) is { SiteSpecific.IsEmpty: false } or { Fixed.IsEmpty: false })
+            && context.KindOfBody(operation) is { SiteSpecific.IsEmpty: false } or { Fixed.IsEmpty: false })
         || owners.PatchesOwners(operation);
 
     /// <summary>Whether the operation has preferred values, which a site may be unable to give.</summary>
@@ -153,7 +153,7 @@ internal sealed class RequestBuilder(ReplicationContext context, BlobStore blobs
     }
 
     private ResourceProfile? FollowerRules(Operation operation, bool withPreferences) =>
-        context.ResourceOf(operation) is not { } resource ? null
+        context.KindOfBody(operation) is not { } resource ? null
         : operation.Method == "PUT" ? resource
         : RequestBodies.AsChosen(resource, withPreferences);
 

@@ -1,7 +1,10 @@
+using System.Text;
 using Cheops.Agent.Applications;
 using Cheops.Agent.Interception;
+using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Changes;
+using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Proto.Operations;
 
@@ -20,6 +23,20 @@ internal static class OperationBodies
     /// <summary>The application's binary format, if the body is in it; else null.</summary>
     public static IBodyFormat? BinaryFormatOf(this ReplicationContext context, Operation operation) =>
         context.RulesOf(operation).BinaryFormatOf(operation.Body.Span);
+
+    /// <summary>
+    /// The kind whose fields the body has. Null for a part below the item, whose fields may only have the same names as the item's.
+    /// </summary>
+    /// <remarks>A part is the item in another form if the profile says so, takes the item's guard, or has the item's id.</remarks>
+    public static ResourceProfile? KindOfBody(this ReplicationContext context, Operation operation)
+    {
+        var resource = context.ResourceOf(operation);
+        if (resource is null or { Guard: not null } || operation.Kind == OperationKind.Create) return resource;
+        var match = context.ProfileOf(operation.Replicant).Paths.Match(Encoding.ASCII.GetBytes(operation.Target.Split('?')[0]));
+        if (match.Kind != PathKind.Action || OperationRules.HasItemFields(match)) return resource;
+        var ids = resource.Id is { } id ? [id] : resource.Rules.Fields.Ids;
+        return ids.Any(field => JsonFields.Read(field, operation.Body.Span) == operation.Replicant.MetaId) ? resource : null;
+    }
 
     /// <summary>Whether the body is JSON in the shape of the resource: a representation, or a patch that is merged with it.</summary>
     public static bool IsMerged(this ReplicationContext context, Operation operation) =>
