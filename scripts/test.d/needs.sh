@@ -9,6 +9,7 @@ declare -A tests_of=(
   [kubernetes]="tests with Kubernetes and Helm"
   [old-kubernetes]="tests with the oldest Kubernetes"
   [openstack]="tests with OpenStack"
+  [everyday]="tests with a registry, Gitea and the other everyday applications"
   [arm64]="the executable for arm64"
   [npm]="the Dockerfile's linter"
 )
@@ -21,7 +22,7 @@ wanted_needs=() wanted_packages=() plan=()
 # Exit code 3, with the reason, when it cannot be had on this machine.
 provide() {
   case $1 in
-    kubernetes | old-kubernetes | openstack) scripts/setup-apps "${@:2}" "$1" ;;
+    kubernetes | old-kubernetes | openstack | everyday) scripts/setup-apps "${@:2}" "$1" ;;
     nats-servers) scripts/lib/nats-servers "${@:2}" ;;
     releases) if long && [ -z "${RELEASES_DIR:-}" ]; then scripts/lib/releases --build "${@:2}"; else scripts/lib/releases "${@:2}"; fi ;;
     root)

@@ -1,16 +1,18 @@
 #!/bin/bash
 # Ordinary applications at several sites of one machine: site K is at 127.0.K.1. README.md tells more.
 #
-#   everyday-sites.sh install            needs the network
-#   everyday-sites.sh up SITES APP...    APP: registry s3 git alerts couch stock dav; in a network namespace of your own
-#   everyday-sites.sh down [APP...]      ends what `up` started, and deletes its data
+#   everyday-sites.sh up SITES APP...          APP: registry s3 git alerts couch stock dav
+#   everyday-sites.sh down [APP...]            ends what `up` started, and deletes its data
+#   everyday-sites.sh run APP ADDRESS FOLDER   becomes one server, with its data in FOLDER; the system tests start theirs so
 #
-# Programs and data are in $EVERYDAY (default: everyday in the temporary folder). EVERYDAY_PREFIX replaces 127.0.
+# `scripts/setup-apps everyday` installs the programs. The data of `up` are in $EVERYDAY (default: everyday in the temporary folder).
+# EVERYDAY_PREFIX replaces 127.0.
 set -euo pipefail
 here=$(dirname "$(realpath "$0")")
 top=${EVERYDAY:-${TMPDIR:-/tmp}/everyday}
 prefix=${EVERYDAY_PREFIX:-127.0}
-export PATH=$top/conda/bin:$top/node/node_modules/.bin:$PATH
+programs=${XDG_CACHE_HOME:-$HOME/.cache}/cheops/everyday
+export PATH=$programs/conda/bin:$programs/node/node_modules/.bin:$PATH
 declare -A ports=([registry]=5000 [s3]=9000 [git]=3300 [alerts]=9093 [couch]=5984 [stock]=8000 [dav]=5232)
 
 # Each of these runs in the site's folder for the application, with $ip and $port, and becomes the server.
@@ -29,28 +31,36 @@ s3() {
 }
 
 git() {
-    # Gitea does not run as root.
     cat >app.ini <<END
-RUN_USER = nobody
+I_AM_BEING_UNSAFE_RUNNING_AS_ROOT = true
 WORK_PATH = $PWD
 [server]
 HTTP_ADDR = $ip
 HTTP_PORT = $port
 ROOT_URL = http://$ip:$((10000 + port))/
+PUBLIC_URL_DETECTION = auto
 DISABLE_SSH = true
 OFFLINE_MODE = true
 [database]
 DB_TYPE = sqlite3
+SQLITE_JOURNAL_MODE = WAL
 [security]
 INSTALL_LOCK = true
 PASSWORD_HASH_ALGO = pbkdf2_v1
+[oauth2]
+ENABLED = false
+[picture]
+DISABLE_GRAVATAR = true
+[indexer]
+ISSUE_INDEXER_TYPE = db
 [cron.update_checker]
 ENABLED = false
 [actions]
 ENABLED = false
 END
-    chown -R nobody .
-    local run=(setpriv --reuid nobody --regid nogroup --clear-groups env USER=nobody HOME="$PWD" gitea --config "$PWD/app.ini")
+    export HOME=$PWD USER
+    USER=$(id -un)
+    local run=(gitea --config "$PWD/app.ini")
     "${run[@]}" migrate
     "${run[@]}" admin user create --admin --username boss --password boss-secret --email boss@site.example --must-change-password=false
     exec "${run[@]}" web
@@ -68,11 +78,11 @@ stock() { exec /usr/bin/python3 "$here/stock.py" "$PWD" "$ip:$port"; }
 dav() { exec radicale --config "" --server-hosts "$ip:$port" --storage-filesystem-folder "$PWD/data" --auth-type none; }
 
 case ${1:-} in
-install)
-    apt-get install -y --no-install-recommends docker-registry skopeo prometheus-alertmanager radicale cadaver python3-boto3 \
-        python3-djangorestframework python3-djangorestframework-spectacular python3-gunicorn curl git
-    micromamba create -y -p "$top/conda" --override-channels --channel conda-forge minio-server gitea
-    npm install --prefix "$top/node" --no-audit --no-fund pouchdb-server@4.2.0 nano@10
+run)
+    ip=$3 port=${ports[$2]}
+    mkdir -p "$4"
+    cd "$4"
+    "$2"
     ;;
 up)
     sites=$2
@@ -103,5 +113,5 @@ down)
         rm -rf "${top:?}/run/$app"
     done
     ;;
-*) sed -n '2,8s/^# \?//p' "$0" ;;
+*) sed -n '2,9s/^# \?//p' "$0" ;;
 esac

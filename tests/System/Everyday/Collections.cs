@@ -1,0 +1,52 @@
+namespace Cheops.Tests.System.Everyday;
+
+// The tests of one application run one after the other, on the same servers.
+
+/// <summary>The tests with the registry.</summary>
+[CollectionDefinition(Name)]
+public sealed class WithRegistry : ICollectionFixture<RegistryServers>
+{
+    public const string Name = "Registry";
+}
+
+/// <summary>The tests with MinIO.</summary>
+[CollectionDefinition(Name)]
+public sealed class WithS3 : ICollectionFixture<S3Servers>
+{
+    public const string Name = "S3";
+}
+
+/// <summary>The tests with Gitea.</summary>
+[CollectionDefinition(Name)]
+public sealed class WithGitea : ICollectionFixture<GiteaServers>
+{
+    public const string Name = "Gitea";
+}
+
+/// <summary>The tests with Alertmanager.</summary>
+[CollectionDefinition(Name)]
+public sealed class WithAlertmanager : ICollectionFixture<AlertmanagerServers>
+{
+    public const string Name = "Alertmanager";
+}
+
+/// <summary>The tests with PouchDB.</summary>
+[CollectionDefinition(Name)]
+public sealed class WithCouch : ICollectionFixture<CouchServers>
+{
+    public const string Name = "Couch";
+}
+
+/// <summary>The tests with Django REST Framework.</summary>
+[CollectionDefinition(Name)]
+public sealed class WithStock : ICollectionFixture<StockServers>
+{
+    public const string Name = "Stock";
+}
+
+/// <summary>The tests with Radicale.</summary>
+[CollectionDefinition(Name)]
+public sealed class WithDav : ICollectionFixture<DavServers>
+{
+    public const string Name = "Dav";
+}
