@@ -16,6 +16,7 @@ internal static partial class AgentCommands
         Settings are environment variables, checked whole before anything is bound. Required:
           CHEOPS_SITE=Site1
           CHEOPS_SERVICES=glance@127.0.1.1:19292=http://127.0.1.1:9292    (name@listen=instance, by commas)
+        For clients that can send no scope: CHEOPS_SCOPED_LISTENERS_GLANCE='127.0.1.1:19293=here ; Site2'    (listen=scope, by commas)
         To link sites: CHEOPS_PEERS, CHEOPS_MESH_LISTEN, CHEOPS_MESH_CERT, _KEY, _CA. docs/settings.md lists them all.
         """;
 
@@ -128,8 +129,11 @@ internal static partial class AgentCommands
         var own = string.Join(", ", settings.Services.Where(service => !service.TakesPathScopes).Select(service => service.Name));
         var paths = own.Length == 0 ? "" : $"paths that begin with /@ are the service's own, and give no scope: {own}\n";
         var defaults = string.Concat(settings.Services.Where(service => !service.DefaultScopes.IsEmpty).Select(service => $"{service.Name}: what is created without a scope has {string.Join(", ", service.DefaultScopes)}\n"));
+        var scoped = string.Concat(settings.Services.SelectMany(service => service.ScopedListeners.Select(one =>
+            $"{service.Name}: requests at {one.Address}{(service.Tls is null ? "" : " (TLS)")} have the scope {one.Scope}\n")));
         var proxies = settings.TrustedProxies.Equals(TrustedProxies.Loopback) ? "" : $"proxies that are believed what they say of clients: {(settings.TrustedProxies.ToString() is { Length: > 0 } some ? some : "none")}\n";
-        return $"site {settings.Site}: the settings are right\n{TextTable.Format(["SERVICE", "LISTEN", "INSTANCE"], rows)}{links}\n{paths}{defaults}{proxies}";
+        var table = TextTable.Format(["SERVICE", "LISTEN", "INSTANCE"], rows);
+        return $"site {settings.Site}: the settings are right\n{table}{links}\n{paths}{scoped}{defaults}{proxies}";
     }
 
     private static string LinksOf(MeshSettings mesh, int invited)

@@ -60,6 +60,7 @@ internal static class SettingsLoader
         wrong = [.. CommentsIn(invocation.Context.Environment), .. wrong, .. SettingsFiles.Check(settings, wrong, invocation.Context.Time, invocation.Context.SearchPath)];
         var profiles = ProfileLoader.Load(settings.Profiles, out var inProfiles, [.. settings.Services.Select(service => service.Name)]);
         wrong = [.. wrong, .. inProfiles, .. inProfiles.All(static one => one.IsWarning) ? ProfileLoader.CheckDefaultScopes(settings, profiles) : []];
+        wrong = [.. wrong, .. ScopedListener.Warnings(settings, profiles.ServiceNames)];
         mistakes = [.. wrong.Where(one => !one.IsWarning).Select(one => one.ToString())];
         return mistakes.IsEmpty ? settings with { Warnings = wrong } : null;
     }

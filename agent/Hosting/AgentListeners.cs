@@ -13,6 +13,7 @@ using Cheops.Agent.Redirection;
 using Cheops.Agent.Settings;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
+using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Hosting;
 
@@ -52,7 +53,8 @@ internal sealed class AgentListeners(
         {
             foreach (var service in settings().Services)
             {
-                foreach (var address in service.Listen) listeners.Add(MakeListener(service, address));
+                foreach (var address in service.Listen) listeners.Add(MakeListener(service, address, null));
+                foreach (var scoped in service.ScopedListeners) listeners.Add(MakeListener(service, scoped.Address, scoped.Scope));
             }
 
             if (api is not null) listeners.Add(_api = MakeApiListener(settings().ApiListen!, api));
@@ -93,11 +95,18 @@ internal sealed class AgentListeners(
     /// <summary>To be called when the links are closed, too.</summary>
     public void Dispose() => _signedIn.Dispose();
 
-    private Listener MakeListener(ServiceSettings service, System.Net.IPEndPoint address)
+    private Listener MakeListener(ServiceSettings service, System.Net.IPEndPoint address, Scope? scope)
     {
         if (service.Tls is { } tls) Certificates.ForListener(tls);
         return new Listener(
-            new ListenerOptions(address, service.Name) { Tls = service.Tls is null ? null : new ListenerTls(settings, service.Name, warn).Current, Redirected = OriginalDestination.Of, Meant = MeantFor, Proxies = () => settings().TrustedProxies },
+            new ListenerOptions(address, service.Name)
+            {
+                Scope = scope,
+                Tls = service.Tls is null ? null : new ListenerTls(settings, service.Name, warn).Current,
+                Redirected = OriginalDestination.Of,
+                Meant = MeantFor,
+                Proxies = () => settings().TrustedProxies,
+            },
             Context(handler, services[service.Name].Counters),
             warn);
     }

@@ -2,6 +2,7 @@ using System.Net;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Settings;
 using Cheops.Agent.Support;
+using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Interception;
 
@@ -13,6 +14,9 @@ public sealed record ExchangeOrigin
 
     /// <summary><c>http</c> or <c>https</c>: how the client reached the first agent.</summary>
     public required string Scheme { get; init; }
+
+    /// <summary>The listener's scope, for requests that bring none; null for none.</summary>
+    public Scope? Scope { get; init; }
 
     /// <summary>The client's address without its port; empty when it is not known.</summary>
     public string ClientAddress { get; init; } = "";

@@ -5,6 +5,7 @@ using System.Net.Sockets;
 using Cheops.Agent.Settings;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
+using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Interception;
 
@@ -13,6 +14,9 @@ namespace Cheops.Agent.Interception;
 /// <param name="Service">The service in front of which it stands.</param>
 public sealed record ListenerOptions(IPEndPoint Address, string Service)
 {
+    /// <summary>The scope of requests that bring none; null for none.</summary>
+    public Scope? Scope { get; init; }
+
     /// <summary>TLS towards clients, asked for at every handshake so that certificates can be replaced; null for plain.</summary>
     public Func<SslServerAuthenticationOptions>? Tls { get; init; }
 
@@ -168,6 +172,7 @@ public sealed class Listener : IAsyncDisposable
         {
             Service = service.Name,
             Scheme = scheme,
+            Scope = _options.Scope,
             ClientAddress = address?.ToString() ?? "",
             ClientPort = client?.Port ?? 0,
             Reached = meant ?? channel.LocalEndPoint as IPEndPoint,

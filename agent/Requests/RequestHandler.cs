@@ -75,7 +75,8 @@ internal sealed class RequestHandler(RequestSteps steps) : IExchangeHandler
         var planned = steps.Planner.Plan(exchange, profile, found, mayNameReplicant);
         var (plan, replicant, problem) = planned;
         found = found with { Scope = planned.Scope ?? found.Scope };
-        if (plan is null) return exchange.RespondAsync(problem!);
+        if (plan is null)
+            return exchange.RespondAsync(found.IsOfListener ? RequestProblems.OfListener(problem!, exchange.Origin) : problem!);
         var isHere = plan is SitePlan { IsLocal: true };
         if (replicant is not null && isHere) steps.Replicants.Tell(exchange, replicant);
         var request = new PlannedRequest

@@ -1,4 +1,6 @@
+using Cheops.Agent.Interception;
 using Cheops.Agent.Planning;
+using Cheops.Agent.Settings;
 using Cheops.Proto;
 using Cheops.Proto.Problems;
 using Cheops.Proto.Scopes;
@@ -113,5 +115,12 @@ internal static class RequestProblems
         Detail = detail,
         Stage = Stage.Plan,
         RetrySafe = true,
+    };
+
+    /// <summary>A refusal of the listener's scope, which the client has never seen.</summary>
+    public static Problem OfListener(Problem problem, ExchangeOrigin origin) => problem with
+    {
+        Detail = $"{problem.Detail}. The request has no scope of its own; '{origin.Scope}' is that of this listener "
+            + $"({ScopedListener.VariableOf(origin.Service)})",
     };
 }

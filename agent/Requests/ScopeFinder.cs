@@ -25,11 +25,17 @@ internal readonly record struct FoundScope(Scope? Scope, Workflow? Workflow, str
     /// <summary>Whether the path's prefix gave it.</summary>
     public bool IsInPath { get; init; }
 
+    /// <summary>Whether the listener gave it.</summary>
+    public bool IsOfListener { get; init; }
+
     /// <summary>Whether it says where a service is.</summary>
     public bool Names(string service) => Scope?.LocationOf(service, addressed: Workflow is null) is not null;
 }
 
-/// <summary>Finds a request's scope: in the <c>Scope</c> field, else in the path's prefix, else in the workflow that it belongs to.</summary>
+/// <summary>
+/// Finds a request's scope: in the <c>Scope</c> field, else in the path's prefix, else in the workflow that it belongs to,
+/// else the listener's.
+/// </summary>
 /// <param name="scopes">Parses.</param>
 /// <param name="services">Tell whether their paths give scopes.</param>
 /// <param name="workflows">Which workflows are under way.</param>
@@ -86,11 +92,24 @@ internal sealed class ScopeFinder(ScopeCache scopes, FrozenDictionary<string, Lo
         var match = workflows.Match(new HeadFields(exchange.Request));
         if (match.Kind == MatchKind.None && exchange.Origin.ClientPort != 0 && workflows.AnyUnderWay)
             match = workflows.MatchCaller(owner(exchange.Origin.ClientAddress, exchange.Origin.ClientPort, exchange.Origin.Reached), profile);
+        if (exchange.Origin.Scope is { } own) return AtListener(own, exchange.Origin.Service, match.Workflow);
         return match.Kind switch
         {
             MatchKind.Matched => new FoundScope(match.Workflow!.Scope, match.Workflow, null, null),
             MatchKind.Ambiguous or MatchKind.Gone => NotFound(RequestProblems.Ambiguous(match.Detail)),
             _ => default,
         };
+    }
+
+    // What a client said comes before what an operator set. A workflow that a listener began is no client's word: a client that
+    // sends one request id to two listeners means the scope of each.
+    private static FoundScope AtListener(Scope own, string service, Workflow? workflow)
+    {
+        if (workflow is not { HasScope: true, IsOfListener: false }) return new FoundScope(own, null, null, null) { IsOfListener = true };
+        var said = workflow.Scope;
+        if (said.LocationOf(service, addressed: false) is not null) return new FoundScope(said, workflow, null, null);
+        var added = own.Bindings.Select(binding => own.IsBare ? binding with { Service = service } : binding)
+            .Where(binding => said.LocationOf(binding.Service, addressed: false) is null);
+        return new FoundScope(new Scope([.. said.Bindings, .. added]), null, null, null);
     }
 }

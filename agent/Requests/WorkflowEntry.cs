@@ -29,6 +29,7 @@ internal sealed class WorkflowEntry(string site, WorkflowTable workflows)
         var scope = found.Scope ?? new Scope([new Binding(Binding.Addressed, new SiteLocation(site))]);
         var beginning = workflows.Begin(scope.Resolve(exchange.Origin.Service, site), profile, fields);
         beginning.Workflow.HasScope = found.Scope is not null;
+        beginning.Workflow.IsOfListener = found.IsOfListener;
         return (beginning.Workflow, beginning.Fields);
     }
 

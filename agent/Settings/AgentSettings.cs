@@ -68,6 +68,9 @@ public sealed record ServiceSettings
     /// <summary>Where the agent listens for it, at least one address: a service may have a public and an internal front.</summary>
     public required ImmutableArray<IPEndPoint> Listen { get; init; }
 
+    /// <summary>Its further listeners, whose requests have a scope (<c>CHEOPS_SCOPED_LISTENERS</c>).</summary>
+    public ImmutableArray<ScopedListener> ScopedListeners { get; init; } = [];
+
     /// <summary>Where its instance is.</summary>
     public required UpstreamAddress Upstream { get; init; }
 

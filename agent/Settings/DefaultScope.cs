@@ -32,7 +32,7 @@ public sealed record DefaultScope(string Place, Scope Scope)
     public static ImmutableArray<DefaultScope> Read(string text, string site, Action<string> mistake)
     {
         var read = new List<DefaultScope>();
-        foreach (var entry in Split(text))
+        foreach (var entry in ScopeEntries.Split(text))
         {
             var equals = entry.IndexOf('=', StringComparison.Ordinal);
             var place = equals < 0 ? "" : entry[..equals].Trim();
@@ -60,24 +60,5 @@ public sealed record DefaultScope(string Place, Scope Scope)
             : IsHere(location);
 
         bool IsHere(Location part) => part is SiteLocation one && (one.MentionsHere || one.Name == site);
-    }
-
-    // Commas stand in scopes, too, but only within brackets.
-    private static List<string> Split(string text)
-    {
-        var (entries, start, depth) = (new List<string>(), 0, 0);
-        for (var i = 0; i <= text.Length; i++)
-        {
-            if (i < text.Length && (text[i] != ',' || depth > 0))
-            {
-                depth += text[i] is '(' or '{' ? 1 : text[i] is ')' or '}' ? -1 : 0;
-                continue;
-            }
-
-            entries.Add(text[start..i].Trim());
-            start = i + 1;
-        }
-
-        return entries;
     }
 }

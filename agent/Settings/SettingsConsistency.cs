@@ -15,6 +15,12 @@ internal static class SettingsConsistency
             all.AddRange(service.Listen.Select(address => (Variables.Services, $"the listener of '{service.Name}'", address)));
         if (settings.Mesh.Listen is { } mesh) all.Add((Variables.MeshListen, "the mesh", mesh));
         if (settings.ApiListen is { } api) all.Add((Variables.ApiListen, "the API", api));
+        foreach (var service in settings.Services)
+        {
+            foreach (var (address, scope) in service.ScopedListeners)
+                all.Add((ScopedListener.VariableOf(service.Name), $"the listener of '{service.Name}' for '{scope}'", address));
+        }
+
         return all;
     }
 

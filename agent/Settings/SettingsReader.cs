@@ -209,7 +209,17 @@ public sealed class SettingsReader
 
         foreach (var twice in services.GroupBy(service => Variables.SuffixOf(service.Name)).Where(group => group.Count() > 1))
             Mistake(Variables.Services, $"{string.Join(" and ", twice.Select(one => $"'{one.Name}'"))} have the same suffix {twice.Key} for their variables; rename one");
-        return [.. services.Select(WithTls)];
+        return [.. services.Select(service => WithTls(service) with { ScopedListeners = ReadScopedListeners(service.Name, services) })];
+    }
+
+    // An address serves one service, so the variable without a suffix can stand only for an only service.
+    private ImmutableArray<ScopedListener> ReadScopedListeners(string service, List<ServiceSettings> all)
+    {
+        var (name, value) = ForService(Variables.ScopedListeners, service);
+        if (value is null) return [];
+        if (name != Variables.ScopedListeners || all.Count == 1) return ScopedListener.Read(value, mistake => MistakeOnce(name, mistake));
+        MistakeOnce(name, $"this site has several services; name one by the suffix, such as {ScopedListener.VariableOf(all[0].Name)}");
+        return [];
     }
 
     private ServiceSettings? ReadService(string entry)

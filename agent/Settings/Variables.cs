@@ -46,12 +46,16 @@ public static class Variables
     internal const string ServiceCredential = "CHEOPS_SERVICE_CREDENTIAL";
     internal const string PathScopes = "CHEOPS_PATH_SCOPES";
     internal const string DefaultScopes = "CHEOPS_DEFAULT_SCOPES";
+    internal const string ScopedListeners = "CHEOPS_SCOPED_LISTENERS";
     internal const string TakeOverAfter = "CHEOPS_TAKE_OVER_AFTER";
     internal const string TrustedProxies = "CHEOPS_TRUSTED_PROXIES";
     internal const string Log = "CHEOPS_LOG";
 
     /// <summary>Those that may end in <c>_</c> and a service's name in capitals, and then hold for that service alone.</summary>
-    public static ImmutableArray<string> PerService { get; } = [TlsCert, TlsKey, TlsClientCa, UpstreamCa, UpstreamCert, UpstreamKey, ServiceCredential, PathScopes, DefaultScopes];
+    public static ImmutableArray<string> PerService { get; } =
+    [
+        TlsCert, TlsKey, TlsClientCa, UpstreamCa, UpstreamCert, UpstreamKey, ServiceCredential, PathScopes, DefaultScopes, ScopedListeners,
+    ];
 
     /// <summary>All of them, in the order in which people are told of them.</summary>
     public static ImmutableArray<string> All { get; } =

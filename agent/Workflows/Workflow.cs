@@ -51,6 +51,9 @@ public sealed class Workflow
     /// <summary>Whether its client gave a scope. Without one, a call that comes after it was forgotten runs here, as any other.</summary>
     internal bool HasScope { get; set; } = true;
 
+    /// <summary>Whether its scope is that of the listener at which it began.</summary>
+    internal bool IsOfListener { get; set; }
+
     /// <summary>Whether it waits in the table's queue to be forgotten.</summary>
     internal bool IsQueued { get; set; }
 

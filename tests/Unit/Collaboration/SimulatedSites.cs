@@ -299,10 +299,14 @@ internal sealed class SimulatedSites : IAsyncDisposable
         }
 
         /// <summary>Sends a request to a service's listener and reads the whole answer, until the connection ends.</summary>
-        public async Task<Asked> AskAsync(string service, string method, string target, string fields = "", string body = "")
+        public Task<Asked> AskAsync(string service, string method, string target, string fields = "", string body = "") =>
+            AskAtAsync(new() { Service = service, Scheme = "http", ClientAddress = "192.0.2.1" }, method, target, fields, body);
+
+        /// <summary>The same at a listener of the test's own making.</summary>
+        public async Task<Asked> AskAtAsync(ExchangeOrigin origin, string method, string target, string fields = "", string body = "")
         {
             var (client, server) = MemoryTransport.Pair();
-            var origin = new ExchangeOrigin { Service = service, Scheme = "http", ClientAddress = "192.0.2.1" };
+            var service = origin.Service;
             var serving = new ServerConnection(server, origin, Context()).RunAsync();
             var length = body.Length > 0 && !fields.Contains("Transfer-Encoding", StringComparison.Ordinal) ? $"Content-Length: {body.Length}\r\n" : "";
             var head = $"{method} {target} HTTP/1.1\r\nHost: {service}.test\r\nConnection: close\r\n{fields}{length}\r\n";
