@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Cheops.Proto.Http;
 
 namespace Cheops.Agent.Applications;
 
@@ -22,6 +23,10 @@ public sealed class ApplicationCatalog(ApplicationRules defaultRules, ImmutableA
     /// <summary>The formats of credential files, in the order in which they are tried.</summary>
     public ImmutableArray<ICredentialFormat> CredentialFormats { get; } =
         [.. applications.Select(one => one.Credentials).OfType<ICredentialFormat>()];
+
+    /// <summary>The form of errors that a request shows its client to read; null when it shows none.</summary>
+    public IErrorFormat? ErrorsExpectedBy(RequestHead request) =>
+        applications.FirstOrDefault(one => one.Errors?.IsExpectedBy(request) == true)?.Errors;
 
     /// <summary>The rules for the profile of a name.</summary>
     public ApplicationRules RulesFor(string profile) => applications.FirstOrDefault(one => one.Name == profile)?.Rules ?? defaultRules;

@@ -33,6 +33,9 @@ public sealed record ApplicationRules
     /// <summary>Interprets tokens that an identity service issues.</summary>
     public IIdentityProvider? Identity { get; init; }
 
+    /// <summary>Recognizes requests that are good only as they were sent.</summary>
+    public ISignedRequests? Signatures { get; init; }
+
     /// <summary><see cref="BinaryFormat"/> if a body is in that format; else null.</summary>
     public IBodyFormat? BinaryFormatOf(ReadOnlySpan<byte> body) => BinaryFormat?.Recognizes(body) == true ? BinaryFormat : null;
 }

@@ -1,3 +1,4 @@
+using Cheops.Proto.Http;
 using Cheops.Proto.Problems;
 
 namespace Cheops.Agent.Applications;
@@ -7,6 +8,9 @@ public interface IErrorFormat
 {
     /// <summary>The <c>Content-Type</c> of an error.</summary>
     string MediaType { get; }
+
+    /// <summary>Whether a request shows that its client reads this form. That counts for a service whose profile names no form.</summary>
+    bool IsExpectedBy(RequestHead request) => false;
 
     /// <summary>The body of an error.</summary>
     ReadOnlyMemory<byte> Write(Problem problem);

@@ -276,9 +276,10 @@ internal sealed class Call : IForClient, ITimed
         }
         else
         {
-            connection.Begin(Proto.Http.HttpMethod.Get, false, exchange.Request.SignsIn);
+            var isHead = _question.IsHead;
+            connection.Begin(isHead ? Proto.Http.HttpMethod.Head : Proto.Http.HttpMethod.Get, false, exchange.Request.SignsIn);
             HeadWriter.WriteGet(
-                connection.Output, exchange.Request, _rewriting?.Target ?? _question.Target.Span, Edits, connection.DefaultHost);
+                connection.Output, exchange.Request, _rewriting?.Target ?? _question.Target.Span, Edits, connection.DefaultHost, isHead);
         }
 
         Edits.Clear();

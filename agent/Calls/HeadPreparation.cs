@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Applications;
+using Cheops.Agent.Profiles;
 using Cheops.Agent.Support;
 using Cheops.Agent.Workflows;
 using Cheops.Proto.Http;
@@ -40,15 +41,19 @@ internal sealed class HeadPreparation(Passages passages)
         // Whoever sends these would be believed: only what the agent itself has verified may say who the user is.
         if (request.Profile.FrontProxy is { } proxy) AddUser(proxy, edits, request.User, assertUser);
         if (request.Workflow is not null) AddWorkflow(exchange.Request, edits, request.Fields);
-        if (request.Question is { } question) AddQuestion(edits, question);
+        if (request.Question is { } question) AddQuestion(edits, question, request.Profile);
     }
 
     // What speaks of the client's body, or of what the client has already, is not the question's.
-    private static void AddQuestion(HeadEdits edits, Question question)
+    private static void AddQuestion(HeadEdits edits, Question question, ServiceProfile profile)
     {
         edits.Removed |= KnownField.ContentType.Bit() | KnownField.Expect.Bit() | KnownField.Trailer.Bit();
         edits.RemovedNames.AddRange(OfTheBody);
-        edits.Added.Add("Accept"u8, question.Accept);
+
+        // Asked for JSON, a service may convert what it stores byte for byte, or say that it has none.
+        var match = profile.Paths.Match(TargetParts.PathOf(question.Target.Span));
+        var isVerbatim = question.Accept == "application/json" && match is { Kind: PathKind.Item, Resource.IsVerbatim: true };
+        edits.Added.Add("Accept"u8, isVerbatim ? match.Resource!.Verbatim : question.Accept);
     }
 
     private static void AddUser(IFrontProxy proxy, HeadEdits edits, UserIdentity? user, bool assertUser)

@@ -74,6 +74,9 @@ internal sealed record Question(ReadOnlyMemory<byte> Target)
     /// <summary>The media types that the agent reads.</summary>
     public string Accept { get; init; } = "application/json";
 
+    /// <summary>Whether it is a HEAD, which only asks whether the place has the resource.</summary>
+    public bool IsHead { get; init; }
+
     /// <summary>Whether a list is asked for whose elements are to tell which sites share them.</summary>
     public bool Shared { get; init; }
 

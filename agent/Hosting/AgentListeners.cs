@@ -126,7 +126,7 @@ internal sealed class AgentListeners(
         new ListenerOptions(address, ApiAnswer.Service),
         Context(api, new InterceptionCounters())
             with
-        { IsDraining = static () => false, ErrorsOf = static _ => ProblemErrors.Instance },
+        { IsDraining = static () => false, ErrorsOf = static _ => ProblemErrors.Instance, ErrorsExpectedBy = static _ => null },
         warn);
 
     private ServerContext Context(IExchangeHandler handler, InterceptionCounters counters) =>
@@ -134,6 +134,7 @@ internal sealed class AgentListeners(
         {
             IsDraining = () => _isDraining,
             ErrorsOf = service => profiles.For(service).Errors,
+            ErrorsExpectedBy = KnownApplications.Catalog.ErrorsExpectedBy,
         };
 
     /// <summary>Serves a stream of another site.</summary>

@@ -1,7 +1,9 @@
 using Cheops.Agent.Applications;
 using Cheops.Agent.Applications.Kubernetes;
 using Cheops.Agent.Applications.OpenStack;
+using Cheops.Agent.Applications.Registry;
 using Cheops.Agent.Applications.Rest;
+using Cheops.Agent.Applications.S3;
 
 namespace Cheops.Agent.Hosting;
 
@@ -10,9 +12,11 @@ public static class KnownApplications
 {
     /// <summary>The catalog from which all profiles choose.</summary>
     public static ApplicationCatalog Catalog { get; } = new(
-        RestApplication.WithGuesses(KubernetesApplication.AddTo, OpenStackApplication.AddTo),
+        RestApplication.WithGuesses(KubernetesApplication.AddTo, OpenStackApplication.AddTo, S3Application.AddTo),
         [
             KubernetesApplication.Formats,
             OpenStackApplication.Formats,
+            RegistryApplication.Formats,
+            S3Application.Formats,
         ]);
 }

@@ -286,18 +286,19 @@ public sealed class Exchange : ITimed, IInputOwner
 
     private void WriteProblem(Problem problem)
     {
-        var body = _errors.Write(problem).Span;
-        WriteProblemHead(problem, body.Length);
+        var errors = (_errors is ProblemErrors ? _context.ErrorsExpectedBy(Request) : null) ?? _errors;
+        var body = errors.Write(problem).Span;
+        WriteProblemHead(problem, errors.MediaType, body.Length);
         if (Request.Method != Proto.Http.HttpMethod.Head) Output.Write(body);
     }
 
-    private void WriteProblemHead(Problem problem, long size)
+    private void WriteProblemHead(Problem problem, string mediaType, long size)
     {
         var own = new FieldLines()
             .Add("Cheops-Error"u8, $"stage={Problem.NameOf(problem.Stage)};retry-safe={(problem.RetrySafe ? "?1" : "?0")}");
         if (problem is { RetrySafe: true, RetryAfter: > 0 and var seconds })
             own.Add("Retry-After"u8, seconds.ToString(CultureInfo.InvariantCulture));
-        WriteOwnHead(problem.Status, _errors.MediaType, size, own);
+        WriteOwnHead(problem.Status, mediaType, size, own);
     }
 
     /// <summary>Answers with something small of Cheops' own.</summary>
@@ -507,7 +508,7 @@ public sealed class Exchange : ITimed, IInputOwner
         Failure = Placed(problem);
         HeadWasLate = true;
         var body = _errors.Write(Failure).Span;
-        WriteProblemHead(Failure, body.Length);
+        WriteProblemHead(Failure, _errors.MediaType, body.Length);
         Output.Write(body);
     }
 

@@ -29,6 +29,9 @@ public sealed record ServerContext(
     /// <summary>In which form the clients of a service read errors.</summary>
     public Func<string, IErrorFormat> ErrorsOf { get; init; } = static _ => ProblemErrors.Instance;
 
+    /// <summary>The form that a request shows its client to read, for a service with the default form; null when it shows none.</summary>
+    public Func<RequestHead, IErrorFormat?> ErrorsExpectedBy { get; init; } = static _ => null;
+
     internal DateLine Date { get; } = new(Time);
 }
 

@@ -43,8 +43,8 @@ public sealed class PathMatcher
 
     private ResourceProfile? Add(ResourceProfile resource, PathTemplate collectionPath, PathTemplate itemPath)
     {
-        var collection = Reach(collectionPath.Segments.AsSpan());
-        var item = Reach(itemPath.Segments.AsSpan());
+        var collection = Reach(collectionPath.Segments.AsSpan(), manyAt: collectionPath.ManyAt);
+        var item = Reach(itemPath.Segments.AsSpan(), manyAt: itemPath.ManyAt);
         if ((collection.Terminal ?? item.Terminal) is { } taken)
             return taken.Resource;
         collection.Terminal = new Terminal(PathKind.Collection, resource, collectionPath);
@@ -105,11 +105,16 @@ public sealed class PathMatcher
         return new PathMatch(path, PathKind.Convention, _convention!, _convention!.Item, variables, path.Length);
     }
 
-    private Node Reach(ReadOnlySpan<string> segments, Node? from = null)
+    private Node Reach(ReadOnlySpan<string> segments, Node? from = null, int manyAt = -1)
     {
         var node = from ?? _root;
-        foreach (var segment in segments)
-            node = segment == PathTemplate.VariableSegment ? node.Variable ??= new Node() : node.Child(segment);
+        for (var at = 0; at < segments.Length; at++)
+        {
+            node = at == manyAt ? node.Many ??= new Node()
+                : segments[at] == PathTemplate.VariableSegment ? node.Variable ??= new Node()
+                : node.Child(segments[at]);
+        }
+
         return node;
     }
 
@@ -120,6 +125,9 @@ public sealed class PathMatcher
         private readonly List<(byte[] Segment, Node Node)> _children = [];
 
         public Node? Variable { get; set; }
+
+        /// <summary>What follows a variable of one or more segments.</summary>
+        public Node? Many { get; set; }
 
         public Terminal? Terminal { get; set; }
 
@@ -183,10 +191,25 @@ public sealed class PathMatcher
             var next = start + 1 + length;
             if (node.Find(rest[..length]) is { } child && Descend(child, next, variableCount, itemEnd))
                 return true;
-            if (node.Variable is not { } variable || length == 0)
+            if (length == 0)
                 return false;
-            _variables[variableCount] = (start + 1, length);
-            return Descend(variable, next, variableCount + 1, itemEnd);
+            if (node.Variable is { } variable)
+            {
+                _variables[variableCount] = (start + 1, length);
+                if (Descend(variable, next, variableCount + 1, itemEnd))
+                    return true;
+            }
+
+            // The shortest value that fits counts, so that an id may be a word which the templates have too.
+            while (node.Many is { } many && next < _path.Length)
+            {
+                _variables[variableCount] = (start + 1, next - start - 1);
+                if (Descend(many, next, variableCount + 1, itemEnd))
+                    return true;
+                next = _path[(next + 1)..].IndexOf((byte)'/') is >= 0 and var further ? next + 1 + further : _path.Length;
+            }
+
+            return false;
         }
     }
 }

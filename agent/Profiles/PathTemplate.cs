@@ -4,7 +4,7 @@ namespace Cheops.Agent.Profiles;
 
 /// <summary>
 /// A path with variables, such as <c>/api/v1/namespaces/{namespace}/pods/{id}</c>. A variable stands for exactly one
-/// segment that is not empty; <c>{name+}</c>, allowed as the first segment alone, for one or more.
+/// segment that is not empty; <c>{name+}</c>, allowed once, for one or more.
 /// </summary>
 public sealed record PathTemplate
 {
@@ -23,7 +23,10 @@ public sealed record PathTemplate
     public ImmutableArray<string> Variables { get; }
 
     /// <summary>Whether it stands for any collection at any depth, as the plain REST profile has it.</summary>
-    public bool IsConvention => Text.StartsWith("/{", StringComparison.Ordinal) && Text.Contains("+}", StringComparison.Ordinal);
+    public bool IsConvention => ManyAt == 0;
+
+    /// <summary>The index of the segment that stands for one or more; -1 for none.</summary>
+    public int ManyAt { get; private init; } = -1;
 
     /// <summary>What a variable is in <see cref="Segments"/>.</summary>
     public const string VariableSegment = "{}";
@@ -38,15 +41,19 @@ public sealed record PathTemplate
             mistake = $"a path starts with '/' and has 2 to {LengthMax} characters";
         var segments = ImmutableArray.CreateBuilder<string>();
         var variables = ImmutableArray.CreateBuilder<string>();
+        var manyAt = -1;
         foreach (var segment in mistake is null ? text[1..].TrimEnd('/').Split('/') : [])
         {
-            mistake ??= CheckSegment(segment, first: segments.Count == 0, variables);
+            mistake ??= CheckSegment(segment, mayBeMany: manyAt < 0, variables);
+            if (segment.EndsWith("+}", StringComparison.Ordinal)) manyAt = segments.Count;
             segments.Add(segment.StartsWith('{') ? VariableSegment : segment);
         }
 
+        if (manyAt > 0 && (manyAt == segments.Count - 1 || segments[manyAt + 1] == VariableSegment))
+            mistake ??= $"'{text.Split('/')[manyAt + 1]}' is not a variable that may stand there: a literal must show where it ends";
         if (variables.Count > PathMatch.VariableCountMax)
             mistake ??= $"at most {PathMatch.VariableCountMax} variables";
-        return mistake is null ? new PathTemplate(text, segments.ToImmutable(), variables.ToImmutable()) : null;
+        return mistake is null ? new PathTemplate(text, segments.ToImmutable(), variables.ToImmutable()) { ManyAt = manyAt } : null;
     }
 
     /// <inheritdoc/>
@@ -58,7 +65,7 @@ public sealed record PathTemplate
     /// <summary>The template as written.</summary>
     public override string ToString() => Text;
 
-    private static string? CheckSegment(string segment, bool first, ImmutableArray<string>.Builder variables)
+    private static string? CheckSegment(string segment, bool mayBeMany, ImmutableArray<string>.Builder variables)
     {
         if (!segment.StartsWith('{'))
         {
@@ -68,7 +75,7 @@ public sealed record PathTemplate
         }
 
         var name = segment.EndsWith('}') ? segment[1..^1] : "";
-        if (first && name.EndsWith('+'))
+        if (mayBeMany && name.EndsWith('+'))
             name = name[..^1];
         if (name.Length == 0 || !char.IsAsciiLetter(name[0]) || !name.All(c => char.IsAsciiLetterOrDigit(c) || c == '_'))
             return $"'{segment}' is not a variable; one is written {{name}} and fills a whole segment";

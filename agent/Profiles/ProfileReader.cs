@@ -132,6 +132,7 @@ public sealed class ProfileReader
             document.Mistake(document.PathOf("identity"), "the application of this profile's name has no front proxy");
         if (!isDefaults)
             service = ReadResources(service, document);
+        UploadProfile.Check(service, document);
         document.Done();
         return service;
     }

@@ -121,6 +121,18 @@ public sealed record ResourceProfile
     /// <summary>Whether it is a part of another resource, which a field names: it is made where that is.</summary>
     public bool IsPart => References.Any(static reference => reference.Dependency == Dependency.Composition);
 
+    /// <summary>For a kind that is stored byte for byte as it was sent: the <c>Accept</c> header that reads it. Else empty.</summary>
+    public string Verbatim { get; init; } = "";
+
+    /// <summary>Whether its resources are stored byte for byte as they were sent, and only ever replaced whole.</summary>
+    public bool IsVerbatim => Verbatim.Length > 0;
+
+    /// <summary>What its resources upload; null for a kind that is no upload.</summary>
+    public UploadProfile? Upload { get; init; }
+
+    /// <summary>Fields, and paths below an item, by which a request says where the resource's data lie.</summary>
+    public ImmutableArray<string> Places { get; init; } = [];
+
     /// <summary>Whether it may be shared across sites.</summary>
     public Visibility Visibility { get; init; }
 

@@ -13,7 +13,8 @@ namespace Cheops.Agent.Profiles;
 ///              "dependency": requirement | reliance | composition } }, "visibility"?: global | local | none,
 ///              "siteSpecific"?: [field], "alsoSiteSpecific"?: [field], "siteSpecificExcept"?: [field=value], "fixed"?: [field], "choosable"?: [field], "preferred"?: [field], "bookkeeping"?: [field], "equalBy"?: [field], "spreads"?: whole | contents, "divisible"?: [field], "indivisible"?: [field=value], "summed"?: [field], "actions"?: { path: operation | never | local },
 ///              "never"?: [mark], "staysHere"?: [mark], "idsBelow"?: { path: [service "/"] name }, "makes"?: { create | path: [service "/" name] }, "owners"?: field, "handedOn"?: [field], "passwords"?: [field], "identity"?, "operations"?: { kind: { "method", "action"?, "contentType"?: [type], "idempotent"?, "creates"? } },
-///              "resolution"?: { kind: { kind: both | first | second | inOrder | reverse } } }
+///              "resolution"?: { kind: { kind: both | first | second | inOrder | reverse } }, content }
+/// content  = "verbatim"?: [type], "upload"?: { "of": name, "idParameter": name }, "places"?: [field | path]
 /// rest     = { "status": field, "values": [text], "failed"?: [text], "begun"?: [text], "task"?: field, "reason"?: field }
 /// </code>
 /// </remarks>
@@ -108,6 +109,13 @@ internal sealed class ResourceReader
             StaysHere = document.Has("staysHere") ? document.Each("staysHere", ReadBodyMark, "a mark in the body, such as type=private") : otherwise.StaysHere,
             IdsBelow = ReadIdsBelow(document) ?? otherwise.IdsBelow,
             Makes = ReadMakes(document) ?? otherwise.Makes,
+            Verbatim = document.Has("verbatim")
+                ? string.Join(", ", document.Each("verbatim", ReadMediaType, "a media type such as application/json, or */*"))
+                : otherwise.Verbatim,
+            Upload = UploadProfile.Read(document),
+            Places = document.Has("places")
+                ? document.Each("places", ReadPlace, "a field, or a path below an item such as /locations")
+                : otherwise.Places,
             Owners = ReadField(document, "owners") ?? otherwise.Owners,
             HandedOn = ReadFields(document, "handedOn", otherwise.HandedOn),
             Passwords = document.Has("passwords") ? document.Each("passwords", ReadInnerField, "a field in an object, such as server.adminPass") : otherwise.Passwords,
@@ -203,6 +211,14 @@ internal sealed class ResourceReader
 
     private (string Service, string Resource) ReadTarget(string target) =>
         target.IndexOf('/', StringComparison.Ordinal) is > 0 and var slash ? (target[..slash], target[(slash + 1)..]) : (_service.Name, target);
+
+    private static string? ReadMediaType(string text) =>
+        text.Contains('/', StringComparison.Ordinal) && text.All(static c => c is > ' ' and <= '~' and not ',') ? text : null;
+
+    private static string? ReadPlace(string text) =>
+        PathTemplate.Parse(text, out _) is { Variables.IsEmpty: true } || (!text.StartsWith('/') && FieldPath.Parse(text) is not null)
+            ? text.TrimEnd('/')
+            : null;
 
     private static RequestMark? ReadBodyMark(string text) => RequestMark.Parse(text) is { Field: not null } mark ? mark : null;
 

@@ -52,7 +52,7 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
         var origin = found.Workflow is null ? RequestOrigin.Client : RequestOrigin.Workflow;
         var planned = Plan(new PlanRequest { Service = service, Scope = found.Scope, Origin = origin, Path = mayNameReplicant ? exchange.Path : default, IsRead = isRead }, found.IsInPath);
         if (!isRead && found.Scope is { } scope && planned.Plan is { } whereTo) planned = FitToOthers(exchange, profile, planned, whereTo, scope, isOfService: found.Workflow is not null);
-        planned = AsDivided(Narrowed(planned, exchange, profile), exchange, profile);
+        planned = SignedPlans.Fit(AsDivided(Narrowed(planned, exchange, profile), exchange, profile), exchange, profile, mesh);
         if (planned.Plan is null)
         {
             counters.Planned(planned.Problem!.Status == 501 ? PlanFate.NotBuilt : PlanFate.Refused);

@@ -55,6 +55,17 @@ internal static class RequestProblems
             : [("reason", refusal.Kind.ToString()), ("sites", sites), ("serving", serving)],
     };
 
+    public static Problem Signed(string consequence, string scopes) => new()
+    {
+        Kind = "signed-request",
+        Title = "The scope cannot be carried out for a signed request",
+        Status = 422,
+        Detail = $"its signature is good only for the request as it was sent, so {consequence}. Nothing was executed, "
+            + $"and no profile changes that: send it with the scope {scopes}",
+        Stage = Stage.Plan,
+        RetrySafe = true,
+    };
+
     public static Problem NotBuilt(Plan plan, string operators) => new()
     {
         Kind = "not-implemented",

@@ -67,10 +67,17 @@ public static class HeadWriter
     /// <param name="target">What is asked for, byte for byte.</param>
     /// <param name="edits">What is taken out and put in.</param>
     /// <param name="defaultHost">What Host says when the client, being an old one, names none.</param>
-    public static void WriteGet(IBufferWriter<byte> output, RequestHead head, ReadOnlySpan<byte> target, HeadEdits edits, ReadOnlySpan<byte> defaultHost = default)
+    /// <param name="isHead">Whether only the response's head is asked for.</param>
+    public static void WriteGet(
+        IBufferWriter<byte> output,
+        RequestHead head,
+        ReadOnlySpan<byte> target,
+        HeadEdits edits,
+        ReadOnlySpan<byte> defaultHost = default,
+        bool isHead = false)
     {
         var to = new SpanWriter(output.GetSpan(head.Length + target.Length + defaultHost.Length + edits.Added.Written.Length + 32));
-        to.Write("GET "u8);
+        to.Write(isHead ? "HEAD "u8 : "GET "u8);
         to.Write(target);
         to.Write(" HTTP/1.1\r\nHost: "u8);
         to.Write(head.Authority.IsEmpty ? defaultHost : head.Authority);

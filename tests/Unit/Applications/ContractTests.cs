@@ -217,7 +217,10 @@ public sealed class ContractTests
     {
         var problem = new Problem { Kind = "k", Title = "t", Status = 409, Detail = "d", Stage = Stage.Plan, RetrySafe = true };
         var body = Encoding.UTF8.GetString(format.Write(problem with { Site = "Site1", Members = [("target", "Site2")] }).Span);
-        Assert.EndsWith("json", format.MediaType, StringComparison.Ordinal);
+        if (format.MediaType.EndsWith("xml", StringComparison.Ordinal))
+            body = System.Xml.Linq.XElement.Parse(body).Element("Problem")!.Value;
+        else
+            Assert.EndsWith("json", format.MediaType, StringComparison.Ordinal);
         Assert.Equal(
             "urn:cheops:problem:k t d Site1 plan Site2",
             string.Join(' ', "type title detail site stage target".Split(' ').Select(name => ResponseText.TextIn(body, name))));

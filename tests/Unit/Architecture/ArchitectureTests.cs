@@ -38,6 +38,7 @@ public sealed class ArchitectureTests
 
         // The applications' own code, the composition, the command line, and Program.cs.
         "Applications/Rest", "Applications/Kubernetes", "Applications/OpenStack",
+        "Applications/Registry", "Applications/S3",
         "Hosting/Lifecycle", "Hosting", "Cli/Core", "Cli/Named", "Cli/Running", "Cli", Top,
     ];
 
@@ -45,6 +46,7 @@ public sealed class ArchitectureTests
     [
         "X-Auth-Token", "X-Subject-Token", "OS-EXT-", "X-Remote-", "TokenReview", "managedFields", "resourceVersion", "deletionTimestamp",
         "creationTimestamp", "generateName", "ownerReferences", "propagationPolicy", "strategic-merge", "apply-patch", "k8s.io",
+        "Docker-", "vnd.oci", "/blobs", "/manifests", "X-Amz-", "AWS4",
     ];
 
     // The compiler's and the source generators' helper types are in other namespaces.
@@ -70,6 +72,8 @@ public sealed class ArchitectureTests
     [InlineData("Cheops.Raft", "Replication/Consensus Hosting")]
     [InlineData("Cheops.Agent.Applications.Kubernetes", "Applications/Kubernetes Hosting Cli")]
     [InlineData("Cheops.Agent.Applications.OpenStack", "Applications/OpenStack Hosting Cli")]
+    [InlineData("Cheops.Agent.Applications.Registry", "Applications/Registry Hosting Cli")]
+    [InlineData("Cheops.Agent.Applications.S3", "Applications/S3 Hosting Cli")]
     [InlineData("Cheops.Agent.Applications.Rest", "Applications/Rest Hosting Cli")]
     public void A_namespace_is_named_only_in_its_folders(string space, string folders)
     {
