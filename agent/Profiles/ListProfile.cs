@@ -8,7 +8,14 @@ namespace Cheops.Agent.Profiles;
 public sealed record ListProfile
 {
     /// <summary>Nothing but conventions.</summary>
-    public static ListProfile Conventions { get; } = new() { Counts = [.. ((string[])["count", "total", "total_count", "totalCount"]).Select(name => FieldPath.Parse(name)!)] };
+    public static ListProfile Conventions { get; } = new()
+    {
+        Counts = FieldConventions.Paths(
+            "count", "total", "total_count", "totalCount", "total_rows", "total_items", "totalItems", "totalElements", "meta.count",
+            "meta.total", "meta.total_count", "pagination.total"),
+        Offset = ["offset", "skip", "$skip", "page[offset]"],
+        Page = ["page", "page_number", "pageNumber", "page[number]"],
+    };
 
     /// <summary>The members under which the elements come; empty for the conventions: the one list in the answer, or the answer itself.</summary>
     public ImmutableArray<string> Elements { get; init; } = [];
@@ -17,9 +24,25 @@ public sealed record ListProfile
     public ImmutableArray<string> Below { get; init; } = [];
 
     /// <summary>The parameter that says how many elements a page may have, the first that a request has; the first is used where it has none.</summary>
-    public ImmutableArray<string> Limit { get; init; } = ["limit", "per_page", "page_size"];
+    public ImmutableArray<string> Limit { get; init; } =
+        ["limit", "per_page", "page_size", "perPage", "pageSize", "$top", "page[limit]", "page[size]"];
 
-    /// <summary>How a list goes on after a page; null for <c>Link</c> headers.</summary>
+    /// <summary>The parameters that say how many elements come before a page.</summary>
+    public ImmutableArray<string> Offset { get; init; } = [];
+
+    /// <summary>The parameters that have the number of a page.</summary>
+    public ImmutableArray<string> Page { get; init; } = [];
+
+    /// <summary>The number of the first page; null when the service has to be asked.</summary>
+    public int? FirstPage { get; init; }
+
+    /// <summary>Whether the profile itself names <see cref="Offset"/> or <see cref="Page"/>, so that any request may have it.</summary>
+    public bool NamesPosition { get; init; }
+
+    /// <summary>The parameter with the name after which a list in the order of names continues; empty for none.</summary>
+    public string After { get; init; } = "";
+
+    /// <summary>How a list goes on after a page; null for the conventions: links, offsets and page numbers.</summary>
     public ListContinuation? Next { get; init; }
 
     /// <summary>The fields by which a site itself orders the elements, joined by <c>/</c> and compared by their bytes; empty when that is not known.</summary>

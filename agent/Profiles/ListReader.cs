@@ -11,7 +11,8 @@ namespace Cheops.Agent.Profiles;
 /// lists = { "elements"?: [name], "below"?: [path], "limit"?: [parameter], "next"?: { "parameter": name, "value": "marker" | "token", "field"?: field,
 ///           "links"?: ending, "url"?: "absolute" | "path" }, "order"?: [field], "sort"?: { "key"?, "direction"?, "both"?, "default"?: [key],
 ///           "fields"?: { key: field } }, "counts"?: [field], "ofOneSite"?: [field], "without"?: [parameter], "watch"?: [parameter], "events"?: "kubernetes",
-///           "table"?: { "rows", "columns", "cells", "object", "siteColumn": { … } } }
+///           "table"?: { "rows", "columns", "cells", "object", "siteColumn": { … } },
+///           "offset"?: [parameter], "page"?: [parameter], "firstPage"?: 0 | 1, "after"?: parameter }
 /// </code>
 /// </remarks>
 internal static class ListReader
@@ -19,23 +20,42 @@ internal static class ListReader
     public static ListProfile Read(ProfileObject service, ListProfile otherwise, ApplicationCatalog applications)
     {
         if (service.Object("lists") is not { } document) return otherwise;
+        var (next, conventions) = (ReadNext(document), ListProfile.Conventions);
+        var (offset, page) = (document.Texts("offset"), document.Texts("page"));
+        var namesPosition = !offset.IsEmpty || !page.IsEmpty;
         var read = new ListProfile
         {
             Elements = document.Texts("elements"),
             Below = document.Texts("below"),
             Limit = document.Texts("limit") is { IsEmpty: false } limit ? limit : otherwise.Limit,
-            Next = ReadNext(document),
+            Next = next,
+            Offset = namesPosition || next is { IsMarker: false } ? offset : conventions.Offset,
+            Page = namesPosition || next is not null ? page : conventions.Page,
+            FirstPage = ReadFirstPage(document) ?? (page.IsEmpty ? null : 1),
+            NamesPosition = namesPosition,
+            After = document.Text("after") ?? "",
             Order = Fields(document, "order"),
             Sort = ReadSort(document),
-            Counts = Fields(document, "counts"),
+            Counts = document.Has("counts") || next is not null ? Fields(document, "counts") : conventions.Counts,
             OfOneSite = Fields(document, "ofOneSite"),
             Without = document.Texts("without"),
             Watch = document.Texts("watch"),
             Events = document.Choice("events", null, applications.WatchFormats.AsSpan()),
             Table = ReadTable(document),
         };
+        if (next is not null && read.After.Length > 0)
+            document.Mistake(document.PathOf("after"), "only one of 'after' and 'next' is allowed");
         document.Done();
         return read;
+    }
+
+    private static int? ReadFirstPage(ProfileObject document)
+    {
+        if (!document.Has("firstPage")) return null;
+        var (_, value, path) = document.Members.First(member => member.Name == "firstPage");
+        if (value.GetRawText() is "0" or "1") return value.GetInt32();
+        document.Mistake(path, "0 or 1 is expected");
+        return null;
     }
 
     private static ImmutableArray<FieldPath> Fields(ProfileObject document, string member) => document.Each(member, FieldPath.Parse, ResourceReader.AField);
