@@ -157,6 +157,9 @@ public sealed record ResourceProfile
     /// <summary>Fields by which two of different ids are the same thing, if no third has the natural key; empty where an id alone tells.</summary>
     public ImmutableArray<FieldPath> EqualBy { get; init; } = [];
 
+    /// <summary>How an existing one is copied and compared.</summary>
+    public CopyProfile Copy { get; init; } = CopyProfile.Plain;
+
     /// <summary>The variables, with dots between them, by which the paths of others have its name: it makes their kind known, and they go with it. Empty for none.</summary>
     public string Defines { get; init; } = "";
 

@@ -100,6 +100,7 @@ internal sealed class ResourceReader
             AlsoAt = document.Each("alsoAt", static text => PathTemplate.Parse(text, out _) is { IsConvention: false } path && !path.Variables.Contains("id") ? path : null, "a path of a collection, such as /v3/volumes"),
             Bookkeeping = ReadFields(document, "bookkeeping", otherwise.Bookkeeping),
             EqualBy = ReadFields(document, "equalBy", otherwise.EqualBy),
+            Copy = CopyReader.Read(document, _mistakes) ?? otherwise.Copy,
             HoldsOthers = document.Choice("spreads", otherwise.HoldsOthers, ("whole", false), ("contents", true)),
             Divisible = document.Has("divisible") ? document.Each("divisible", ReadNumber, "a field by names alone, such as spec.replicas") : otherwise.Divisible,
             Indivisible = document.Has("indivisible") ? document.Each("indivisible", static text => ReadBodyMark(text) is { Value: not null } mark ? mark : null, "a field with a value, such as spec.completionMode=Indexed") : otherwise.Indivisible,
