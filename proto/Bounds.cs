@@ -624,6 +624,15 @@ public static class Bounds
     /// <summary>Bytes of a resource's id.</summary>
     public const int LocalIdSizeMax = 1024;
 
+    /// <summary>Most paths that are read for a new resource after the guessed one has failed.</summary>
+    public const int PathCandidatesMax = 6;
+
+    /// <summary>The first pause before a new resource's path is read again after a 404. Each further pause is twice as long.</summary>
+    public const int PathPauseFirstMs = 60;
+
+    /// <summary>The last such pause. The create's client waits for all of them, some 0.9 s.</summary>
+    public const int PathPauseLastMs = 480;
+
     /// <summary>
     /// By how many milliseconds a resource may seem older than the create that has made it: the clocks of sites and services differ.
     /// </summary>
@@ -785,6 +794,9 @@ public static class Bounds
     /// Most earlier operations that are read to find the cause of a refusal. With more, one of them is assumed to be the cause.
     /// </summary>
     public const int EarlierReadMax = 256;
+
+    /// <summary>Most earlier operations whose paths are compared with that of an operation before it is executed.</summary>
+    public const int NestedEarlierMax = 4096;
 
     /// <summary>
     /// Most operations that a group remembers as lately executed here: one of them may explain a refusal that was in flight.

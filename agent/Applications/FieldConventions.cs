@@ -12,6 +12,12 @@ public sealed record FieldConventions
     /// <summary>The fields with a resource's id.</summary>
     public required ImmutableArray<FieldPath> Ids { get; init; }
 
+    /// <summary>The fields that may have a resource's own URL.</summary>
+    public ImmutableArray<FieldPath> SelfLinks { get; init; } = [];
+
+    /// <summary>The fields that a resource's path may end in, where it does not end in the id.</summary>
+    public ImmutableArray<FieldPath> Addresses { get; init; } = [];
+
     /// <summary>The field by which a create asks for a generated id with a prefix; null for none.</summary>
     public FieldPath? IdPrefix { get; init; }
 

@@ -14,7 +14,10 @@ namespace Cheops.Agent.Calls;
 internal interface IReplicaIds : IIdMap
 {
     /// <summary>The name under which ids of a replicant's kind are known here: see <see cref="IIdMap"/>.</summary>
-    string ResourceOf(ReplicantKey key, string resource);
+    string ResourceOf(ReplicantKey key, string resource, string id);
+
+    /// <summary>The collection in the key of the replicant that a normalized path names here; null when it names none.</summary>
+    string? CollectionOfReplicaAt(string service, string path);
 
     /// <summary>Whether a path is that of a collection that has replicants.</summary>
     bool IsCollection(string service, ReadOnlySpan<byte> path);
@@ -31,7 +34,15 @@ internal sealed class IdTranslation(IReplicaIds ids)
 
     /// <summary>The meta-id of what has an id here, beside a replicant of the same collection; null when it is none's that differs.</summary>
     public string? MetaIdOf(ReplicantKey beside, string resource, string localId) =>
-        ids.TryToMeta(beside.Service, ids.ResourceOf(beside, resource), Encoding.UTF8.GetBytes(localId), out var metaId) ? metaId : null;
+        ids.TryToMeta(beside.Service, ids.ResourceOf(beside, resource, localId), Encoding.UTF8.GetBytes(localId), out var metaId)
+            ? metaId
+            : null;
+
+    /// <inheritdoc cref="IIdMap.MetaPathOf"/>
+    public string MetaPathOf(string service, string path) => ids.HasAny(service) ? ids.MetaPathOf(service, path) : path;
+
+    /// <summary>Whether a normalized path names a replicant here.</summary>
+    public bool IsReplicaAt(string service, string path) => ids.CollectionOfReplicaAt(service, path) is not null;
 
     /// <summary>Translates a request for the instance here; and says how its answer is.</summary>
     /// <exception cref="IOException">The client was lost while a small body was read.</exception>
@@ -55,7 +66,7 @@ internal sealed class IdTranslation(IReplicaIds ids)
         var translated = Translate(await ReadAsync(exchange, request.OpenBody()), New(Direction.ToLocal));
         return rewriting with { Body = () => new MemoryBody(translated), BodyLength = translated.Length };
 
-        JsonTranslator New(Direction direction) => new(service, resource, direction, ids, resourceName);
+        JsonTranslator New(Direction direction) => new(service, resource, direction, ids, resourceName, TargetParts.PathOf(target));
 
         BodySource? ToMeta(ResponseHead answered, BodySource answer, HeadEdits edits)
         {
@@ -67,15 +78,19 @@ internal sealed class IdTranslation(IReplicaIds ids)
     }
 
     /// <summary>Translates the answer to an operation.</summary>
-    public BufferedResponse ToMeta(BufferedResponse answer, ReplicantKey replicant, string resourceName, ServiceProfile profile)
+    public BufferedResponse ToMeta(BufferedResponse answer, Operation operation, ServiceProfile profile)
     {
+        var replicant = operation.Replicant;
         if (!IsNeeded(profile, replicant.Service)) return answer;
         var service = profile.Named(replicant.Service);
-        var resource = service.Resources.GetValueOrDefault(resourceName);
-        if (resource is { Collection.IsConvention: true }) resourceName = replicant.Collection;
+        var resource = service.Resources.GetValueOrDefault(operation.Resource);
+        var name = resource is { Collection.IsConvention: true } ? replicant.Collection : operation.Resource;
+
+        // The path of a create need not name the parents of what it makes.
+        var path = Encoding.UTF8.GetBytes(operation.Kind == OperationKind.Create ? $"{replicant.Collection}/-" : operation.Target);
         return answer with
         {
-            Body = Translate(answer.Body, new JsonTranslator(service, resource, Direction.ToMeta, ids, resourceName)),
+            Body = Translate(answer.Body, new JsonTranslator(service, resource, Direction.ToMeta, ids, name, TargetParts.PathOf(path))),
             Headers = TranslateFields(answer.Headers, service),
         };
     }
@@ -85,8 +100,10 @@ internal sealed class IdTranslation(IReplicaIds ids)
     {
         if (!IsNeeded(profile, name)) return null;
         var service = profile.Named(name);
-        var resource = ResourceOf(service, Encoding.ASCII.GetBytes(target), out var resourceName);
-        return new JsonTranslator(service, resource, direction, ids, resourceName) is { IsNeeded: true } translator ? translator : null;
+        var bytes = Encoding.ASCII.GetBytes(target);
+        var resource = ResourceOf(service, bytes, out var resourceName);
+        var translator = new JsonTranslator(service, resource, direction, ids, resourceName, TargetParts.PathOf(bytes));
+        return translator.IsNeeded ? translator : null;
     }
 
     /// <summary>Translates a body that is in memory.</summary>
@@ -116,9 +133,14 @@ internal sealed class IdTranslation(IReplicaIds ids)
     {
         var path = TargetParts.PathOf(target);
         var match = service.Paths.Match(path);
-        resourceName = match.Kind == PathKind.Convention && ids.IsCollection(service.Name, path)
-            ? Encoding.ASCII.GetString(path) : ResourceNames.Of(match, path);
+        resourceName = ResourceNames.Of(match, path);
+        if (match.Kind != PathKind.Convention) return match.Resource;
+        var whole = Encoding.ASCII.GetString(path).TrimEnd('/');
+        if (IsCollection(whole) || IsCollection(ids.MetaPathOf(service.Name, whole))) resourceName = whole;
+        else if (ids.CollectionOfReplicaAt(service.Name, whole) is { } collection) resourceName = collection;
         return match.Resource;
+
+        bool IsCollection(string candidate) => ids.IsCollection(service.Name, Encoding.ASCII.GetBytes(candidate));
     }
 
     private byte[] ToLocal(byte[] target, ServiceProfile service)

@@ -90,6 +90,7 @@ internal static class RequestComposition
             All = replicated,
             Spread = spread,
             Deletions = deletions,
+            Guard = parts.Replication?.Guard,
         };
         var scopes = new ScopeCache();
         IAgentService[] receivers = parts.Known is null ? [] : [parts.Known.Receiver];

@@ -35,7 +35,17 @@ public sealed class PathMatcher
 
         foreach (var other in resource.AlsoAt)
         {
-            if (Add(resource, other, PathTemplate.Parse($"{other.Text.TrimEnd('/')}/{{id}}", out _)!) is { } taken) return taken;
+            if (!resource.IsItemBeside && resource.Variables.Count == 0)
+            {
+                var item = PathTemplate.Parse($"{other.Text.TrimEnd('/')}/{{id}}{(resource.Item.Text.EndsWith('/') ? "/" : "")}", out _)!;
+                if (Add(resource, other, item) is { } taken) return taken;
+                continue;
+            }
+
+            // Resources are made there too, and are at the one item path all the same.
+            var collection = Reach(other.Segments.AsSpan());
+            if (collection.Terminal is { } before) return before.Resource;
+            collection.Terminal = new Terminal(PathKind.Collection, resource, other);
         }
 
         return Add(resource, resource.Collection, resource.Item);

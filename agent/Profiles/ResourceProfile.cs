@@ -30,7 +30,27 @@ public sealed record ResourceProfile
     public ImmutableArray<PathTemplate> AlsoAt { get; init; } = [];
 
     /// <summary>Whether the same resource may be at several paths.</summary>
-    public bool HasSeveralPaths => !Interchangeable.IsEmpty || !AlsoAt.IsEmpty;
+    public bool HasSeveralPaths => !Interchangeable.IsEmpty || !AlsoAt.IsEmpty || IsItemBeside;
+
+    /// <summary>Whether an item's path is another than its collection's with the id.</summary>
+    public bool IsItemBeside => !Item.Segments.AsSpan()[..^1].SequenceEqual(Collection.Segments.AsSpan());
+
+    /// <summary>Whether items have parents in their paths, so that an id that is not unique means something only with them.</summary>
+    public bool HasParents
+    {
+        get
+        {
+            foreach (var variable in Item.Variables.AsSpan()[..^1])
+            {
+                if (!Interchangeable.Contains(variable)) return !Item.IsConvention;
+            }
+
+            return false;
+        }
+    }
+
+    /// <summary>Where variables of <see cref="Item"/> get their values when the path of a create lacks them.</summary>
+    public FrozenDictionary<string, VariableSource> Variables { get; init; } = FrozenDictionary<string, VariableSource>.Empty;
 
     /// <summary>
     /// The field with the id in the response to a create; null for <c>Location</c>, else <see cref="FieldConventions.Ids"/>.
@@ -117,6 +137,13 @@ public sealed record ResourceProfile
 
     /// <summary>Whether each user has resources of their own, so that the same name is another one for another user.</summary>
     public bool IsOfUser { get; init; }
+
+    /// <summary>Whether it is a part of the item above its path: it is made where that is, and goes when that goes.</summary>
+    public bool IsOfParent { get; init; }
+
+    /// <summary>Whether its items are parts of those of another kind, by <see cref="IsOfParent"/>.</summary>
+    public bool IsPartOf(ResourceProfile parent) =>
+        IsOfParent && Item.Segments.Length > parent.Item.Segments.Length && Item.Segments.AsSpan().StartsWith(parent.Item.Segments.AsSpan());
 
     /// <summary>Whether it is a part of another resource, which a field names: it is made where that is.</summary>
     public bool IsPart => References.Any(static reference => reference.Dependency == Dependency.Composition);

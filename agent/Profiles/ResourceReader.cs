@@ -7,9 +7,10 @@ namespace Cheops.Agent.Profiles;
 /// <summary>Reads the resources of one service.</summary>
 /// <remarks>
 /// <code>
-/// resource = { "description"?, "collection": path, "alsoAt"?: [path], "interchangeable"?: [variable], "recordedAs"?: name, "item"?: path, "id"?: field, "idChosenBy"?: service | client, "idShape"?: any | uuid,
+/// resource = { "description"?, "collection": path, "alsoAt"?: [path], "interchangeable"?: [variable], "recordedAs"?: name, "item"?: path,
+///              "variables"?: { variable: { "field": field, "read"?: path } }, "id"?: field, "idChosenBy"?: service | client, "idShape"?: any | uuid,
 ///              "naturalKey"?: [field], "names"?: unique | shared, "sameness"?: [field], "createdAt"?: field, "guard"?: field, "deletionGuard"?: field,
-///              "ends"?: atOnce | later, "rest"?: rest, "belongsTo"?: site | user, "contains"?: variable, "defines"?: variables, "lookup"?: target, "listsOf"?: name, "instead"?: text, "project"?: field, "references"?: { field: { "resource": [[service "/"] name],
+///              "ends"?: atOnce | later, "rest"?: rest, "belongsTo"?: site | user | parent, "contains"?: variable, "defines"?: variables, "lookup"?: target, "listsOf"?: name, "instead"?: text, "project"?: field, "references"?: { field: { "resource": [[service "/"] name],
 ///              "dependency": requirement | reliance | composition } }, "visibility"?: global | local | none,
 ///              "siteSpecific"?: [field], "alsoSiteSpecific"?: [field], "siteSpecificExcept"?: [field=value], "fixed"?: [field], "choosable"?: [field], "preferred"?: [field], "bookkeeping"?: [field], "equalBy"?: [field], "spreads"?: whole | contents, "divisible"?: [field], "indivisible"?: [field=value], "summed"?: [field], "actions"?: { path: operation | never | local },
 ///              "never"?: [mark], "staysHere"?: [mark], "idsBelow"?: { path: [service "/"] name }, "makes"?: { create | path: [service "/" name] }, "owners"?: field, "handedOn"?: [field], "passwords"?: [field], "identity"?, "operations"?: { kind: { "method", "action"?, "contentType"?: [type], "idempotent"?, "creates"? } },
@@ -55,8 +56,8 @@ internal sealed class ResourceReader
         document.Done();
         if (collection is null || item is null)
             return null;
-        CheckPaths(document, collection, item);
-        CheckOthers(document, resource, collection);
+        CheckPaths(document, resource, collection, item);
+        CheckOthers(document, resource, collection, item);
         CheckLookup(document, resource, collection);
         return resource with { Collection = collection, Item = item };
     }
@@ -94,10 +95,12 @@ internal sealed class ResourceReader
             Fixed = ReadFields(document, "fixed", otherwise.Fixed),
             Choosable = ReadFields(document, "choosable", otherwise.Choosable),
             Preferred = ReadFields(document, "preferred", otherwise.Preferred),
-            IsOfUser = document.Choice("belongsTo", otherwise.IsOfUser, ("site", false), ("user", true)),
+            IsOfUser = document.Choice("belongsTo", otherwise.IsOfUser, ("site", false), ("user", true), ("parent", false)),
+            IsOfParent = document.Has("belongsTo") ? document.Text("belongsTo") == "parent" : otherwise.IsOfParent,
             Interchangeable = document.Has("interchangeable") ? document.Each("interchangeable", static text => text.Length > 0 && text.All(char.IsAsciiLetterOrDigit) ? text : null, "a variable of the path, such as version") : otherwise.Interchangeable,
             RecordedAs = document.Text("recordedAs") ?? "",
             AlsoAt = document.Each("alsoAt", static text => PathTemplate.Parse(text, out _) is { IsConvention: false } path && !path.Variables.Contains("id") ? path : null, "a path of a collection, such as /v3/volumes"),
+            Variables = VariableSource.ReadAll(document, _mistakes) ?? otherwise.Variables,
             Bookkeeping = ReadFields(document, "bookkeeping", otherwise.Bookkeeping),
             EqualBy = ReadFields(document, "equalBy", otherwise.EqualBy),
             Copy = CopyReader.Read(document, _mistakes) ?? otherwise.Copy,
@@ -167,9 +170,10 @@ internal sealed class ResourceReader
     }
 
     // What another path leaves out must not matter, or it would be the path of several.
-    private static void CheckOthers(ProfileObject document, ResourceProfile resource, PathTemplate collection)
+    private static void CheckOthers(ProfileObject document, ResourceProfile resource, PathTemplate collection, PathTemplate item)
     {
-        foreach (var variable in resource.AlsoAt.SelectMany(path => collection.Variables.Except(path.Variables)).Except(resource.Interchangeable).Distinct())
+        var needed = item.Variables.Intersect(collection.Variables).Except(resource.Interchangeable).Except(resource.Variables.Keys);
+        foreach (var variable in resource.AlsoAt.SelectMany(path => needed.Except(path.Variables)).Distinct())
             document.Mistake(document.PathOf("alsoAt"), $"it lacks the variable '{variable}' of the collection '{collection}', which is not interchangeable");
         foreach (var (path, (service, name)) in resource.IdsBelow.Where(one => !resource.References.Any(reference => (reference.Service, reference.Resource) == one.Value)))
             document.Mistake(document.PathOf("idsBelow"), $"'{path}' is followed by the id of a {service}/{name}, to which none of 'references' refers");
@@ -177,12 +181,23 @@ internal sealed class ResourceReader
             document.Mistake(document.PathOf("handedOn"), $"'{field.Text}' is no field of 'sameness', by which other sites are told");
     }
 
-    private static void CheckPaths(ProfileObject document, PathTemplate collection, PathTemplate item)
+    private static void CheckPaths(ProfileObject document, ResourceProfile resource, PathTemplate collection, PathTemplate item)
     {
         if (item.Variables.IsEmpty || item.Variables[^1] != "id" || item.Segments[^1] != PathTemplate.VariableSegment)
+        {
             document.Mistake(document.PathOf("item"), $"'{item}' does not end in /{{id}}");
-        else if (!item.Variables[..^1].SequenceEqual(collection.Variables))
-            document.Mistake(document.PathOf("item"), $"'{item}' does not have the same variables as the collection '{collection}'");
+            return;
+        }
+
+        foreach (var variable in item.Variables[..^1].Except(collection.Variables).Except(resource.Variables.Keys))
+        {
+            document.Mistake(
+                document.PathOf("item"),
+                $"'{item}' has the variable '{variable}', which neither the collection '{collection}' nor 'variables' gives");
+        }
+
+        foreach (var variable in resource.Variables.Keys.Except(item.Variables[..^1]))
+            document.Mistake(document.PathOf("variables"), $"'{variable}' is no variable of the item '{item}'");
     }
 
     private ImmutableArray<ResourceReference>? ReadReferences(ProfileObject document)

@@ -109,6 +109,7 @@ internal sealed class SiteReplication : IAsyncDisposable
                 new OperatorPolicy(ReplicationOperator.Eventual, Protocol),
                 new DividedPolicy(context, Protocol, Index, dryRuns, reporter)),
         };
+        Guard = new ReplicantGuard(_writes);
         _locator = new RemoteReplicantLocator(context, groups, Index);
         Replicants = new KnownReplicants(context, groups, Index, deletions);
         Services = [parts.Blobs, _locator, preflight, probe, .. Protocol.Services];
@@ -145,6 +146,8 @@ internal sealed class SiteReplication : IAsyncDisposable
     public IdTranslation Ids { get; }
 
     public IReplicants Replicants { get; }
+
+    public IWriteGuard Guard { get; }
 
     public ReplicationStatus Status { get; }
 

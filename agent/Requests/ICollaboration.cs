@@ -39,8 +39,19 @@ internal sealed record Collaborations
     /// <summary>What is deleted here of a collection that is deleted at several sites: <c>Replication/Writes/CollectionRequests</c>. Null at an agent that does not replicate.</summary>
     public ICollaboration? Deletions { get; init; }
 
+    /// <summary>Examines writes before any collaboration gets them. Null at an agent that does not replicate.</summary>
+    public IWriteGuard? Guard { get; init; }
+
     /// <summary>Carries a request out as its plan says.</summary>
-    public ValueTask RunAsync(in PlannedRequest request, Plan plan) => For(request, plan).RunAsync(request, plan);
+    public ValueTask RunAsync(in PlannedRequest request, Plan plan) =>
+        Guard?.MayApply(request, plan) == true ? RunGuardedAsync(request, plan) : For(request, plan).RunAsync(request, plan);
+
+    private async ValueTask RunGuardedAsync(PlannedRequest request, Plan plan)
+    {
+        var (admitted, refusal) = await Guard!.CheckAsync(request, plan);
+        if (refusal is null) await For(request, admitted).RunAsync(request, admitted);
+        else await request.Exchange.RespondAsync(refusal);
+    }
 
     private ICollaboration For(in PlannedRequest request, Plan plan) => plan switch
     {

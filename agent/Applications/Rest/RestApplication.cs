@@ -9,6 +9,8 @@ public static class RestApplication
         Fields = new FieldConventions
         {
             Ids = FieldConventions.Paths("id", "uuid"),
+            SelfLinks = FieldConventions.Paths("url", "self", "href", "uri", "selfLink", "links.self", "_links.self.href"),
+            Addresses = FieldConventions.Paths("number", "iid", "uuid", "_id", "slug", "key", "name", "username", "login", "code"),
             Identities = FieldConventions.Paths("created_at", "createdAt"),
             CreationTimes = FieldConventions.Paths("created_at", "createdAt", "created"),
             Timestamps = FieldConventions.Paths("created_at", "updated_at", "createdAt", "updatedAt", "created", "updated"),

@@ -34,6 +34,7 @@ internal sealed class AttemptRunner(
     /// <exception cref="OperationCanceledException">The operation is not due any more.</exception>
     public async Task<AttemptResult> RunAsync(Attempt attempt)
     {
+        if (attempt.Context.IsBehindNestedOperation()) return AttemptResult.RetryAfterPredecessor;
         var job = attempt.Job with { Namesakes = attempt.Retry.Namesakes, DropsPreferences = attempt.Retry.DropsPreferences };
         attempt = attempt with { Job = job };
         client.SetFallback(job.Operation.Id, new FallbackOptions(job.MayUseSiteCredential, attempt.Context.ReadSuccessorsAsync));
@@ -228,7 +229,7 @@ internal sealed class AttemptRunner(
 
     // A terminating resource may vanish with the very change that is repeated, such as the removal of its last finalizer.
     private static bool IsSuccess(BufferedResponse response, ExecutionJob job, bool isRepetition) =>
-        response.Status is >= 200 and < 400
+        ServiceStatus.IsSuccess(response.Status)
         || (isRepetition && response.Status is 404 or 410
             && job is { Operation.Kind: OperationKind.Delete } or { Operation.Kind: OperationKind.Update, Replicant.IsTerminating: true });
 

@@ -38,7 +38,10 @@ internal interface IExecutionContext
     /// <summary>Whether a refusal of the current attempt may only mean that a predecessor was not executed here yet.</summary>
     Task<bool> IsBlockedByPredecessorAsync(Operation operation, BufferedResponse refusal);
 
-    /// <summary>Waits for the predecessor that <see cref="IsBlockedByPredecessorAsync"/> has found.</summary>
+    /// <summary>Whether a predecessor above or below the operation's path must come first (<see cref="NestedPaths"/>).</summary>
+    bool IsBehindNestedOperation();
+
+    /// <summary>Waits for the predecessor that one of the two methods above has found.</summary>
     Task WaitForPredecessorAsync();
 
     /// <summary>The replicant's accepted operations after this one, newest first. One of them may have a valid credential.</summary>

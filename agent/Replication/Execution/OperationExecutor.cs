@@ -21,7 +21,7 @@ internal sealed class OperationExecutor
     {
         (_context, _limiters, _variants) = (context, instance.Limiters, variants);
         var replicas = new JobReader(context, instance.Reader, instance.Ids);
-        var outcomes = new OutcomeBuilder(context, instance.Ids, replicas);
+        var outcomes = new OutcomeBuilder(context, instance.Ids, replicas, journal);
         var creates = new CreateLookup(context, instance, requests, replicas, variants);
         _resolver = new OutcomeResolver(context, instance.Ids, requests, replicas, creates, outcomes, journal);
         var sender = new OperationSender(instance, requests, replicas, journal);

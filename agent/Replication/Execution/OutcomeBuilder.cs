@@ -2,13 +2,16 @@ using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Resources;
+using Cheops.Agent.Translation.Text;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Execution;
 
 /// <summary>Makes the outcome of an executed operation: the replica's id and identity, and whether it is terminating.</summary>
-internal sealed class OutcomeBuilder(ReplicationContext context, ReplicaIds ids, JobReader replicas)
+internal sealed class OutcomeBuilder(ReplicationContext context, ReplicaIds ids, JobReader replicas, Journal journal)
 {
+    private readonly PathFinder _paths = new(context, ids, replicas);
+
     /// <summary>The outcome of an operation that a read has shown to be executed.</summary>
     public ValueTask<ExecutionOutcome> DoneAsync(ExecutionJob job, OutcomeEvidence evidence) =>
         DoneAsync(job, evidence.Resource, evidence.LocalId);
@@ -19,9 +22,14 @@ internal sealed class OutcomeBuilder(ReplicationContext context, ReplicaIds ids,
     public async ValueTask<ExecutionOutcome> DoneAsync(ExecutionJob job, BufferedResponse? response, string localId = "")
     {
         response ??= new BufferedResponse(job.Operation.Kind == OperationKind.Delete ? 204 : 200, default, default);
-        var outcome = Done(job, response.Status, localId.Length > 0 ? localId : ids.LocalIdIn(job.Operation, response), response);
+        if (job.Operation.Kind == OperationKind.Create && localId.Length == 0) return await CreatedAsync(job, response);
+        var outcome = Done(job, response.Status, localId, response);
         return await IsTerminatingAsync(job, response) ? outcome with { IsTerminating = true } : outcome;
     }
+
+    /// <summary>The outcome of an operation of whose response the journal has a note.</summary>
+    public async ValueTask<ExecutionOutcome> RecalledAsync(ExecutionJob job, int status, string localId, CancellationToken cancellation) =>
+        Done(job, status, await _paths.ConfirmAsync(job, localId, cancellation), null);
 
     /// <summary>The outcome of an operation whose response is known, at least from the journal.</summary>
     public ExecutionOutcome Done(ExecutionJob job, int status, string localId, BufferedResponse? response)
@@ -30,11 +38,22 @@ internal sealed class OutcomeBuilder(ReplicationContext context, ReplicaIds ids,
         if (operation.Kind != OperationKind.Create) return new(OutcomeKind.Done, new ServiceResult(status, "", ""), "", response);
 
         var metaId = key.MetaId.Length > 0 ? ""
-            : localId.Length > 0 ? ids.NewMetaId(key, operation.Resource, localId)
+            : ReplicaAddress.Parse(localId).Id.Length > 0 ? ids.NewMetaId(key, operation.Resource, localId)
             : job.View.Id.ToString();
         var identity = response is { Status: < 400 } ? ResourceIdentity.Of(context.ResourceOf(operation), response.Body.Span) : "";
         var result = new ServiceResult(status, localId.Length > 0 ? localId : key.MetaId, "") { Identity = identity };
         return new(OutcomeKind.Done, result, metaId, response);
+    }
+
+    private async Task<ExecutionOutcome> CreatedAsync(ExecutionJob job, BufferedResponse response)
+    {
+        var (address, warning) = await _paths.FindAsync(job, response);
+
+        // The journal has the guess. After a crash it would stand in for a path that is known to be another.
+        if (!address.HasIdInPath && journal.Find(job.Operation.Id) is not null)
+            await journal.NoteResponseAsync(job.Operation.Id, response.Status, address.ToString());
+        var outcome = Done(job, response.Status, address.ToString(), response);
+        return warning.Length == 0 ? outcome : outcome with { Result = outcome.Result with { Excerpt = Excerpts.Of(warning) } };
     }
 
     private async ValueTask<bool> IsTerminatingAsync(ExecutionJob job, BufferedResponse response)

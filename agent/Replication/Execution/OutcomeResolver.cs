@@ -36,11 +36,13 @@ internal sealed class OutcomeResolver(
                     null => ExecutionOutcome.InDoubt("it may have been executed, and looking for what it made does not tell"),
                 };
             default:
-                return FromJournal(job);
+                return journal.Find(job.Operation.Id) is { } note && ServiceStatus.IsSuccess(note.Status)
+                    ? await outcomes.RecalledAsync(job, note.Status, note.LocalId, cancellation)
+                    : WithoutSuccess(job);
         }
     }
 
-    private ExecutionOutcome? FromJournal(ExecutionJob job) => journal.Find(job.Operation.Id) switch
+    private ExecutionOutcome? WithoutSuccess(ExecutionJob job) => journal.Find(job.Operation.Id) switch
     {
         null when job.IsForgotten =>
             ExecutionOutcome.InDoubt("this site has lost its data since, and looking does not tell whether it was executed"),
@@ -48,7 +50,6 @@ internal sealed class OutcomeResolver(
         { } note when ServiceStatus.IsUnprocessed(note.Status) => null,
         { Status: 0 } =>
             ExecutionOutcome.InDoubt("it was being sent when the agent ended, and looking does not tell whether it was executed"),
-        { Status: >= 200 and < 400 } note => outcomes.Done(job, note.Status, note.LocalId, null),
         { } note => ExecutionOutcome.Without(
             ServiceStatus.IsRefusal(note.Status) ? OutcomeKind.Refused : OutcomeKind.InDoubt,
             note.Status,

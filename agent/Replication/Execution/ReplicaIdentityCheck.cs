@@ -1,7 +1,10 @@
 using Cheops.Agent.Interception;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Resources;
+using Cheops.Agent.Translation.Text;
 using Cheops.Proto;
 using Cheops.Proto.Http;
 using Cheops.Proto.Operations;
@@ -22,6 +25,9 @@ internal enum ReplicaPresence
 
     /// <summary>The create would overwrite a resource of the site's own.</summary>
     NameInUse,
+
+    /// <summary>The replica's path is not known.</summary>
+    NoPath,
 
     /// <summary>The service cannot be asked now.</summary>
     Unknown,
@@ -64,8 +70,16 @@ internal sealed class ReplicaIdentityCheck(ReplicationContext context, RequestBu
         if (job.Replicant is null && job.Decides) return new(IdentityCheckResult.Here);
         if (!hasReplica) return new(new IdentityCheckResult(ReplicaPresence.Absent, HasNoReplica));
 
+        return job.Replicant!.AddressAt(_site) is { IsUncertain: true } address && job.View.Sites.Length > 1
+            ? new(CheckGuessAsync(attempt, address))
+            : CheckIdentityAsync(attempt);
+    }
+
+    private ValueTask<IdentityCheckResult> CheckIdentityAsync(Attempt attempt)
+    {
+        var (job, operation) = (attempt.Job, attempt.Operation);
         var known = job.Replicant!.Identities.GetValueOrDefault(_site, "");
-        if (known == ResourceIdentity.ByName || ReplicaIds.IsUnique(context.ResourceOf(operation), job.Replicant.LocalIds[_site]))
+        if (known == ResourceIdentity.ByName || ReplicaIds.IsUnique(context.ResourceOf(operation), job.Replicant.AddressAt(_site)!.Value.Id))
             return new(IdentityCheckResult.Here);
         if (known.Length > 0 && known != ServiceResult.Given && requests.CanCarryPrecondition(job, known))
             return new(IdentityCheckResult.Here with { Precondition = known });
@@ -79,7 +93,7 @@ internal sealed class ReplicaIdentityCheck(ReplicationContext context, RequestBu
         {
             case ReplicaPresence.Absent:
                 return ExecutionOutcome.NoReplica(check.Reason);
-            case ReplicaPresence.NameInUse:
+            case ReplicaPresence.NameInUse or ReplicaPresence.NoPath:
                 context.Events.Publish(new OperationFailed(job.View, check.Reason));
                 return ExecutionOutcome.Without(OutcomeKind.Refused, 409, check.Reason);
             case ReplicaPresence.Unconfirmed when job.Decides && !job.View.IsTakenOver:
@@ -148,6 +162,26 @@ internal sealed class ReplicaIdentityCheck(ReplicationContext context, RequestBu
 
         if (identity.Length > 0) attempt.Context.RememberIdentity(job.Replicant!, identity);
         return IdentityCheckResult.Here;
+    }
+
+    // A guess that the service shows to be wrong is not relied on. A 404 after a first request may mean that it has deleted the replica.
+    private async Task<IdentityCheckResult> CheckGuessAsync(Attempt attempt, ReplicaAddress address)
+    {
+        var job = attempt.Job;
+        if (address.Kind == AddressKind.Unconfirmed)
+        {
+            var reply = await replicas.ReadItemAsync(job, attempt.Cancellation);
+            if (reply.Response is not { } item || ServiceStatus.IsBusy(item.Status))
+                return new(ReplicaPresence.Unknown, $"the replica cannot be looked at: {reply.Describe()}");
+            var isWrong = item.Status is 404 or 410
+                ? !attempt.Retry.MayBeExecuted
+                : item.Status == 200 && context.ResourceOf(job.Operation) is { } resource
+                    && PathCandidates.IdIn(resource, item.Body.Span) is { } id && id != address.Id;
+            if (!isWrong) return await CheckIdentityAsync(attempt);
+        }
+
+        var line = ProfileAdvice.ItemLine(job.View.Key.Collection, null, null);
+        return new(ReplicaPresence.NoPath, $"the path of the replica at {_site} is not known. A profile needs {line}");
     }
 
     // A create by PUT or PATCH would overwrite an existing resource instead of failing.

@@ -116,7 +116,8 @@ internal sealed class RequestBuilder(ReplicationContext context, BlobStore blobs
     public ExecutionJob? ByRecordedPath(ExecutionJob job)
     {
         var operation = job.Operation;
-        if (operation.Kind != OperationKind.Delete || context.ResourceOf(operation) is not { HasSeveralPaths: true }) return null;
+        if (operation.Kind != OperationKind.Delete) return null;
+        if (context.ResourceOf(operation) is not { HasSeveralPaths: true, IsItemBeside: false }) return null;
         var (recorded, path) = (job.View.Key.ItemPath(), operation.Target.Split('?')[0]);
         if (path.TrimEnd('/') == recorded) return null;
         return job with { Operation = operation with { Target = recorded + operation.Target[path.Length..] } };

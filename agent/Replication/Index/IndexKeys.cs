@@ -13,7 +13,10 @@ namespace Cheops.Agent.Replication.Index;
 /// <item><term>I</term><description>An alias by the item's path, where no local id differs from the meta-id.</description></item>
 /// <item><term>M, L</term><description>Otherwise, aliases by the path with the meta-id and with the local id.</description></item>
 /// <item><term>m, l</term><description>Aliases by the bare ids, where a kind does not determine its collection.</description></item>
-/// <item><term>T, C</term><description>Flags for a service and a collection that have ids to translate.</description></item>
+/// <item><term>u</term><description>Aliases by the unique ids of replicants whose path is not known at some site.</description></item>
+/// <item><term>T</term><description>A flag for a service that has ids to translate.</description></item>
+/// <item><term>C</term><description>A flag for a collection that has such ids, or replicants that no profile describes.</description></item>
+/// <item><term>U</term><description>Flags for a service and a collection that have had such a replicant as under u.</description></item>
 /// <item><term>D</term><description>The sites that have, or had, shares of a service's resources.</description></item>
 /// <item><term>P</term><description>A service's <see cref="DividedContainers"/>.</description></item>
 /// <item><term>E</term><description>A flag: some replica has been terminating.</description></item>
@@ -32,10 +35,14 @@ internal static class IndexKeys
 
     public static ReadOnlySpan<byte> CommonPathsAdded => "A"u8;
 
-    /// <summary>The normalized, percent-encoded path of the item with an id in a replicant's collection.</summary>
+    /// <summary>The normalized, percent-encoded path of a replicant by its meta-id or by a local id. Its parents have meta-ids.</summary>
     public static byte[] ItemPath(ReplicantKey key, string id)
     {
-        var path = Encoding.UTF8.GetBytes($"{key.Collection}/{Uri.EscapeDataString(id)}");
+        // Where no path is known, the one by the meta-id stands in. No other resource is there.
+        var address = ReplicaAddress.Parse(id);
+        var path = Encoding.UTF8.GetBytes(address.Kind == AddressKind.Elsewhere
+            ? address.Detail
+            : $"{key.Collection}/{Uri.EscapeDataString(address.HasIdInPath ? address.Id : key.MetaId)}");
         return PathNormalizer.Normalize(path, new byte[PathNormalizer.SizeMax(path.Length)]).ToArray();
     }
 
@@ -68,6 +75,8 @@ internal static class IndexKeys
 
     public static byte[] Collection(string service, ReadOnlySpan<byte> path) =>
         [(byte)'C', .. Encoding.ASCII.GetBytes(service), 0, .. path];
+
+    public static byte[] Uncertain(string service, string collection) => Path('U', service, Encoding.UTF8.GetBytes(collection));
 
     public static byte[] Divided(string service) => [(byte)'D', .. Encoding.ASCII.GetBytes(service)];
 

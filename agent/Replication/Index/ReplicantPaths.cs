@@ -1,4 +1,5 @@
 using System.Text;
+using Cheops.Agent.Translation.Text;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Index;
@@ -11,6 +12,10 @@ internal static class ReplicantPaths
 
     /// <summary>The request path of a replicant by its meta-id.</summary>
     public static string ItemPath(this ReplicantKey key) => key.ItemPath(key.MetaId);
+
+    /// <summary>How a site identifies its replica; null when it has none.</summary>
+    public static ReplicaAddress? AddressAt(this ReplicantRecord record, string site) =>
+        record.LocalIds.TryGetValue(site, out var localId) ? ReplicaAddress.Parse(localId) : null;
 
     /// <summary>The path as people see and type it, without percent-encoding.</summary>
     public static string DisplayPath(this ReplicantKey key) => $"{key.Collection}/{key.MetaId}";

@@ -82,7 +82,7 @@ internal sealed class ReplicantSearch(string site, ProfileSet profiles, IReplica
         {
             // The search for the bytes spares decoding most records.
             if (value.IndexOf(bytes) >= 0 && ReplicantRecord.Decode(value.ToArray()) is { } record && services.Contains(record.Key.Service)
-                && (record.Key.MetaId == id || record.LocalIds.GetValueOrDefault(site) == id))
+                && (record.Key.MetaId == id || record.AddressAt(site)?.Id == id))
             {
                 matches.Add(record);
             }

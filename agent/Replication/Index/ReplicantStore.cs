@@ -3,6 +3,7 @@ using System.Collections.Concurrent;
 using System.Text;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Translation.Text;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Store.Table;
@@ -22,8 +23,8 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
 
     private static readonly (char ByPath, char ByResource) OfMetaIds = ('M', 'm'), OfLocalIds = ('L', 'l');
 
-    // The collections whose flags under T and C this process has written. Those flags are never removed.
-    private readonly ConcurrentDictionary<(string Service, string Collection), bool> _flagged = new();
+    // The flags under T, C and U that this process has written. They are never removed.
+    private readonly ConcurrentDictionary<string, bool> _flagged = new();
 
     public DividedContainers Containers { get; } = new(profiles, table);
 
@@ -76,10 +77,50 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
     }
 
     /// <summary>The replicant that an item's path means here. This site's local ids take precedence over meta-ids.</summary>
-    public ReplicantRecord? AtItem(string service, ReadOnlySpan<byte> item) => AtPath(PathSpaces, service, item);
+    public ReplicantRecord? AtItem(string service, ReadOnlySpan<byte> item) => AtAnyParents(PathSpaces, service, item);
 
     /// <summary>The replicant whose meta-id is in an item's path.</summary>
     public ReplicantRecord? AtItemByMetaId(string service, ReadOnlySpan<byte> item) => AtPath(MetaIdSpaces, service, item);
+
+    /// <summary>Whether a path may lead through a replica by its local id; false is certain.</summary>
+    public bool MayHaveLocalParent(string service, ReadOnlySpan<byte> path)
+    {
+        if (!HasAny(service) || path.Length > KeyOnStackMax - 2 - service.Length) return false;
+        Span<byte> key = stackalloc byte[KeyOnStackMax];
+        IndexKeys.WritePath(key, 'L', service, path);
+        for (var end = path.LastIndexOf((byte)'/'); end > 0; end = path[..end].LastIndexOf((byte)'/'))
+        {
+            if (table.MayHold(key[..(2 + service.Length + end)])) return true;
+        }
+
+        return false;
+    }
+
+    /// <inheritdoc/>
+    /// <remarks>A replica that is elsewhere under a name keeps that path. A name means the same at every site, unlike a number.</remarks>
+    public string MetaPathOf(string service, string path)
+    {
+        if (!MayHaveLocalParent(service, Encoding.UTF8.GetBytes($"{path}/"))) return path;
+        var above = "";
+        foreach (var segment in path.Split('/').Skip(1))
+        {
+            above = $"{above}/{segment}";
+            if (AtExactPath("L"u8, service, Encoding.UTF8.GetBytes(above)) is not { } record) continue;
+            if (record.AddressAt(site)?.Kind != AddressKind.Elsewhere || IdShape.Of(segment) != IdKind.Name) above = record.Key.ItemPath();
+        }
+
+        return above;
+    }
+
+    /// <inheritdoc/>
+    public string? CollectionOfReplicaAt(string service, string path) => AtItem(service, Encoding.UTF8.GetBytes(path))?.Key.Collection;
+
+    /// <summary>Whether a service, or one collection, may have a replicant whose path is not known at some site; false is certain.</summary>
+    public bool MayHaveUncertain(string service, string collection = "") =>
+        HasAny(service) && IndexKeys.Uncertain(service, collection) is { Length: <= Bounds.TableKeySizeMax } key && table.MayHold(key);
+
+    /// <summary>Finds such a replicant by its meta-id or its id here, if that is unique.</summary>
+    public ReplicantRecord? UncertainById(string service, string id) => Resolve(IndexKeys.Id('u', service, "", Encoding.UTF8.GetBytes(id)));
 
     /// <summary>The path that stands for all paths of one resource, such as its API versions; null when it has only one.</summary>
     public byte[]? CommonPathOf(string service, ReadOnlySpan<byte> path) => CommonPath.Of(profiles.For(service).Paths.Match(path));
@@ -98,6 +139,16 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
         return HasAny(service) ? table.MayHoldAny(key, PathSpaces) : table.MayHold(key);
     }
 
+    // Keys have meta-ids for their parents, and a client may name a parent by its id here.
+    private ReplicantRecord? AtAnyParents(ReadOnlySpan<byte> spaces, string service, ReadOnlySpan<byte> item)
+    {
+        if (AtPath(spaces, service, item) is { } record) return record;
+        if (!MayHaveLocalParent(service, item)) return null;
+        var slash = item.LastIndexOf((byte)'/');
+        var above = Encoding.UTF8.GetBytes(MetaPathOf(service, Encoding.UTF8.GetString(item[..slash])));
+        return AtPath(spaces, service, [.. above, .. item[slash..]]);
+    }
+
     private ReplicantRecord? AtPath(ReadOnlySpan<byte> spaces, string service, ReadOnlySpan<byte> item)
     {
         if (AtExactPath(spaces, service, item) is { } record) return record;
@@ -110,11 +161,16 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
         foreach (var space in spaces)
         {
             alias[0] = space;
-            if (Resolve(alias) is { } record) return record;
+            if (Resolve(alias) is { } record && (space != 'L' || !IsFormerPath(record, item))) return record;
         }
 
         return null;
     }
+
+    // The alias of a lost replica stays when the site gets a new one. The service may give the former id to another resource.
+    private bool IsFormerPath(ReplicantRecord record, ReadOnlySpan<byte> item) =>
+        record.LocalIds.TryGetValue(site, out var localId)
+        && !IndexKeys.ItemPath(record.Key, localId).AsSpan().EndsWith(item[item.LastIndexOf((byte)'/')..]);
 
     private ReplicantRecord? Resolve(ReadOnlySpan<byte> alias)
     {
@@ -162,28 +218,41 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
         return metaId.Length > 0;
     }
 
+    /// <inheritdoc/>
+    public bool TryToMetaInPath(string service, string resource, ReadOnlySpan<byte> segment, out string metaId)
+    {
+        var record = ByLocalId(service, resource, segment);
+        metaId = record?.AddressAt(site) is { HasIdInPath: true } ? record.Key.MetaId : "";
+        return metaId.Length > 0;
+    }
+
     /// <summary>Finds, by its meta-id, a replicant whose replica here has another id.</summary>
     public ReplicantRecord? ByMetaId(string service, string resource, ReadOnlySpan<byte> id) => ById(OfMetaIds, service, resource, id);
 
     /// <summary>Finds a replicant by the id of its replica here, where that differs from the meta-id.</summary>
     public ReplicantRecord? ByLocalId(string service, string resource, ReadOnlySpan<byte> id) => ById(OfLocalIds, service, resource, id);
 
-    /// <summary>
-    /// The name under which the ids of a kind of resource are stored. All resources that only REST convention describes share one name in
-    /// the profile, so the collection's path stands for theirs.
-    /// </summary>
-    public string ResourceOf(ReplicantKey key, string resource) =>
-        profiles.For(key.Service).Resources.GetValueOrDefault(resource) is { Collection.IsConvention: true } ? key.Collection : resource;
+    /// <inheritdoc/>
+    public string ResourceOf(ReplicantKey key, string resource, string id) =>
+        profiles.For(key.Service).Resources.GetValueOrDefault(resource) is { } kind
+        && (kind.Collection.IsConvention || (kind.HasParents && !IdShape.IsUnique(id)))
+            ? key.Collection
+            : resource;
 
-    /// <summary>Whether a path may be the collection of a replicant whose replica here has another id; false is certain.</summary>
+    /// <summary>Whether a path may be a collection that has the flag <c>C</c> of <see cref="IndexKeys"/>; false is certain.</summary>
     public bool IsCollection(string service, ReadOnlySpan<byte> path) => table.MayHold(IndexKeys.Collection(service, path));
 
     private ReplicantRecord? ById((char ByPath, char ByResource) spaces, string service, string resource, ReadOnlySpan<byte> id)
     {
         if (id.IsEmpty || id.Length > Bounds.LocalIdSizeMax) return null;
         var collection = CollectionOf(service, resource);
-        if (collection is not null && Resolve(IndexKeys.Item(spaces.ByPath, service, collection, id)) is { } record) return record;
-        return Resolve(IndexKeys.Id(spaces.ByResource, service, resource, id));
+        if (collection is not null && Resolve(IndexKeys.Item(spaces.ByPath, service, collection, id)) is { } record && Has(record, id))
+            return record;
+        return Resolve(IndexKeys.Id(spaces.ByResource, service, resource, id)) is { } found && Has(found, id) ? found : null;
+
+        // An alias may be that of a lost replica, or of a path that ends in something else than the id.
+        bool Has(ReplicantRecord candidate, ReadOnlySpan<byte> wanted) =>
+            spaces == OfMetaIds || candidate.AddressAt(site)?.Id == Encoding.UTF8.GetString(wanted);
     }
 
     // The one collection that holds all resources of a kind; null where their paths differ in more than the id.
@@ -232,9 +301,12 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
         var recordKey = ReplicantRecord.TableKey(record.Group, record.Key);
         table.Put(recordKey, record.Encode().Span);
         if (record.Shares.Length > 0) AddSitesWithShares(record);
+        if (IsUncertain(record)) FlagUncertain(record.Key, recordKey);
         if (!updatesAliases) return;
         if (Containers.IsContainer(record)) Containers.Set(record.Key, isListed: true);
-        if (HasOtherId(record)) FlagCollection(record.Key, recordKey);
+        if (HasOtherId(record)) Flag(IndexKeys.Service(record.Key.Service), recordKey);
+        if (HasOtherId(record) || IsByConvention(record))
+            Flag(IndexKeys.Collection(record.Key.Service, Encoding.ASCII.GetBytes(record.Key.Collection)), recordKey);
         foreach (var alias in AliasesOf(record))
         {
             if (!IsTakenByReplica(alias, recordKey, record)) table.Put(alias, recordKey);
@@ -260,6 +332,10 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
         if (Read(recordKey) is not { } record) return;
         foreach (var alias in AliasesOf(record)) Release(alias, recordKey);
 
+        // Agents of the earlier releases kept every local id under its kind, whatever its parents.
+        if (HasOtherId(record))
+            Release(IndexKeys.Id('l', key.Service, record.Resource, Encoding.UTF8.GetBytes(record.LocalIds[site])), recordKey);
+
         // The replica may have had another id for a while, or none.
         foreach (var space in MetaIdSpaces) ReleasePath((char)space, key, recordKey);
         table.Remove(recordKey);
@@ -279,15 +355,27 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
         if (all.Length > known.Length) table.Put(IndexKeys.Divided(service), Encoding.ASCII.GetBytes(string.Join(',', all)));
     }
 
-    private void FlagCollection(ReplicantKey key, byte[] recordKey)
+    private void FlagUncertain(ReplicantKey key, byte[] recordKey)
     {
-        if (_flagged.ContainsKey((key.Service, key.Collection))) return;
-        table.Put(IndexKeys.Service(key.Service), recordKey);
-        table.Put(IndexKeys.Collection(key.Service, Encoding.ASCII.GetBytes(key.Collection)), recordKey);
-
-        // The cache is set last: on a full disk the writes fail, and the entry is applied again.
-        _flagged.TryAdd((key.Service, key.Collection), true);
+        Flag(IndexKeys.Service(key.Service), recordKey);
+        Flag(IndexKeys.Uncertain(key.Service, ""), recordKey);
+        Flag(IndexKeys.Uncertain(key.Service, key.Collection), recordKey);
     }
+
+    private void Flag(byte[] flag, byte[] recordKey)
+    {
+        var name = Encoding.Latin1.GetString(flag);
+        if (_flagged.ContainsKey(name)) return;
+        table.Put(flag, recordKey);
+
+        // The cache is set last: on a full disk the write fails, and the entry is applied again.
+        _flagged.TryAdd(name, true);
+    }
+
+    private static bool IsUncertain(ReplicantRecord record) => record.LocalIds.Values.Any(static id => ReplicaAddress.Parse(id).IsUncertain);
+
+    private bool IsByConvention(ReplicantRecord record) =>
+        profiles.For(record.Key.Service).Resources.GetValueOrDefault(record.Resource) is { Collection.IsConvention: true };
 
     // ---- aliases ----
 
@@ -311,15 +399,24 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
             yield break;
         }
 
-        var localId = record.LocalIds[site];
+        var address = ReplicaAddress.Parse(record.LocalIds[site]);
         yield return IndexKeys.Path('M', service, IndexKeys.ItemPath(record.Key, metaId));
-        yield return IndexKeys.Path('L', service, IndexKeys.ItemPath(record.Key, localId));
+        if (address.Kind != AddressKind.Unknown) yield return IndexKeys.Path('L', service, IndexKeys.ItemPath(record.Key, address.ToString()));
+        foreach (var id in address.IsUncertain ? (string[])[metaId, address.Id] : [])
+        {
+            if (IdShape.IsUnique(id)) yield return IndexKeys.Id('u', service, "", Encoding.UTF8.GetBytes(id));
+        }
 
         // Each key costs memory, so an id gets an alias of its own only where its path cannot be derived.
-        var resource = ResourceOf(record.Key, record.Resource);
-        if (CollectionOf(service, resource) == record.Key.Collection) yield break;
-        yield return IndexKeys.Id('m', service, resource, Encoding.UTF8.GetBytes(metaId));
-        yield return IndexKeys.Id('l', service, resource, Encoding.UTF8.GetBytes(localId));
+        if (IdAlias('m', record, metaId, isInPath: true) is { } byMetaId) yield return byMetaId;
+        if (IdAlias('l', record, address.Id, address.HasIdInPath) is { } byLocalId) yield return byLocalId;
+    }
+
+    private byte[]? IdAlias(char space, ReplicantRecord record, string id, bool isInPath)
+    {
+        var (service, resource) = (record.Key.Service, ResourceOf(record.Key, record.Resource, id));
+        var isDerived = isInPath && CollectionOf(service, resource) == record.Key.Collection;
+        return isDerived || id.Length == 0 ? null : IndexKeys.Id(space, service, resource, Encoding.UTF8.GetBytes(id));
     }
 
     private byte[]? CommonAlias(string service, byte[] alias)

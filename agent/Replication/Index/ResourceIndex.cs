@@ -56,7 +56,7 @@ internal sealed class ResourceIndex : IReplicantIndex
         var item = ItemOf(service, Normalized(path, stackalloc byte[PathOnStackMax]));
         if (item.IsEmpty) return false;
         if (!isRecovered && Expected.MayBeAt(service, item)) return true;
-        return Store.MayBeAt(service, item);
+        return Store.MayBeAt(service, item) || Store.MayHaveLocalParent(service, item);
     }
 
     /// <inheritdoc/>
@@ -64,6 +64,47 @@ internal sealed class ResourceIndex : IReplicantIndex
     {
         var item = ItemOf(service, Normalized(path, stackalloc byte[PathOnStackMax]));
         return !item.IsEmpty && Store.AtItem(service, item) is { } record && IsNamedHere(ref record) ? ToReplicant(record) : null;
+    }
+
+    /// <summary>Whether a path may be below a replicant, or be a collection with replicants; false is certain. It never blocks.</summary>
+    public bool MayBeNested(string service, ReadOnlySpan<byte> path)
+    {
+        var normalized = Normalized(path, stackalloc byte[PathOnStackMax]).TrimEnd((byte)'/');
+        var match = _profiles.For(service).Paths.Match(normalized);
+        if (match.Kind is PathKind.None or PathKind.Action) return false;
+        for (var above = ItemAbove(service, normalized); !above.IsEmpty; above = ItemAbove(service, above))
+        {
+            if (Store.MayBeAt(service, above)) return true;
+        }
+
+        return match.Kind == PathKind.Convention && Store.IsCollection(service, normalized);
+    }
+
+    /// <summary>Whether a path may be a collection with replicants that no profile describes; false is certain.</summary>
+    public bool MayBeCollection(string service, ReadOnlySpan<byte> path) =>
+        Store.IsCollection(service, Encoding.UTF8.GetBytes(AddressOf(service, path)));
+
+    /// <summary>The nearest replicant that a path is below; null for none. What is in a container, such as a namespace, is not.</summary>
+    public Replicant? FindAbove(string service, ReadOnlySpan<byte> path)
+    {
+        var normalized = Normalized(path, stackalloc byte[PathOnStackMax]).TrimEnd((byte)'/');
+        for (var above = ItemAbove(service, normalized); !above.IsEmpty; above = ItemAbove(service, above))
+        {
+            if (Store.AtItem(service, above) is { } record && IsNamedHere(ref record)) return ToReplicant(record);
+        }
+
+        return null;
+    }
+
+    private ReadOnlySpan<byte> ItemAbove(string service, ReadOnlySpan<byte> path)
+    {
+        var paths = _profiles.For(service).Paths;
+        while (!(path = path[..Math.Max(0, path.LastIndexOf((byte)'/'))]).IsEmpty)
+        {
+            if (paths.Match(path) is { Kind: PathKind.Item or PathKind.Convention, Resource: { Contains: "", HoldsOthers: false } }) break;
+        }
+
+        return path;
     }
 
     /// <summary>Finds a replicant only by its meta-id, because a local id means nothing to another site.</summary>
@@ -104,8 +145,13 @@ internal sealed class ResourceIndex : IReplicantIndex
     public string AddressOf(string service, ReadOnlySpan<byte> path)
     {
         var normalized = Normalized(path, stackalloc byte[PathOnStackMax]);
-        return Encoding.UTF8.GetString(Store.CommonPathOf(service, normalized) ?? normalized).TrimEnd('/');
+        var withMetaIds = Encoding.UTF8.GetBytes(Store.MetaPathOf(service, Encoding.UTF8.GetString(normalized).TrimEnd('/')));
+        return Encoding.UTF8.GetString(Store.CommonPathOf(service, withMetaIds) ?? withMetaIds);
     }
+
+    /// <summary>The <see cref="AddressOf"/> the collection in which a replicant is made.</summary>
+    public string CollectionAddressOf(ReplicantKey key) => AddressOf(
+        key.Service, Encoding.UTF8.GetBytes(ResourcePaths.CollectionOf(_profiles.For(key.Service).Paths, key.Collection) ?? key.Collection));
 
     /// <summary>The replicants in a request's collection, ordered by meta-id. It scans the whole table, so it is for rare use.</summary>
     public ImmutableArray<Replicant> ListCollection(string service, ReadOnlySpan<byte> path)
@@ -115,7 +161,7 @@ internal sealed class ResourceIndex : IReplicantIndex
         Visit(record =>
         {
             var key = record.Key;
-            var isInCollection = key.Service == service && AddressOf(service, Encoding.UTF8.GetBytes(key.Collection)) == collection;
+            var isInCollection = key.Service == service && CollectionAddressOf(key) == collection;
             if (isInCollection && IsNamedHere(ref record)) found.Add(record);
             return true;
         });

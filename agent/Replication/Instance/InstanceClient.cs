@@ -122,17 +122,24 @@ internal sealed class InstanceClient(
         Caller caller,
         Func<Caller, Task<(InstanceRequest Request, IAsyncDisposable? Body)>> build,
         Func<ReadOnlyMemory<byte>, ValueTask>? receive,
-        CancellationToken cancellation)
+        CancellationToken cancellation,
+        bool needsSlash = false)
     {
+        ServiceReply reply;
         var (request, body) = await build(caller);
         await using (body)
         {
-            var reply = receive is null
+            if (needsSlash || TrailingSlash.IsInProfile(profiles.For(request.Service), request.Target.Span))
+                request = TrailingSlash.AddTo(request);
+            reply = receive is null
                 ? await service.SendAsync(request, cancellation)
                 : await service.ReadAsync(request, receive, cancellation);
             limiters.Of(request.Service).Report(reply);
-            return reply;
         }
+
+        return TrailingSlash.IsAskedFor(reply.Response, request.Target.Span)
+            ? await SendAsAsync(caller, build, receive, cancellation, needsSlash: true)
+            : reply;
     }
 
     private Caller CallerOf(Operation operation)

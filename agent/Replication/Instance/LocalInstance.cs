@@ -18,7 +18,7 @@ internal sealed class LocalInstance
         Translation = translation;
         Limiters = new ServiceLimiters(context.Time, context.Closing);
         Client = new InstanceClient(context.Site, service, seal, credentials, Limiters, context.Profiles, context.Time);
-        Reader = new ReplicaReader(context, Client);
+        Reader = new ReplicaReader(context, Client, translation);
         Versions = new ServedVersions(context, Reader);
         Ids = new ReplicaIds(context, translation, random);
         Operations = new OperationFactory(context, random);

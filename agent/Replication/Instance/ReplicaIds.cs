@@ -23,6 +23,16 @@ internal sealed class ReplicaIds(ReplicationContext context, IdTranslation trans
 
     public string LocalPath(Operation operation) => LocalTarget(operation).Split('?')[0];
 
+    /// <summary>A path of a replicant's service with this site's ids.</summary>
+    public string LocalPathOf(ReplicantKey key, string path) =>
+        translation.Translate(path, context.ProfileOf(key), key.Service, Direction.ToLocal);
+
+    /// <summary>A path of a replicant's service with meta-ids.</summary>
+    public string MetaPathOf(ReplicantKey key, string path) => translation.MetaPathOf(key.Service, path);
+
+    /// <summary>Whether a path of a replicant's service names any replicant here.</summary>
+    public bool IsReplicaAt(ReplicantKey key, string path) => translation.IsReplicaAt(key.Service, path);
+
     /// <summary>A body of an operation with this site's ids.</summary>
     public ReadOnlyMemory<byte> ToLocal(Operation operation, ReadOnlyMemory<byte> body)
     {
@@ -56,16 +66,22 @@ internal sealed class ReplicaIds(ReplicationContext context, IdTranslation trans
         return (key, key.Target(context.ProfileOf(create.Replicant).Paths.Match(path), path));
     }
 
-    /// <summary>The id in the response to a create; empty when the response has none, or the operation is no create.</summary>
+    /// <summary>The local id in the response to a create. It is unconfirmed where neither the profile nor <c>Location</c> gives it.</summary>
+    /// <returns>Empty when the response has none, or the operation is no POST that creates. Any other create has its id in its path.</returns>
     public string LocalIdIn(Operation operation, BufferedResponse response)
     {
-        if (operation.Kind != OperationKind.Create || response.Status >= 400) return "";
+        if (operation is not { Kind: OperationKind.Create, Method: "POST" } || response.Status >= 400) return "";
         if (context.ResourceOf(operation) is not { } resource) return "";
         var reader = new BodyIdReader(resource);
         reader.Feed(response.Body.Span);
         var service = context.ProfileOf(operation.Replicant).Named(operation.Replicant.Service);
         var location = Encoding.Latin1.GetBytes(response.Header("Location"));
-        return CreatedId.Find(service, Encoding.ASCII.GetBytes(LocalPath(operation)), location, reader) ?? "";
+        return CreatedId.Find(service, Encoding.ASCII.GetBytes(LocalPath(operation)), location, reader) switch
+        {
+            null => "",
+            { Kind: AddressKind.Unconfirmed } guess when operation.Replicant.MetaId.Length > 0 => guess.Id,
+            { } address => address.ToString(),
+        };
     }
 
     /// <summary>
@@ -74,6 +90,7 @@ internal sealed class ReplicaIds(ReplicationContext context, IdTranslation trans
     /// </summary>
     public string NewMetaId(ReplicantKey key, string resource, string localId)
     {
+        localId = ReplicaAddress.Parse(localId).Id;
         if (context.ResourceOf(key, resource)?.IdChosenBy == IdChooser.Client || IdShape.Of(localId) != IdKind.Number) return localId;
         Span<byte> bytes = stackalloc byte[16];
         random(bytes);

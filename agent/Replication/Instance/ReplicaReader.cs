@@ -1,7 +1,10 @@
 using System.Text;
+using Cheops.Agent.Calls;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Ids;
 using Cheops.Agent.Translation.Resources;
+using Cheops.Agent.Translation.Text;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
@@ -29,13 +32,13 @@ internal enum ReadOptions
 internal readonly record struct KeyMatches(List<string> Ids, bool ReachedEnd, bool IsExhaustive, ServiceReply LastReply);
 
 /// <summary>Reads from this site's services, always on behalf of an operation's user. Replication sends no other GET.</summary>
-internal sealed class ReplicaReader(ReplicationContext context, InstanceClient client)
+internal sealed class ReplicaReader(ReplicationContext context, InstanceClient client, IdTranslation translation)
 {
     private static readonly byte[] AcceptJson = "Accept: application/json\r\n"u8.ToArray();
 
     /// <summary>Sends a GET. A failure is reported in the reply, not thrown.</summary>
     /// <param name="onBehalfOf">Supplies the service, the user and the client's address.</param>
-    /// <param name="target">The target, with this site's ids.</param>
+    /// <param name="target">The target, with this site's ids. Parents may have meta-ids, as in a replicant's key.</param>
     /// <param name="options">How to read.</param>
     /// <param name="cancellation">Aborts the request.</param>
     /// <param name="receive">Gets the body of a 200 piece by piece; with null, the body is buffered in the reply.</param>
@@ -46,6 +49,7 @@ internal sealed class ReplicaReader(ReplicationContext context, InstanceClient c
         CancellationToken cancellation,
         Func<ReadOnlyMemory<byte>, ValueTask>? receive = null)
     {
+        target = WithLocalParents(onBehalfOf.Replicant, target);
         var address = HeaderLines.Pick(onBehalfOf.Headers, OperationHeaders.Address);
         var accept = options.HasFlag(ReadOptions.InBodyEncoding) && context.BinaryFormatOf(onBehalfOf) is { } format
             ? Encoding.ASCII.GetBytes($"Accept: {format.MediaType}, application/json\r\n")
@@ -94,5 +98,16 @@ internal sealed class ReplicaReader(ReplicationContext context, InstanceClient c
         }
 
         return new(ids, false, false, reply);
+    }
+
+    // Only a unique id is certainly a meta-id. A name may be both one replicant's meta-id and another's local id.
+    private string WithLocalParents(ReplicantKey key, string target)
+    {
+        var profile = context.ProfileOf(key);
+        if (!translation.IsNeeded(profile, key.Service)) return target;
+        var slash = target.Split('?')[0].TrimEnd('/').LastIndexOf('/');
+        return slash > 0 && target[..slash].Split('/').Any(static segment => IdShape.IsUnique(segment))
+            ? translation.Translate(target[..slash], profile, key.Service, Direction.ToLocal) + target[slash..]
+            : target;
     }
 }

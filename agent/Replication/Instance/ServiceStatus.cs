@@ -9,8 +9,14 @@ internal static class ServiceStatus
     /// <summary>The response says nothing about the resource, and the same request may get another one later.</summary>
     public static bool IsTransient(int status) => status == 401 || IsBusy(status);
 
+    /// <summary>The request is to be sent elsewhere, and was not executed. A 302 or 303 may follow a request that was.</summary>
+    public static bool IsRedirect(int status) => status is 301 or 307 or 308;
+
+    /// <summary>The application has executed the request.</summary>
+    public static bool IsSuccess(int status) => status is >= 200 and < 400 && !IsRedirect(status);
+
     /// <summary>The application has judged the request and does not accept it.</summary>
-    public static bool IsRefusal(int status) => status >= 400 && !IsTransient(status);
+    public static bool IsRefusal(int status) => (status >= 400 && !IsTransient(status)) || IsRedirect(status);
 
     /// <summary>The request was turned away before the application saw it, so it certainly was not executed.</summary>
     public static bool IsUnprocessed(int status) => status is 401 or 425 or 429 or 503;

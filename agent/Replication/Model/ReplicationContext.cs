@@ -42,6 +42,9 @@ internal sealed record ReplicationContext
     /// <inheritdoc cref="ResourceOf(ReplicantKey, string)"/>
     public ResourceProfile? ResourceOf(ReplicantRecord record) => ResourceOf(record.Key, record.Resource);
 
+    /// <summary>The path at which a replicant is created; null when the item's path lacks a variable of it.</summary>
+    public string? CollectionOf(ReplicantKey key) => ResourcePaths.CollectionOf(ProfileOf(key).Paths, key.Collection);
+
     public DeadlineScope DeadlineIn(int ms, CancellationToken cancellation = default) => new(ms, Time, cancellation);
 
     /// <summary>A queue for background work. An exception that no attempt expects is published, so that it shows in the log.</summary>

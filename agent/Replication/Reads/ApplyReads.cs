@@ -51,7 +51,7 @@ internal sealed class ApplyReads(
             return;
         }
 
-        response = instance.Translation.ToMeta(response, reader.Replicant, reader.Resource, request.Profile);
+        response = instance.Translation.ToMeta(response, reader, request.Profile);
         if (response.Status == 200 && Excerpt.Of(response.Body, request.Profile.Apply!.Keeps) is { } excerpt
             && !await probe.AreAllEqualAsync(reader.WithBody(response.Body), sites))
         {

@@ -74,7 +74,8 @@ internal sealed class PendingDeletions
     private async Task WatchContentsAsync(ReplicantRecord container, Operation? deletion)
     {
         if (_context.ResourceOf(container) is not { } kind) return;
-        if ((kind.Contains.Length > 0 ? kind.Contains : kind.Defines) is not { Length: > 0 } variables) return;
+        var variables = kind.Contains.Length > 0 ? kind.Contains : kind.Defines;
+        if (variables.Length == 0 && !_context.ProfileOf(container.Key).Resources.Values.Any(other => other.IsPartOf(kind))) return;
 
         // The event comes under a group's lock, and the index may read the disk.
         await Scheduling.Yield();
@@ -82,7 +83,7 @@ internal sealed class PendingDeletions
         _index.Visit(record =>
         {
             var isCandidate = record.Key.Service == container.Key.Service && record.LocalIds.ContainsKey(_context.Site);
-            if (isCandidate && ValueOf(variables, record.Key) == name) contents.Add(record);
+            if (isCandidate && (variables.Length > 0 ? ValueOf(variables, record.Key) == name : IsPart(record))) contents.Add(record);
             return true;
         });
 
@@ -91,6 +92,10 @@ internal sealed class PendingDeletions
             _index.MarkTerminating(record.Group, record.Key, record.CreatedBy);
             Watch(record, deletion);
         }
+
+        bool IsPart(ReplicantRecord record) =>
+            _context.ResourceOf(record)?.IsPartOf(kind) == true
+            && record.Key.Collection.StartsWith($"{container.Key.ItemPath()}/", StringComparison.Ordinal);
     }
 
     // The values of path variables, joined by dots as the variables' names are.

@@ -3,6 +3,7 @@ using System.Text.Json;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Reconciliation;
+using Cheops.Agent.Translation.Text;
 using Cheops.Proto.Operations;
 using Cheops.Proto.Scopes;
 
@@ -87,7 +88,9 @@ internal static class StatusJson
         if (Division.Parse(record.Shares) is { } division) Shares(json, division);
         json.WriteBySite("replicas", replicant.Replicas, replica => replica.Site, replica =>
         {
-            json.WriteString("localId", replica.LocalId);
+            var address = replica.LocalId is null ? (ReplicaAddress?)null : ReplicaAddress.Parse(replica.LocalId);
+            json.WriteString("localId", address?.Id);
+            if (address is { Kind: AddressKind.Elsewhere, Detail: var path }) json.WriteString("localPath", path);
             json.WriteNumber("pendingOperations", replica.PendingOperations);
             json.WriteString("state", WordFor(replica.State));
             if (replica.Finding is not { } finding) return;

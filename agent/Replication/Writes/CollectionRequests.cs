@@ -43,7 +43,9 @@ internal sealed class CollectionRequests(
         return match.Resource is { Visibility: Visibility.Global } resource && request.Exchange.Request.Method switch
         {
             HttpMethod.Delete => match.Kind == PathKind.Collection,
-            HttpMethod.Post => match.Kind == PathKind.Collection && (resource.IsPart || parts.Deletions.AnyIn(request.Service, path)),
+            HttpMethod.Post => match.Kind == PathKind.Collection
+                && (resource.IsPart || (resource.IsOfParent && parts.Index.MayBeNested(request.Service, path))
+                    || parts.Deletions.AnyIn(request.Service, path)),
             _ => match.Kind == PathKind.Item && parts.Deletions.Has(request.Service, path),
         };
     }

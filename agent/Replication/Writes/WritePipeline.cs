@@ -43,6 +43,7 @@ internal sealed class WritePipeline
             // Capture: the body may show that the write concerns this site alone, or which sites it concerns.
             When(Always, capture),
             When(w => w.IsSiteLocal, new SiteLocalResource(site)),
+            When(w => w.Source != SiteSource.Collection, new ResolveItemPath(context, instance)),
             When(w => w.Shape.Resource.IsOfUser, new OtherUsersResource(context, instance.Reader)),
             When(
                 w => w.Source == SiteSource.Unresolved,

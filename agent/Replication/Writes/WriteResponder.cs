@@ -105,7 +105,7 @@ internal sealed class WriteResponder(ReplicationContext context, IdTranslation t
     }
 
     private ValueTask RelayAsync(WriteContext write, BufferedResponse response, ReplicantKey key) =>
-        write.Request.Exchange.RespondAsync(translation.ToMeta(response, key, write.Operation.Resource, write.Request.Profile));
+        write.Request.Exchange.RespondAsync(translation.ToMeta(response, write.Operation with { Replicant = key }, write.Request.Profile));
 
     private static void AddWarnings(Exchange exchange, IReadOnlyList<byte[]> warnings)
     {

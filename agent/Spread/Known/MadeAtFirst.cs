@@ -92,7 +92,8 @@ internal sealed class MadeAtFirst(string site, Places places, IMesh mesh, KnownP
         if (match.Kind == PathKind.Item) return Encoding.ASCII.GetString(path);
         var body = new BodyIdReader(match.Resource!);
         body.Feed(answer.Body.Span);
-        var id = CreatedId.Find(request.Profile, path, Encoding.ASCII.GetBytes(answer.Header("Location")), body);
-        return id is { Length: > 0 } ? $"{Encoding.ASCII.GetString(path)}/{Uri.EscapeDataString(id)}" : null;
+        var id = CreatedId.Find(request.Profile, path, Encoding.ASCII.GetBytes(answer.Header("Location")), body)?.Id;
+        var aboveItem = ResourcePaths.AboveItem(match, []) ?? Encoding.ASCII.GetString(path);
+        return id is { Length: > 0 } ? $"{aboveItem}/{Uri.EscapeDataString(id)}" : null;
     }
 }

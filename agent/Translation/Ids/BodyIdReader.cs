@@ -76,7 +76,7 @@ public sealed class BodyIdReader
             if (JsonText.IsPlainInteger(token.Bytes)) wanted.Text = Encoding.UTF8.GetString(token.Bytes);
         }
         else if (token.Kind == JsonTokenKind.String && _cursor.TryUnescape(token.Bytes, out var text)
-            && text.Length is > 0 and <= Bounds.LocalIdSizeMax && Utf8.IsValid(text))
+            && text.Length is > 0 and <= Bounds.LocalIdSizeMax && Utf8.IsValid(text) && !text.ContainsAnyInRange((byte)0, (byte)31))
         {
             wanted.Text = Encoding.UTF8.GetString(text);
         }

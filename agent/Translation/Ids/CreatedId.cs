@@ -10,13 +10,16 @@ namespace Cheops.Agent.Translation.Ids;
 public static class CreatedId
 {
     /// <summary>
-    /// Finds the id in the profile's field, else in <paramref name="location"/>, else in a conventional field; null for none.
+    /// Finds the id in the profile's field, else in <paramref name="location"/>, else in a conventional field; null for none. That the
+    /// path ends in a conventional field is only a guess.
     /// </summary>
     /// <remarks>
     /// <paramref name="path"/> is the create's path as it was sent. <paramref name="location"/> is the <c>Location</c> header, or empty.
     /// </remarks>
-    public static string? Find(ServiceProfile service, ReadOnlySpan<byte> path, ReadOnlySpan<byte> location, BodyIdReader body) =>
-        body.ByProfile ?? InLocation(service, path, location) ?? body.ByConvention;
+    public static ReplicaAddress? Find(ServiceProfile service, ReadOnlySpan<byte> path, ReadOnlySpan<byte> location, BodyIdReader body) =>
+        (body.ByProfile ?? InLocation(service, path, location)) is { } given ? new ReplicaAddress(given)
+        : body.ByConvention is { } guessed ? new ReplicaAddress(guessed, AddressKind.Unconfirmed)
+        : null;
 
     /// <summary>The last segment of a <c>Location</c> that names a resource of the create's collection; null otherwise.</summary>
     /// <remarks>The location is an absolute URL or a path. A relative reference is not understood.</remarks>
@@ -33,7 +36,8 @@ public static class CreatedId
         var above = ResourceNames.CollectionOf(there);
         if (id.IsEmpty || !(above.EndsWith(collection) || IsItemOf(service, there, collection))) return null;
         var decoded = PercentEncoding.Decode(id, new byte[id.Length]);
-        return decoded.Length <= Bounds.LocalIdSizeMax && Utf8.IsValid(decoded) ? Encoding.UTF8.GetString(decoded) : null;
+        var isText = Utf8.IsValid(decoded) && !decoded.ContainsAnyInRange((byte)0, (byte)31);
+        return decoded.Length <= Bounds.LocalIdSizeMax && isText ? Encoding.UTF8.GetString(decoded) : null;
     }
 
     // Some services respond with a path of another API version, or with another path of the same collection.

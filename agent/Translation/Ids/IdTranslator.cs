@@ -1,13 +1,17 @@
+using System.Text;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Translation.Text;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Translation.Ids;
 
-/// <summary>Queries an <see cref="IIdMap"/> in one direction, for one service.</summary>
+/// <summary>Queries an <see cref="IIdMap"/> in one direction, for one service. It gives each id the parents with which it is meant.</summary>
 internal sealed class IdTranslator(ServiceProfile service, Direction direction, IIdMap ids)
 {
     private byte[] _scratch = [];
+
+    // The elements of a list, and the links in them, ask for the same collection again and again.
+    private (string Path, string WithMetaIds) _lastCollection = ("", "");
 
     public ServiceProfile Service => service;
 
@@ -25,31 +29,60 @@ internal sealed class IdTranslator(ServiceProfile service, Direction direction, 
         return false;
     }
 
-    /// <summary>Translates a bare id; false when it stays unchanged.</summary>
-    public bool TryTranslate(string serviceName, string resource, ReadOnlySpan<byte> id, out string translated)
+    /// <summary>Translates a bare id in a body; false when it stays unchanged.</summary>
+    /// <param name="serviceName">The service of the resource that the id names.</param>
+    /// <param name="resource">Its kind, or the path of its collection.</param>
+    /// <param name="id">The id.</param>
+    /// <param name="near">The normalized path of the request, which names the parents.</param>
+    /// <param name="translated">The other id.</param>
+    public bool TryTranslate(string serviceName, string resource, ReadOnlySpan<byte> id, ReadOnlySpan<byte> near, out string translated)
     {
-        translated = "";
-        return id.Length is > 0 and <= Bounds.LocalIdSizeMax
-            && (direction == Direction.ToLocal
-                ? ids.TryToLocal(serviceName, resource, id, out translated)
-                : ids.TryToMeta(serviceName, resource, id, out translated));
+        var isFound = TryFind(serviceName, resource, id, near, inPath: false, out translated);
+        translated = isFound ? ReplicaAddress.Parse(translated).Id : "";
+        return translated.Length > 0;
     }
 
-    /// <summary>Translates a percent-encoded id of this service; false when it stays unchanged.</summary>
-    public bool TryTranslateEncoded(string resource, ReadOnlySpan<byte> encoded, out string translated, bool inQuery = false) =>
-        TryTranslateEncoded(service.Name, resource, encoded, out translated, inQuery);
+    /// <summary>Like <see cref="TryTranslate"/>, for the percent-encoded value of a query's parameter.</summary>
+    public bool TryTranslateValue(string serviceName, string resource, ReadOnlySpan<byte> value, ReadOnlySpan<byte> near, out string id) =>
+        TryTranslate(serviceName, resource, Decode(value, inQuery: true), near, out id);
 
-    /// <summary>Translates a percent-encoded id; false when it stays unchanged.</summary>
-    public bool TryTranslateEncoded(string serviceName, string resource, ReadOnlySpan<byte> encoded, out string translated, bool inQuery)
+    /// <summary>Like <see cref="TryTranslate"/>, for the percent-encoded segment of a path. The replica may be at another path.</summary>
+    public bool TryTranslateSegment(
+        string serviceName, string resource, ReadOnlySpan<byte> segment, ReadOnlySpan<byte> near, out ReplicaAddress address)
     {
-        translated = "";
-        if (encoded.Length > 3 * Bounds.LocalIdSizeMax) return false;
-        return TryTranslate(serviceName, resource, PercentEncoding.Decode(encoded, Scratch(encoded.Length), inQuery), out translated);
+        var isFound = TryFind(serviceName, resource, Decode(segment, inQuery: false), near, inPath: true, out var translated);
+        address = isFound ? ReplicaAddress.Parse(translated) : default;
+        return isFound && (address.Id.Length > 0 || address.Kind == AddressKind.Elsewhere);
     }
 
-    private Span<byte> Scratch(int size)
+    private bool TryFind(string serviceName, string resource, ReadOnlySpan<byte> id, ReadOnlySpan<byte> near, bool inPath, out string other)
     {
-        if (_scratch.Length < size) _scratch = new byte[Math.Max(256, size)];
-        return _scratch;
+        other = "";
+        if (id.Length is 0 or > Bounds.LocalIdSizeMax) return false;
+        if (serviceName == service.Name && service.Resources.GetValueOrDefault(resource) is { HasParents: true } kind
+            && !IdShape.IsUnique(Encoding.UTF8.GetString(id)))
+        {
+            if (ResourcePaths.AboveItemsNear(kind, service.Paths.Match(near)) is not { } aboveItem) return false;
+            resource = aboveItem;
+        }
+
+        if (!resource.StartsWith('/')) return TryMap(serviceName, resource, id, inPath, out other);
+        if (_lastCollection.Path != resource) _lastCollection = (resource, ids.MetaPathOf(serviceName, resource));
+
+        // Agents of the earlier releases recorded the parents as the client had named them.
+        return TryMap(serviceName, _lastCollection.WithMetaIds, id, inPath, out other)
+            || (_lastCollection.WithMetaIds != resource && TryMap(serviceName, resource, id, inPath, out other));
+    }
+
+    private bool TryMap(string serviceName, string resource, ReadOnlySpan<byte> id, bool inPath, out string other) =>
+        direction == Direction.ToLocal ? ids.TryToLocal(serviceName, resource, id, out other)
+        : inPath ? ids.TryToMetaInPath(serviceName, resource, id, out other)
+        : ids.TryToMeta(serviceName, resource, id, out other);
+
+    private ReadOnlySpan<byte> Decode(ReadOnlySpan<byte> encoded, bool inQuery)
+    {
+        if (encoded.Length > 3 * Bounds.LocalIdSizeMax) return default;
+        if (_scratch.Length < encoded.Length) _scratch = new byte[Math.Max(256, encoded.Length)];
+        return PercentEncoding.Decode(encoded, _scratch, inQuery);
     }
 }

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Text;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Translation.Json;
+using Cheops.Agent.Translation.Text;
 
 namespace Cheops.Agent.Translation.Ids;
 
@@ -25,6 +26,8 @@ public sealed class JsonTranslator : IBodyFilter
     private readonly bool _passes;
     private readonly string _resource;
     private readonly byte[] _listName = [];
+    private readonly byte[] _path;
+    private readonly string? _actionOf;
 
     private int _listDepth;
     private bool _isResource;
@@ -32,10 +35,19 @@ public sealed class JsonTranslator : IBodyFilter
     /// <summary>Creates a translator for a service under its real name (<see cref="ServiceProfile.Named"/>).</summary>
     /// <remarks>
     /// <paramref name="resource"/> is the kind that the request's path names, or null for an unknown one. <paramref name="resourceName"/>
-    /// is needed where the map does not use the profile's name (<see cref="ResourceNames.Of"/>).
+    /// is needed where the map does not use the profile's name (<see cref="ResourceNames.Of"/>). <paramref name="path"/> is the request's.
+    /// Without it, ids that mean something only with their parents stay unchanged.
     /// </remarks>
-    public JsonTranslator(ServiceProfile service, ResourceProfile? resource, Direction direction, IIdMap ids, string? resourceName = null)
+    public JsonTranslator(
+        ServiceProfile service,
+        ResourceProfile? resource,
+        Direction direction,
+        IIdMap ids,
+        string? resourceName = null,
+        ReadOnlySpan<byte> path = default)
     {
+        _path = PathNormalizer.Normalize(path, new byte[PathNormalizer.SizeMax(path.Length)]).ToArray();
+        if (service.Paths.Match(_path) is { Kind: PathKind.Action } action) _actionOf = Encoding.UTF8.GetString(action.Id);
         _ids = new IdTranslator(service, direction, ids);
         _urls = new UrlTranslator(_ids);
         _passes = !_ids.CanFindAny(resource);
@@ -145,7 +157,8 @@ public sealed class JsonTranslator : IBodyFilter
         if (!isNumber && !_cursor.TryUnescape(token.Bytes, out text)) return false;
         for (; field is not null; field = field.Or)
         {
-            if (!_ids.TryTranslate(field.Service ?? _ids.Service.Name, field.Resource ?? _resource, text, out var id)) continue;
+            if (!_ids.TryTranslate(field.Service ?? _ids.Service.Name, field.Resource ?? _resource, text, _path, out var id)) continue;
+            if (field == IdField.Own && _actionOf is not null && !MayBeOfItem(text, id)) continue;
             output.Write(before);
             WriteId(id, isNumber, output);
             return true;
@@ -156,6 +169,13 @@ public sealed class JsonTranslator : IBodyFilter
         output.Write(before);
         JsonText.Write(_url.WrittenSpan, output);
         return true;
+    }
+
+    // A body below an item may be of any kind, such as a comment with a number of its own. Only the item's own id is certain there.
+    private bool MayBeOfItem(ReadOnlySpan<byte> given, string translated)
+    {
+        var id = Encoding.UTF8.GetString(given);
+        return IdShape.IsUnique(id) || (_listDepth == 0 && (id == _actionOf || translated == _actionOf));
     }
 
     private static void WriteId(string id, bool asNumber, IBufferWriter<byte> output)

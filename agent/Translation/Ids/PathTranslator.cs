@@ -11,9 +11,10 @@ namespace Cheops.Agent.Translation.Ids;
 /// Each segment that ends an item's path is an id. A path may have a prefix that the profile does not know, such as a scope or a proxy's
 /// mount point. A few leading segments are therefore skipped when the whole path has no id to translate.
 /// </remarks>
-internal sealed class PathTranslator(IdTranslator ids)
+internal sealed class PathTranslator(IdTranslator ids, int depth = 0)
 {
     private const int PrefixSegmentsMax = 3;
+    private const int DepthMax = 3;
 
     private byte[] _normalized = [];
 
@@ -53,10 +54,20 @@ internal sealed class PathTranslator(IdTranslator ids)
         for (var count = 0; at < normalized.Length && count < Bounds.TranslatedSegmentsMax; count++)
         {
             var (rawEnd, end) = (EndOf(path, raw), EndOf(normalized, at));
-            if (end > at + 1 && TryItem(path, start, normalized[..end], output, (written, copied, raw), out var id))
+            if (end > at + 1 && TryItem(normalized[..end], out var address))
             {
-                output.Write(path[copied..(raw + 1)]);
-                PercentEncoding.Write(id, output, inQuery: false);
+                if (address.Kind == AddressKind.Elsewhere)
+                {
+                    UrlTranslator.Truncate(output, written);
+                    output.Write(path[..start]);
+                    WriteElsewhere(Encoding.UTF8.GetBytes(address.Detail), output);
+                }
+                else
+                {
+                    output.Write(path[copied..(raw + 1)]);
+                    PercentEncoding.Write(address.Id, output, inQuery: false);
+                }
+
                 copied = rawEnd;
             }
 
@@ -68,36 +79,34 @@ internal sealed class PathTranslator(IdTranslator ids)
         return true;
     }
 
-    private bool TryItem(
-        ReadOnlySpan<byte> path, int start, ReadOnlySpan<byte> normalized, ArrayBufferWriter<byte> output,
-        (int Written, int Copied, int Raw) done, out string id)
+    private bool TryItem(ReadOnlySpan<byte> normalized, out ReplicaAddress address)
     {
-        id = "";
+        address = default;
+        var service = ids.Service.Name;
         var match = ids.Service.Paths.Match(normalized);
         switch (match.Kind)
         {
             case PathKind.Item:
-                return ids.TryTranslateEncoded(match.Resource!.Name, match.Id, out id);
+                return ids.TryTranslateSegment(service, match.Resource!.Name, match.Id, normalized, out address);
             case PathKind.Convention:
                 var collection = ResourceNames.CollectionOf(normalized);
-                if (collection.IsEmpty) return false;
-                var name = ids.Direction == Direction.ToMeta && done.Copied > 0
-                    ? Translated(path[done.Copied..done.Raw], output.WrittenSpan[(done.Written + start)..])
-                    : Encoding.UTF8.GetString(collection);
-                return ids.TryTranslateEncoded(name, match.Id, out id);
+                return !collection.IsEmpty
+                    && ids.TryTranslateSegment(service, Encoding.UTF8.GetString(collection), match.Id, normalized, out address);
             case PathKind.Action when match.Action.LastIndexOf((byte)'/') is > 0 and var last:
                 return match.Resource!.IdsBelow.TryGetValue(Encoding.UTF8.GetString(match.Action[..last]), out var other)
-                    && ids.TryTranslateEncoded(other.Service, other.Resource, match.Action[(last + 1)..], out id, inQuery: false);
+                    && ids.TryTranslateSegment(other.Service, other.Resource, match.Action[(last + 1)..], normalized, out address)
+                    && address.Kind != AddressKind.Elsewhere;
             default:
                 return false;
         }
     }
 
-    // The collection's path, with the meta-ids that were already written for its parents.
-    private static string Translated(ReadOnlySpan<byte> rest, ReadOnlySpan<byte> written)
+    // The recorded path has meta-ids for its parents, which may be at other paths themselves.
+    private void WriteElsewhere(ReadOnlySpan<byte> path, ArrayBufferWriter<byte> output)
     {
-        byte[] whole = [.. written, .. rest];
-        return Encoding.UTF8.GetString(PathNormalizer.Normalize(whole, new byte[PathNormalizer.SizeMax(whole.Length)]));
+        var above = ResourceNames.CollectionOf(path);
+        if (above.IsEmpty || depth == DepthMax || !new PathTranslator(ids, depth + 1).TryTranslate(above, output)) output.Write(above);
+        output.Write(path[above.Length..]);
     }
 
     private static int EndOf(ReadOnlySpan<byte> path, int slash) => NextSlash(path, slash) is >= 0 and var next ? next : path.Length;

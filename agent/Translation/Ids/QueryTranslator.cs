@@ -48,26 +48,30 @@ internal sealed class QueryTranslator(IdTranslator ids)
         Span<byte> buffer = stackalloc byte[IdParameter.LengthMax];
         var parameter = IdParameter.Parse(Encoding.UTF8.GetString(PercentEncoding.Decode(encodedName, buffer, plusIsSpace: true)));
         if (match.Kind == PathKind.Convention) return TryByConvention(parameter, value, path, out id);
-        if (match.Resource is { } resource && TryOfResource(parameter, value, resource, out id)) return true;
+        if (match.Resource is { } resource && TryOfResource(parameter, value, resource, path, out id)) return true;
         if (!parameter.IsIdLike) return false;
         foreach (var other in ids.Service.Resources.Values)
         {
-            if (parameter.IsOf(other.Name) && ids.TryTranslateEncoded(other.Name, value, out id, inQuery: true)) return true;
+            if (parameter.IsOf(other.Name) && TryOwn(other.Name, value, path, out id)) return true;
         }
 
         return false;
     }
 
-    private bool TryOfResource(IdParameter parameter, ReadOnlySpan<byte> value, ResourceProfile resource, out string id)
+    private bool TryOwn(string resource, ReadOnlySpan<byte> value, ReadOnlySpan<byte> path, out string id) =>
+        ids.TryTranslateValue(ids.Service.Name, resource, value, path, out id);
+
+    private bool TryOfResource(
+        IdParameter parameter, ReadOnlySpan<byte> value, ResourceProfile resource, ReadOnlySpan<byte> path, out string id)
     {
         var isOwn = parameter.IsOwn || parameter.Name == resource.Id?.Segments[^1];
-        if (isOwn && ids.TryTranslateEncoded(resource.Name, value, out id, inQuery: true)) return true;
+        if (isOwn && TryOwn(resource.Name, value, path, out id)) return true;
         foreach (var reference in resource.References)
         {
             var field = reference.Field.Segments.Last(segment => segment != FieldPath.Each);
             var named = parameter.Name == field || (parameter.IsIdLike && parameter.IsOf(reference.Resource));
             var service = reference.Service == Profile.AnyService ? ids.Service.Name : reference.Service;
-            if (named && ids.TryTranslateEncoded(service, reference.Resource, value, out id, inQuery: true)) return true;
+            if (named && ids.TryTranslateValue(service, reference.Resource, value, path, out id)) return true;
         }
 
         id = "";
@@ -79,14 +83,14 @@ internal sealed class QueryTranslator(IdTranslator ids)
     {
         id = "";
         var collection = path.Length > 1 && path[^1] == '/' ? path[..^1] : path;
-        if (parameter.IsOwn) return ids.TryTranslateEncoded(Encoding.UTF8.GetString(collection), value, out id, inQuery: true);
+        if (parameter.IsOwn) return TryOwn(Encoding.UTF8.GetString(collection), value, path, out id);
         if (!parameter.IsIdLike) return false;
         var above = ResourceNames.CollectionOf(collection);
         for (var level = 0; level < LevelsMax; level++, above = ResourceNames.CollectionOf(above))
         {
             var beside = $"{Encoding.UTF8.GetString(above)}/{parameter.Stem}";
-            if (ids.TryTranslateEncoded(beside + "s", value, out id, inQuery: true)) return true;
-            if (ids.TryTranslateEncoded(beside, value, out id, inQuery: true)) return true;
+            if (TryOwn(beside + "s", value, path, out id)) return true;
+            if (TryOwn(beside, value, path, out id)) return true;
             if (above.IsEmpty) break;
         }
 

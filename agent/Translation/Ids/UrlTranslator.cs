@@ -60,8 +60,8 @@ internal sealed class UrlTranslator(IdTranslator ids)
 
     private static int IndexOrLength(int index, int length) => index < 0 ? length : index;
 
-    // An ArrayBufferWriter can only be reset as a whole, so the bytes to keep are written again.
-    private static void Truncate(ArrayBufferWriter<byte> output, int written)
+    /// <summary>Keeps the first bytes of a buffer. An ArrayBufferWriter can only be reset as a whole, so they are written again.</summary>
+    public static void Truncate(ArrayBufferWriter<byte> output, int written)
     {
         if (written == 0)
         {

@@ -131,7 +131,7 @@ public class ProfileReaderTests
     [InlineData("""{"collection": "/{a}/{b+}"}""", ".collection", "'{b+}' is not a variable")]
     [InlineData("""{"collection": "/a/x{b}"}""", ".collection", "'x{b}' is not a path segment")]
     [InlineData("""{"collection": "/a", "item": "/a/{name}"}""", ".item", "does not end in /{id}")]
-    [InlineData("""{"collection": "/{p}/a", "item": "/{q}/a/{id}"}""", ".item", "does not have the same variables")]
+    [InlineData("""{"collection": "/{p}/a", "item": "/{q}/a/{id}"}""", ".item", "has the variable 'q', which neither")]
     [InlineData("""{"collection": "/a", "id": "a..b"}""", ".id", "'a..b' is not a field")]
     [InlineData("""{"collection": "/a", "siteSpecificExcept": ["a"]}""", ".siteSpecificExcept", "'a' is not a field with a value, such as spec.clusterIP=None")]
     [InlineData("""{"collection": "/a", "rest": {"status": "a"}}""", ".rest.values", "at which nothing is under way")]

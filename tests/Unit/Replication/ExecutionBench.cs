@@ -121,6 +121,8 @@ internal sealed class ExecutionBench : IDisposable
 
         public Task<bool> IsBlockedByPredecessorAsync(Operation operation, BufferedResponse refusal) => Task.FromResult(false);
 
+        public bool IsBehindNestedOperation() => false;
+
         public Task WaitForPredecessorAsync() => Task.CompletedTask;
 
         public Task<IReadOnlyList<Operation>> ReadSuccessorsAsync() => Task.FromResult<IReadOnlyList<Operation>>([]);

@@ -119,6 +119,9 @@ public sealed class ExecutionTests : IDisposable
 
         public Task<ServiceReply> SendAsync(InstanceRequest send, CancellationToken cancellation)
         {
+            // A new resource is read once, to check its path.
+            if (send.Method == "GET" && send.Target.Span.EndsWith("/1003"u8))
+                return Task.FromResult(new ServiceReply(ReplyKind.Responded, new(200, default, """{"id":1003}"""u8.ToArray()), ""));
             (Asked, Method, Fields) = (Asked + 1, send.Method, Encoding.ASCII.GetString(send.Headers.Span));
             return Task.FromResult(new ServiceReply(ReplyKind.Responded, new BufferedResponse(Status, default, """{"id":1003}"""u8.ToArray()), ""));
         }

@@ -230,7 +230,7 @@ public sealed class ResourceIndexTests
         var (replicants, table) = New();
         var record = Record(service, resource, collection, metaId, localId);
         replicants.Import(record);
-        var named = replicants.Store.ResourceOf(record.Key, resource);
+        var named = replicants.Store.ResourceOf(record.Key, resource, localId);
         Assert.True(replicants.Store.TryToLocal(service, named, Encoding.UTF8.GetBytes(metaId), out var local));
         Assert.True(replicants.Store.TryToMeta(service, named, Encoding.UTF8.GetBytes(localId), out var meta));
         Assert.Equal((localId, metaId), (local, meta));
@@ -272,7 +272,7 @@ public sealed class ResourceIndexTests
         var group = GroupId.Of(["Site1", "Site2"]);
         var made = StateOf(1, "POST", "/v1/things", ConventionalResource);
         replicants.Create(group, made, "Site2", "23");
-        Assert.Equal(2, table.Count);
+        Assert.Equal(2 + 1, table.Count);
         replicants.AddReplica(group, made, "Site1", "17");
         Assert.Equal(3 + 2, table.Count);
         Assert.Equal(MetaId, replicants.Find("numbers", Encoding.ASCII.GetBytes($"/v1/things/{MetaId}"))?.MetaId);

@@ -34,7 +34,7 @@ public sealed class AnswerIdTests
         foreach (var size in (int[])[1, 3, 1000])
         {
             var reader = Read(IdPairs.Shop.Resources[resource], Encoding.UTF8.GetBytes(body), size);
-            Assert.Equal(id, CreatedId.Find(IdPairs.Shop, Encoding.UTF8.GetBytes(path), Encoding.UTF8.GetBytes(location), reader));
+            Assert.Equal(id, CreatedId.Find(IdPairs.Shop, Encoding.UTF8.GetBytes(path), Encoding.UTF8.GetBytes(location), reader)?.Id);
         }
     }
 

@@ -50,6 +50,8 @@ internal sealed class IdPairs : IIdMap
     public static IdPairs Some { get; } = new(
         ("shop", "orders", "1099511627777", "7"), ("shop", "orders", "1099511627778", "8"),
         ("shop", "items", "11111111-1111-4111-8111-111111111111", "aaaaaaaa-aaaa-4aaa-8aaa-aaaaaaaaaaaa"),
-        ("shop", "tags", "red/blue", "a \"b\""), ("shop", "pods", "web", "web-site1"), ("shop", "lines", "1099511627779", "3"),
+        ("shop", "tags", "red/blue", "a \"b\""), ("shop", "/ns/blue%20sky/pods", "web", "web-site1"),
+        ("shop", "/v1/orders", "1099511627777", "7"), ("shop", "/v1/orders", "1099511627778", "8"),
+        ("shop", "lines", "1099511627779", "3"), ("shop", "/v1/orders/1099511627778/lines", "1099511627779", "3"),
         ("pictures", "images", "22222222-2222-4222-8222-222222222222", "bbbbbbbb-bbbb-4bbb-8bbb-bbbbbbbbbbbb"));
 }

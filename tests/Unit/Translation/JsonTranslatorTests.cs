@@ -35,7 +35,7 @@ public sealed class JsonTranslatorTests
 
     [Theory]
     [InlineData("""{"self":"/v1/orders/7"}""", """{"self":"/v1/orders/1099511627777"}""")]
-    [InlineData("""{"links":[{"href":"http://h:80/v1/orders/7/lines/3?x=1#f"}]}""", """{"links":[{"href":"http://h:80/v1/orders/1099511627777/lines/1099511627779?x=1#f"}]}""")]
+    [InlineData("""{"links":[{"href":"http://h:80/v1/orders/8/lines/3?x=1#f"}]}""", """{"links":[{"href":"http://h:80/v1/orders/1099511627778/lines/1099511627779?x=1#f"}]}""")]
     [InlineData("""{"next":"/v1/items?marker=aaaaaaaa-aaaa-4aaa-8aaa-aaaaaaaaaaaa&limit=2"}""", """{"next":"/v1/items?marker=11111111-1111-4111-8111-111111111111&limit=2"}""")]
     [InlineData("""{"self":"\/v1\/orders\/7"}""", """{"self":"/v1/orders/1099511627777"}""")]
     [InlineData("""{"deep":[[[{"a":["https://h/@Site1&Site2/v1/orders/7"]}]]]}""", """{"deep":[[[{"a":["https://h/@Site1&Site2/v1/orders/1099511627777"]}]]]}""")]
@@ -124,7 +124,8 @@ public sealed class JsonTranslatorTests
 
     internal static string Translate(string? resource, Direction direction, string json, int pieceSize = int.MaxValue, IIdMap? ids = null)
     {
-        var translator = new JsonTranslator(IdPairs.Shop, resource is null ? null : IdPairs.Shop.Resources[resource], direction, ids ?? IdPairs.Some);
+        var kind = resource is null ? null : IdPairs.Shop.Resources[resource];
+        var translator = new JsonTranslator(IdPairs.Shop, kind, direction, ids ?? IdPairs.Some, path: "/ns/blue%20sky/pods"u8);
         var output = new ArrayBufferWriter<byte>();
         foreach (var piece in Encoding.UTF8.GetBytes(json).Chunk(Math.Min(pieceSize, 1 << 20))) translator.Feed(piece, output);
         translator.Complete(output);

@@ -1,3 +1,4 @@
+using System.Text;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Consensus.State;
 using Cheops.Agent.Replication.Execution;
@@ -42,6 +43,18 @@ internal sealed class EarlierOperations(GroupRunnerParts parts, GuardedState gro
 
         // In a long backlog, an operation that was not read may be the cause.
         return candidates.Length > Bounds.EarlierReadMax ? candidates[Bounds.EarlierReadMax].Id : null;
+    }
+
+    /// <summary>Finds an earlier operation that must come first by <see cref="NestedPaths"/>; null for none.</summary>
+    public OperationId? FindNested(OperationView operation, bool decides)
+    {
+        var key = operation.Key;
+        if (parts.Shared.Context.ResourceOf(key, operation.Resource) is not { Collection.IsConvention: true }) return null;
+        var above = operation.Method == "POST" ? parts.Index.FindAbove(key.Service, Encoding.UTF8.GetBytes(key.Collection)) : null;
+        var isIncluded = ServiceFilter(decides);
+        return group.Read(now => now.PendingBefore(operation.Position, service => service == key.Service && isIncluded(service))
+            .Take(Bounds.NestedEarlierMax)
+            .LastOrDefault(earlier => NestedPaths.MayOverlap(operation, earlier.View, above?.Record?.Key))?.Id);
     }
 
     /// <summary>Waits until an operation is done here or, at a deciding site, until its service is unreachable.</summary>

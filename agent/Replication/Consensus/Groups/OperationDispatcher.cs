@@ -312,6 +312,14 @@ internal sealed class OperationDispatcher
             return true;
         }
 
+        public bool IsBehindNestedOperation()
+        {
+            if (ArePredecessorsDone || dispatcher._earlier.FindNested(Operation, decides) is not { } earlier) return false;
+            _blockedBy = earlier;
+            ReportWaiting($"operation {earlier}, on a path above or below, comes first");
+            return true;
+        }
+
         public Task WaitForPredecessorAsync() => dispatcher._earlier.WaitAsync(_blockedBy, decides);
 
         public async Task<IReadOnlyList<Operation>> ReadSuccessorsAsync()

@@ -45,7 +45,7 @@ internal sealed class DeleteCollection(
         foreach (var replicant in write.Members)
         {
             var record = replicant.Record!;
-            if (!record.LocalIds.TryGetValue(context.Site, out var localId) || !listed.Has(localId)) continue;
+            if (record.AddressAt(context.Site) is not { } address || !listed.Has(address.Id)) continue;
             var deletion = operation with { Replicant = record.Key, Target = record.Key.ItemPath() + query };
             using var member = write.ForMember(replicant, policies.Of((ReplicationOperator)record.Operator), deletion);
             await capture.ReissueAsync(member, member.Sites);

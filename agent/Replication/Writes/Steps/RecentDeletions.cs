@@ -94,7 +94,7 @@ internal sealed class RecentDeletions(ReplicationContext context, ResourceIndex 
         var headers = new HeadFields(write.Request.Exchange.Request);
         var token = write.Request.Profile.Rules.Identity is { } identity ? headers.Find(identity.TokenHeader) : default;
         var hash = SHA256.HashData([.. Encoding.UTF8.GetBytes(key.Text), .. token, .. headers.Find("Authorization")]);
-        var collection = index.AddressOf(write.Request.Service, Encoding.ASCII.GetBytes(write.Operation.Replicant.Collection));
+        var collection = index.CollectionAddressOf(write.Operation.Replicant);
         return $"{collection}/{Convert.ToHexString(hash)}";
     }
 

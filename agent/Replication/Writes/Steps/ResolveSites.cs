@@ -47,5 +47,6 @@ internal sealed class ResolveSites(
     // The captured body has meta-ids.
     private ReplicantRecord? OwnerOf(WriteContext write) => RequestReferences.Of(write.Request.Profile, write.Operation).Wholes()
         .Select(whole => index.FindByMetaId(whole.Service, Encoding.ASCII.GetBytes(whole.Path)))
-        .FirstOrDefault(record => record is not null);
+        .FirstOrDefault(record => record is not null)
+        ?? (write.Shape.Resource.IsOfParent ? index.FindAbove(write.Request.Service, write.Request.Exchange.Path)?.Record : null);
 }

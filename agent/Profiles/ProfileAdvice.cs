@@ -1,0 +1,15 @@
+namespace Cheops.Agent.Profiles;
+
+/// <summary>The lines that errors and warnings advise for a profile.</summary>
+public static class ProfileAdvice
+{
+    /// <summary>The members of a resource that say where its items are.</summary>
+    /// <param name="collection">The path of the create.</param>
+    /// <param name="aboveItem">The path above an item; null when it is not known.</param>
+    /// <param name="idField">The field that has the last segment of an item's path; null when it is not known.</param>
+    public static string ItemLine(string collection, string? aboveItem, string? idField)
+    {
+        var item = aboveItem == collection ? "" : $", \"item\": \"{aboveItem ?? "PATH"}/{{id}}\"";
+        return $"\"collection\": \"{collection}\"{item}, \"id\": \"{idField ?? "FIELD"}\"";
+    }
+}

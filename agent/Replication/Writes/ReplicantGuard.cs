@@ -1,0 +1,143 @@
+using System.Collections.Immutable;
+using System.Text;
+using Cheops.Agent.Calls;
+using Cheops.Agent.Interception;
+using Cheops.Agent.Planning;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Agent.Requests;
+using Cheops.Agent.Support;
+using Cheops.Agent.Translation.Resources;
+using Cheops.Agent.Translation.Text;
+using Cheops.Proto.Operations;
+using Cheops.Proto.Problems;
+using HttpMethod = Cheops.Proto.Http.HttpMethod;
+
+namespace Cheops.Agent.Replication.Writes;
+
+/// <summary>
+/// Keeps a write from changing one replica alone in silence. A write of a replica whose path is not known is refused. A write below a
+/// replicant, or of a whole collection that no profile describes, gets a warning that names the sites that it does not reach.
+/// </summary>
+/// <remarks>
+/// A path below a replicant may be an action, a search, or a collection with the site's own resources. Only the first should reach all
+/// sites, and nothing but a profile or the scope tells them apart.
+/// </remarks>
+internal sealed class ReplicantGuard(WriteParts parts) : IWriteGuard
+{
+    private readonly string _site = parts.Context.Site;
+
+    /// <inheritdoc/>
+    public bool MayApply(in PlannedRequest request, Plan plan)
+    {
+        // Another site's agent examines what is sent there.
+        if (!parts.Index.Any || plan is SitePlan { IsLocal: false } || RequestPlanner.IsRead(request.Exchange.Request)) return false;
+        return parts.Index.Store.MayHaveUncertain(request.Service) || parts.Index.MayBeNested(request.Service, request.Exchange.Path);
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask<(Plan Plan, Problem? Refusal)> CheckAsync(PlannedRequest request, Plan plan)
+    {
+        await Scheduling.Yield();
+        var named = (plan as AllPlan)?.Replicant;
+        if (RequestShape.Of(request, named).Shape is not { Kind: not null } shape) return (plan, null);
+
+        // Such a create is made at the parent's sites.
+        var followsParent = request.MayBeElsewhere && shape is { Resource.IsOfParent: true, MetaId: "" };
+        if (named is null && !followsParent) WarnOfOthers(request, plan, shape.Resource);
+
+        var (problem, isOwn) = await CheckPathAsync(request, shape, named?.Record);
+        return (isOwn ? new SitePlan(_site, IsLocal: true) : plan, problem);
+    }
+
+    private void WarnOfOthers(PlannedRequest request, Plan plan, ResourceProfile resource)
+    {
+        var (exchange, service) = (request.Exchange, request.Service);
+        var reached = plan is AllPlan all ? ReplicaSites.Of(all, parts.Context.Mesh.Sites) : [_site];
+        if (parts.Index.FindAbove(service, exchange.Path) is { } above && Missed([above]) is { Length: > 0 } others)
+        {
+            var advice = resource.Collection.IsConvention ? "describe that kind" : $"give {resource.Name} \"belongsTo\": \"parent\"";
+            Warn($"this request does not reach {others}, although it is below a replicant. "
+                + $"Give it the scope {string.Join(" & ", above.Sites)}, or {advice} in a profile");
+        }
+        else if (resource.Collection.IsConvention && exchange.Request.Method != HttpMethod.Post
+            && parts.Index.MayBeCollection(service, exchange.Path)
+            && Missed(parts.Index.ListCollection(service, exchange.Path)) is { Length: > 0 } holders)
+        {
+            Warn($"this request does not reach {holders}, although the collection has replicants there. "
+                + $"Send one for each, or put \"collection\": \"{Encoding.ASCII.GetString(exchange.Path)}\" into a profile");
+        }
+
+        string Missed(ImmutableArray<Replicant> replicants) =>
+            string.Join(" and ", replicants.SelectMany(replicant => replicant.Sites).Except(reached).Order(StringComparer.Ordinal));
+
+        void Warn(string text) => exchange.ResponseEdits.Added.Add("Warning"u8, WarningHeader.Of(_site, text));
+    }
+
+    // IsOwn says that the path only looks like that of a replica, and has a resource of this site's own.
+    private async Task<(Problem? Problem, bool IsOwn)> CheckPathAsync(PlannedRequest request, RequestShape shape, ReplicantRecord? named)
+    {
+        var (store, service) = (parts.Index.Store, request.Service);
+        var path = Encoding.ASCII.GetString(request.Exchange.Path).TrimEnd('/');
+        if (named is not null)
+        {
+            if (!IsShared(named)) return default;
+            var isLost = named.LocalIds.Keys.Any(site => named.AddressAt(site)?.Kind == AddressKind.Unknown);
+            if (named.AddressAt(_site) is not { IsUncertain: true } here) return (isLost ? Refusal(named, null, null) : null, false);
+            var item = await ReadAsync(request, named.Key, shape, named.Key.ItemPath(here.Id));
+            var id = item is { Status: 200 } ? PathCandidates.IdIn(shape.Resource, item.Body.Span) : null;
+            var isAnother = id is not null && id != here.Id;
+            var isByLocalId = !path.Split('/').Contains(Uri.EscapeDataString(named.Key.MetaId));
+            if (isAnother && isByLocalId && !NamesSites(request)) return (null, true);
+            return (isLost || isAnother || item is { Status: 404 or 410 } ? Refusal(named, null, null) : null, false);
+        }
+
+        var segments = path.Split('/');
+        for (var at = segments.Length - 1; at > 0; at--)
+        {
+            if (IdShape.IsUnique(segments[at]) && store.UncertainById(service, segments[at]) is { } known && IsShared(known)
+                && string.Join('/', segments[..at]) is var above && parts.Instance.Ids.MetaPathOf(known.Key, above) != known.Key.Collection)
+            {
+                var field = known.AddressAt(_site) is { Kind: AddressKind.Unknown, Detail: not "" and var name } ? name : "id";
+                return (Refusal(known, above, field), false);
+            }
+        }
+
+        // The path may have any of a replica's fields in place of its id, so only the resource itself shows whether it is one.
+        if (shape.MetaId.Length == 0) return default;
+        var key = new ReplicantKey(service, shape.Collection, shape.MetaId);
+        var collection = parts.Instance.Ids.MetaPathOf(key, key.Collection);
+        return store.MayHaveUncertain(service, collection)
+            && await ReadAsync(request, key, shape, key.ItemPath()) is { Status: 200 } read
+            && PathCandidates.IdIn(shape.Resource, read.Body.Span) is { } found
+            && store.ByLocalId(service, collection, Encoding.UTF8.GetBytes(found)) is { } record
+            && record.AddressAt(_site) is { IsUncertain: true } && IsShared(record)
+                ? (Refusal(record, record.Key.Collection, PathCandidates.MemberWith(read.Body, shape.MetaId)), false)
+                : default;
+    }
+
+    private static bool NamesSites(in PlannedRequest request) => request.Workflow?.Scope.LocationOf(request.Service, addressed: true) is not null;
+
+    // A replicant that was taken from all other sites is changed like a resource of this site's own.
+    private bool IsShared(ReplicantRecord record) => parts.Groups.SitesOf(record.Group).Any(site => site != _site);
+
+    private async Task<BufferedResponse?> ReadAsync(PlannedRequest request, ReplicantKey key, RequestShape shape, string path)
+    {
+        var reader = parts.Instance.Operations.Read(Principal.ClientOf(request, [_site], parts.Credentials), key, shape.Resource.Name);
+        var target = request.Exchange.Path.EndsWith("/"u8) ? $"{path}/" : path;
+        return (await parts.Instance.Reader.GetAsync(reader, target, ReadOptions.None, parts.Context.Closing)).Response;
+    }
+
+    private Problem Refusal(ReplicantRecord record, string? aboveItem, string? idField)
+    {
+        var (key, sites) = (record.Key, parts.Groups.SitesOf(record.Group));
+        return ReplicationProblems.NotReplicable(
+            $"the resource was made at {string.Join(" & ", sites)}, and its path at each site is not known. Nothing was changed. "
+            + $"For new resources, put {ProfileAdvice.ItemLine(key.Collection, aboveItem, idField)} into a profile of {key.Service}. "
+            + $"To change this one site by site, say 'cheops replicants remove-site {key.DisplayPath()} SITE --keep-replica' "
+            + "for all sites but one");
+    }
+}

@@ -1,0 +1,88 @@
+using System.Text;
+using System.Text.Json;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Translation.Ids;
+using Cheops.Agent.Translation.Json;
+using Cheops.Agent.Translation.Text;
+using Cheops.Proto;
+
+namespace Cheops.Agent.Translation.Resources;
+
+/// <summary>Finds the paths at which a new resource may be, and judges whether the resource that is read there is the new one.</summary>
+public static class PathCandidates
+{
+    /// <summary>The id in a body's conventional fields; null for none.</summary>
+    public static string? IdIn(ResourceProfile resource, ReadOnlySpan<byte> body)
+    {
+        var reader = new BodyIdReader(resource);
+        reader.Feed(body);
+        return reader.ByProfile ?? reader.ByConvention;
+    }
+
+    /// <summary>The paths that the response to a create suggests besides the one by its id, the most likely first.</summary>
+    /// <param name="resource">The kind of resource.</param>
+    /// <param name="aboveItem">The path at this site below which the item is expected.</param>
+    /// <param name="location">The response's <c>Location</c>; empty for none.</param>
+    /// <param name="body">The response's body.</param>
+    public static string[] Of(ResourceProfile resource, string aboveItem, string location, ReadOnlyMemory<byte> body)
+    {
+        var fields = resource.Rules.Fields;
+        var links = fields.SelfLinks.Select(field => JsonFields.Read(field, body.Span)).Prepend(location).Select(PathIn);
+        var names = fields.Addresses.Select(field => JsonFields.Read(field, body.Span)).Append(OnlyUuidIn(body)?.Value)
+            .Select(name => IsSegment(name) ? $"{aboveItem}/{Uri.EscapeDataString(name!)}" : null);
+        return [.. links.Concat(names).OfType<string>().Distinct().Take(Bounds.PathCandidatesMax)];
+    }
+
+    /// <summary>The path of a URL, without a trailing slash; null for a relative reference, or one that a query completes.</summary>
+    public static string? PathIn(string? url)
+    {
+        if (url is null || url.Length > Bounds.LocalIdSizeMax / 2 || url.Any(static c => c is <= ' ' or > '~' or '?' or '#')) return null;
+        var bytes = Encoding.ASCII.GetBytes(url);
+        if (UrlTranslator.PathStart(bytes) is not (>= 0 and var start)) return null;
+        var path = PathNormalizer.Normalize(bytes.AsSpan(start), new byte[PathNormalizer.SizeMax(bytes.Length)]).TrimEnd((byte)'/');
+        return path.IsEmpty ? null : Encoding.ASCII.GetString(path);
+    }
+
+    /// <summary>The one member of an object that has a UUID; null when none has, or several.</summary>
+    public static KeyValuePair<string, string>? OnlyUuidIn(ReadOnlyMemory<byte> body) =>
+        ScalarsOf(body).Where(member => IdShape.Of(member.Value) is IdKind.Uuid or IdKind.CompactUuid).ToArray() is [var only] ? only : null;
+
+    /// <summary>The first member of an object that has a value; null for none.</summary>
+    public static string? MemberWith(ReadOnlyMemory<byte> body, string value) =>
+        ScalarsOf(body).FirstOrDefault(member => member.Value == value).Key;
+
+    /// <summary>Whether a representation is of the resource in the response to a create; null when nothing shows that.</summary>
+    public static bool? AreSame(ResourceProfile resource, ReadOnlyMemory<byte> created, ReadOnlyMemory<byte> read)
+    {
+        var byIdentity = ResourceIdentity.AreSame(ResourceIdentity.Of(resource, created.Span), ResourceIdentity.Of(resource, read.Span));
+        if (byIdentity == false) return false;
+        return (IdIn(resource, created.Span), IdIn(resource, read.Span)) is ({ } made, { } found) ? made == found : null;
+    }
+
+    /// <summary>Whether a representation has some value of a request's body, and contradicts none.</summary>
+    public static bool Reflects(ResourceProfile resource, ReadOnlyMemory<byte> read, ReadOnlyMemory<byte> sent) =>
+        ScalarsOf(sent).Any(ScalarsOf(read).Contains) && Representation.Agrees(resource.Rules.Fields, read, sent) == true;
+
+    private static bool IsSegment(string? name) =>
+        name is { Length: > 0 and <= Bounds.LocalIdSizeMax / 8 } and not ("." or "..") && !name.Any(char.IsControl);
+
+    private static List<KeyValuePair<string, string>> ScalarsOf(ReadOnlyMemory<byte> body)
+    {
+        var members = new List<KeyValuePair<string, string>>();
+        try
+        {
+            using var document = JsonDocument.Parse(body);
+            if (document.RootElement.ValueKind != JsonValueKind.Object) return members;
+            foreach (var member in document.RootElement.EnumerateObject())
+            {
+                if (member.Value.ValueKind is JsonValueKind.String or JsonValueKind.Number) members.Add(new(member.Name, member.Value.ToString()));
+            }
+        }
+        catch (Exception e) when (e is JsonException or InvalidOperationException)
+        {
+            // A body that is no JSON, or has a lone surrogate, suggests nothing further.
+        }
+
+        return members;
+    }
+}

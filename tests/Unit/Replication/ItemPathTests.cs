@@ -1,0 +1,328 @@
+using System.Text;
+using System.Text.Json.Nodes;
+using Cheops.Agent.Hosting;
+using Cheops.Agent.Identity;
+using Cheops.Store.Bodies;
+using Cheops.Tests.Unit.Collaboration;
+
+namespace Cheops.Tests.Unit.Replication;
+
+/// <summary>A change reaches the replica at each site and no other resource, wherever its path is; or the client is told.</summary>
+[InSimulatedTime]
+public sealed class ItemPathTests : IAsyncLifetime
+{
+    private const string Both = "Site1 & Site2";
+    private const string Issues = "/projects/plant/issues";
+
+    private const string Profile = """
+        { "profile": "p", "services": { "described": { "resources": {
+            "silences": { "collection": "/silences", "item": "/silence/{id}", "id": "id" },
+            "products": { "collection": "/products/", "item": "/products/{id}/", "id": "id" },
+            "repos": { "collection": "/orgs/{owner}/repos", "alsoAt": "/me/repos", "item": "/repos/{owner}/{id}", "id": "title",
+                       "idChosenBy": "client", "variables": { "owner": { "read": "/me", "field": "login" } } },
+            "tickets": { "collection": "/repos/{owner}/{repo}/tickets", "id": "number", "belongsTo": "parent" },
+            "hooks": { "collection": "/repos/{owner}/{repo}/hooks", "id": "number" },
+            "issues": { "collection": "/projects/{project}/issues", "id": "number" } } } } }
+        """;
+
+    private static readonly string[] Names = ["Site1", "Site2", "Site3"];
+
+    private readonly SimulatedSites _sites;
+    private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("cheops-unit-");
+    private readonly Tracker _one = new(), _two = new();
+    private CredentialSeal _seal = null!;
+    private string _service = "plain";
+
+    public ItemPathTests()
+    {
+        Assert.True(ProfileLoader.TryRead(Encoding.UTF8.GetBytes(Profile), out var profile, out var mistakes), string.Join("; ", mistakes));
+        _sites = new SimulatedSites(profile!, new MemoryBodyStore(), Names);
+    }
+
+    public Task InitializeAsync()
+    {
+        _seal = CredentialSeal.Open(Path.Combine(_directory.FullName, "key"));
+        foreach (var (name, tracker) in Names.Zip([_one, _two, new Tracker()]))
+            _sites[name].Services["plain"] = _sites[name].Services["described"] = tracker.AnswerAsync;
+        return _sites.ReplicateAsync(1, _seal);
+    }
+
+    public async Task DisposeAsync()
+    {
+        foreach (var name in Names) Assert.Empty(_sites[name].Errors);
+        await _sites.DisposeAsync();
+        _seal.Dispose();
+        _directory.Delete(recursive: true);
+    }
+
+    [Fact]
+    public async Task A_right_guess_is_read_once_at_each_site()
+    {
+        _two.Add(Issues, "own");
+        var made = await CreateAsync(Issues, "shared");
+        Assert.Null(made.Field("Warning"));
+        Assert.Equal([$"POST {Issues}", $"GET {Issues}/1"], RequestsAt("Site1"));
+        Assert.Equal([$"POST {Issues}", $"GET {Issues}/2"], RequestsAt("Site2"));
+        await AskAsync("Site1", "DELETE", $"{Issues}/{Json(made)["id"]}");
+        AssertTitles([], ["own"]);
+    }
+
+    [Fact]
+    public async Task A_path_that_Location_gives_is_not_read()
+    {
+        Set(tracker => tracker.SendsLocation = true);
+        await CreateAsync(Issues, "shared");
+        Assert.Equal([$"POST {Issues}"], RequestsAt("Site2"));
+    }
+
+    [Theory]
+    [InlineData("Site1", 1, "")]
+    [InlineData("Site2", 2, "")]
+    [InlineData("Site1", 1, Both)]
+    [InlineData("Site2", 2, Both)]
+    public async Task An_issue_is_changed_by_its_number_at_each_site(string site, int number, string scope)
+    {
+        Set(tracker => tracker.PathField = "number");
+        _two.Add("/projects/office/issues", "elsewhere");
+        _two.Add(Issues, "before");
+        Assert.Null((await CreateAsync(Issues, "shared")).Field("Warning"));
+        _two.Add(Issues, "after");
+
+        await AskAsync(site, "PATCH", $"{Issues}/{number}", scope, """{"state":"closed"}""");
+        Assert.Equal(["shared", "shared"], _one.Items.Values.Concat(_two.Items.Values).Where(IsClosed).Select(item => $"{item["title"]}"));
+
+        // The replica's id is this issue's number.
+        Assert.Equal("after", Json(await AskAsync("Site2", "DELETE", $"{Issues}/3"))["title"]!.ToString());
+        AssertTitles(["shared"], ["before", "elsewhere", "shared"]);
+        await AskAsync(site, "DELETE", $"{Issues}/{number}", scope);
+        AssertTitles([], ["before", "elsewhere"]);
+    }
+
+    [Fact]
+    public async Task A_number_that_ends_a_path_is_not_taken_for_an_id_in_a_body()
+    {
+        Set(tracker => tracker.PathField = "number");
+        _two.Add(Issues, "first");
+        _two.Add("/projects/office/issues", "elsewhere");
+        var metaId = Json(await CreateAsync(Issues, "shared"))["id"]!.ToString();
+        var listed = Json(await AskAsync("Site2", "GET", Issues)).AsArray().Select(issue => $"{issue!["id"]} {issue["number"]}");
+        Assert.Equal(["1 1", $"{metaId} 2"], listed);
+        Assert.Equal("shared", Json(await AskAsync("Site2", "GET", $"{Issues}/{metaId}"))["title"]!.ToString());
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task An_item_in_another_collection_is_found_by_its_link_or_by_Location(bool byLink)
+    {
+        Set(tracker => (tracker.ItemsAt["/me/repos"], tracker.PathField) = ("/repos/ada", "title"));
+        Set(tracker => (tracker.HasLinks, tracker.SendsLocation) = (byLink, !byLink));
+        _two.Add("/me/repos", "own");
+        Assert.Null((await CreateAsync("/me/repos", "tea")).Field("Warning"));
+        await AskAsync("Site2", "PATCH", "/repos/ada/tea", body: """{"state":"closed"}""");
+        Assert.True(IsClosed(_one["tea"]) && IsClosed(_two["tea"]));
+        await AskAsync("Site1", "DELETE", "/repos/ada/tea");
+        AssertTitles([], ["own"]);
+    }
+
+    [Theory]
+    [InlineData("Site1", 1)]
+    [InlineData("Site2", 2)]
+    public async Task Where_no_path_is_found_a_change_is_refused_with_the_line_for_the_profile(string site, int number)
+    {
+        Set(tracker => (tracker.PathField, tracker.NumberField) = ("seq", "seq"));
+        Set(tracker => tracker.Add("/projects/office/issues", "elsewhere"));
+        _two.Add(Issues, "before");
+        Assert.Contains($"\\\"collection\\\": \\\"{Issues}\\\"", (await CreateAsync(Issues, "shared")).Field("Warning"), StringComparison.Ordinal);
+        _two.Add(Issues, "after");
+
+        var refused = await AskAsync(site, "DELETE", $"{Issues}/{number}", status: 422);
+        Assert.Contains($"\"collection\": \"{Issues}\", \"id\": \"seq\"", Json(refused)["detail"]!.ToString(), StringComparison.Ordinal);
+        await AskAsync(site, "DELETE", $"{Issues}/{number}", Both, status: 422);
+
+        // Site2's own issue has the path that was guessed for the replica.
+        await AskAsync("Site2", "DELETE", $"{Issues}/3");
+        AssertTitles(["elsewhere", "shared"], ["before", "elsewhere", "shared"]);
+    }
+
+    [Fact]
+    public async Task A_guess_that_is_right_at_one_site_by_chance_changes_nothing_else_at_the_other()
+    {
+        Set(tracker => (tracker.PathField, tracker.NumberField) = ("seq", "seq"));
+        _two.Add("/projects/office/issues", "elsewhere");
+        Assert.Contains("at Site2", (await CreateAsync(Issues, "shared")).Field("Warning"), StringComparison.Ordinal);
+        _two.Add(Issues, "own");
+        var deleted = await AskAsync("Site1", "DELETE", $"{Issues}/1");
+        Assert.Contains("at Site2: refused there (409): the path of the replica", deleted.Field("Warning"), StringComparison.Ordinal);
+        Assert.Contains("own", _two.Titles);
+    }
+
+    [Fact]
+    public async Task An_item_that_only_its_unique_id_shows_to_be_a_replica_is_not_changed_alone()
+    {
+        var count = 0;
+        Set(tracker => (tracker.ItemsAt["/silences"], tracker.CreatedField) = ("/silence", "silenceID"));
+        Set(tracker => tracker.NewId = () => $"00000000-0000-4000-8000-{++count:d12}");
+        var made = await CreateAsync("/silences", "quiet");
+        Assert.Contains("silenceID", made.Field("Warning"), StringComparison.Ordinal);
+        foreach (var (site, id) in new[] { ("Site1", Json(made)["silenceID"]), ("Site2", _two["quiet"]["id"]) })
+        {
+            Assert.Contains(
+                "\"collection\": \"/silences\", \"item\": \"/silence/{id}\", \"id\": \"silenceID\"",
+                Json(await AskAsync(site, "DELETE", $"/silence/{id}", status: 422))["detail"]!.ToString(),
+                StringComparison.Ordinal);
+        }
+
+        AssertTitles(["quiet"], ["quiet"]);
+    }
+
+    [Fact]
+    public async Task A_resource_that_shows_late_is_changed_at_all_sites()
+    {
+        _two.Add(Issues, "own");
+        Set(tracker => tracker.IsLagging = true);
+        var id = Json(await CreateAsync(Issues, "shared"))["id"];
+        Set(tracker => tracker.IsLagging = false);
+        Assert.Null((await AskAsync("Site1", "DELETE", $"{Issues}/{id}")).Field("Warning"));
+        AssertTitles([], ["own"]);
+    }
+
+    [Fact]
+    public async Task An_item_of_a_profile_is_where_the_profile_says()
+    {
+        _service = "described";
+        Set(tracker => tracker.ItemsAt["/silences"] = "/silence");
+        _two.Add("/silences", "own");
+        var id = Json(await CreateAsync("/silences", "quiet"))["id"];
+        Assert.Equal("quiet", Json(await AskAsync("Site2", "GET", $"/silence/{id}"))["title"]!.ToString());
+        await AskAsync("Site2", "DELETE", "/silence/2");
+        AssertTitles([], ["own"]);
+    }
+
+    [Theory]
+    [InlineData("described", 404)]
+    [InlineData("described", 301)]
+    [InlineData("plain", 301)]
+    public async Task A_path_gets_the_trailing_slash_that_its_service_needs(string service, int withoutSlash)
+    {
+        _service = service;
+        Set(tracker => tracker.WithoutSlash = withoutSlash);
+        _two.Add("/products", "own");
+        var made = await CreateAsync("/products/", "tea");
+        Assert.Null(made.Field("Warning"));
+        Assert.Equal(Json(made)["id"]!.ToString(), Json(await AskAsync("Site2", "GET", "/products/"))[1]!["id"]!.ToString());
+        await AskAsync("Site1", "DELETE", $"/products/{Json(made)["id"]}");
+        AssertTitles([], ["own"]);
+    }
+
+    [Fact]
+    public async Task A_variable_that_the_create_lacks_is_read_and_parts_follow_their_parent()
+    {
+        _service = "described";
+        Set(tracker => (tracker.ItemsAt["/me/repos"], tracker.PathField) = ("/repos/ada", "title"));
+        await CreateAsync("/me/repos", "tea");
+        Set(tracker => tracker.PathField = "number");
+        Assert.Null((await CreateAsync("/repos/ada/tea/tickets", "ticket", scope: "")).Field("Warning"));
+        Assert.Contains("does not reach Site2", (await CreateAsync("/repos/ada/tea/hooks", "hook", "")).Field("Warning"), StringComparison.Ordinal);
+        AssertTitles(["hook", "tea", "ticket"], ["tea", "ticket"]);
+
+        Set(tracker => tracker.Items.Remove("/repos/ada/tea/tickets/1"));
+        await AskAsync("Site2", "DELETE", "/repos/ada/tea");
+        AssertTitles(["hook"], []);
+        await _sites.UntilAsync("the ticket is forgotten", () => _sites["Site1"].Replication!.Index.Store.FindAll(_ => true).Count == 0);
+    }
+
+    [Fact]
+    public async Task A_number_is_translated_only_within_its_parent()
+    {
+        _service = "described";
+        Set(tracker => tracker.PathField = "number");
+        _one.Add("/projects/office/issues", "elsewhere");
+        var metaId = Json(await CreateAsync(Issues, "shared"))["number"]!.ToString();
+        Assert.Equal(metaId, Json(await AskAsync("Site1", "GET", Issues))[0]!["number"]!.ToString());
+        Assert.Equal("1", Json(await AskAsync("Site1", "GET", "/projects/office/issues"))[0]!["number"]!.ToString());
+        Assert.Equal("1", Json(await AskAsync("Site1", "GET", "/projects/office/issues/1"))["number"]!.ToString());
+    }
+
+    [Theory]
+    [InlineData("id")]
+    [InlineData("number")]
+    public async Task A_child_is_the_same_replicant_by_either_id_of_its_parent(string pathField)
+    {
+        Set(tracker => tracker.PathField = pathField);
+        Set(tracker => tracker.Add("/others", "other"));
+        _two.Add("/orders", "own");
+        var order = Json(await CreateAsync("/orders", "order"))["id"];
+        var line = Json(await CreateAsync($"/orders/{_one["order"][pathField]}/lines", "line"))["id"];
+        var there = $"/orders/{_two["order"][pathField]}/lines/{_two["line"][pathField]}";
+        Assert.Equal("line", _two.Items[there]["title"]!.ToString());
+
+        await AskAsync("Site2", "PATCH", there, body: """{"state":"closed"}""");
+        Assert.True(IsClosed(_one["line"]));
+        await AskAsync("Site1", "DELETE", $"/orders/{order}/lines/{line}");
+        AssertTitles(["order", "other"], ["order", "other", "own"]);
+    }
+
+    [Theory]
+    [InlineData("Site1", "", "does not reach Site2")]
+    [InlineData("Site1", "Site2", "does not reach Site1")]
+    [InlineData("Site1", "Site1 ; Site2", "does not reach Site2")]
+    public async Task An_action_at_one_site_says_which_sites_it_does_not_reach(string site, string scope, string warning)
+    {
+        var id = Json(await AskAsync("Site1", "POST", "/items", Both, """{"title":"tea","stock":5}""", 201))["id"];
+        Assert.Contains(warning, (await AskAsync(site, "POST", $"/items/{id}/sell", scope)).Field("Warning"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task An_action_at_all_sites_keeps_its_place_among_the_changes_of_its_replicant()
+    {
+        var item = $"/items/{Json(await AskAsync("Site1", "POST", "/items", Both, """{"title":"tea","stock":5}""", 201))["id"]}";
+        Assert.Null((await AskAsync("Site1", "POST", $"{item}/sell", Both)).Field("Warning"));
+
+        _two.IsBusy = request => request.StartsWith("PATCH", StringComparison.Ordinal);
+        await AskAsync("Site1", "PATCH", item, body: """{"stock":10}""");
+        await AskAsync("Site1", "POST", $"{item}/sell", Both);
+        _two.IsBusy = request => request.StartsWith("POST", StringComparison.Ordinal);
+        await AskAsync("Site1", "PATCH", item, body: """{"stock":20}""");
+        await _sites.PassAsync(20_000);
+        Assert.Equal(10, _two["tea"]["stock"]!.GetValue<int>());
+        _two.IsBusy = static _ => false;
+        await _sites.PassAsync(20_000);
+        Assert.Equal([20, 20], new[] { _one, _two }.Select(tracker => tracker["tea"]["stock"]!.GetValue<int>()));
+    }
+
+    [Fact]
+    public async Task The_deletion_of_a_collection_that_no_profile_describes_says_which_sites_it_does_not_reach()
+    {
+        await CreateAsync("/items", "tea");
+        _one.Add("/notes", "own");
+        Assert.Null((await AskAsync("Site1", "DELETE", "/notes")).Field("Warning"));
+        Assert.Contains("does not reach Site2", (await AskAsync("Site1", "DELETE", "/items")).Field("Warning"), StringComparison.Ordinal);
+    }
+
+    private static JsonNode Json(Asked response) => JsonNode.Parse(response.Content)!;
+
+    private static bool IsClosed(JsonObject item) => item["state"]?.ToString() == "closed";
+
+    private void Set(Action<Tracker> change) => Array.ForEach([_one, _two], change);
+
+    private string[] RequestsAt(string site) => [.. _sites[site].Log.Select(entry => entry.Asked.FirstLine[..^" HTTP/1.1".Length])];
+
+    private void AssertTitles(string[] atOne, string[] atTwo)
+    {
+        Assert.Equal(atOne, _one.Titles);
+        Assert.Equal(atTwo, _two.Titles);
+    }
+
+    private Task<Asked> CreateAsync(string collection, string title, string scope = Both) =>
+        AskAsync("Site1", "POST", collection, scope, $$"""{"title":"{{title}}"}""", _one.CreatedField is null ? 201 : 200);
+
+    private async Task<Asked> AskAsync(string site, string method, string target, string scope = "", string body = "", int status = 200)
+    {
+        var headers = (scope.Length > 0 ? $"Scope: {scope}\r\n" : "") + (body.Length > 0 ? "Content-Type: application/json\r\n" : "");
+        var response = await _sites.WithTimeAsync(_sites[site].AskAsync(_service, method, target, headers, body));
+        Assert.True(response.FirstLine.Contains($" {status} ", StringComparison.Ordinal), $"{method} {target}: {response.Head}{response.Content}");
+        await _sites.PassAsync(1_500);
+        return response;
+    }
+}
