@@ -1,5 +1,6 @@
 using Cheops.Agent.Calls;
 using Cheops.Agent.Planning;
+using Cheops.Proto.Problems;
 
 namespace Cheops.Agent.Requests;
 

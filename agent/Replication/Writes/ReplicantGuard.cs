@@ -20,7 +20,7 @@ namespace Cheops.Agent.Replication.Writes;
 
 /// <summary>
 /// Keeps a write from changing one replica alone in silence. A write of a replica whose path is not known is refused. A write below a
-/// replicant, or of a whole collection that no profile describes, gets a warning that names the sites that it does not reach.
+/// replicant, or of a whole collection that no profile describes, gets a warning that names the replicants' sites.
 /// </summary>
 /// <remarks>
 /// A path below a replicant may be an action, a search, or a collection with the site's own resources. Only the first should reach all
@@ -57,22 +57,22 @@ internal sealed class ReplicantGuard(WriteParts parts) : IWriteGuard
     {
         var (exchange, service) = (request.Exchange, request.Service);
         var reached = plan is AllPlan all ? ReplicaSites.Of(all, parts.Context.Mesh.Sites) : [_site];
-        if (parts.Index.FindAbove(service, exchange.Path) is { } above && Missed([above]) is { Length: > 0 } others)
+        if (parts.Index.FindAbove(service, exchange.Path) is { } above && MissesSites([above]))
         {
             var advice = resource.Collection.IsConvention ? "describe that kind" : $"give {resource.Name} \"belongsTo\": \"parent\"";
-            Warn($"this request does not reach {others}, although it is below a replicant. "
+            Warn("this request is below a replicant, and does not reach all of its sites. "
                 + $"Give it the scope {string.Join(" & ", above.Sites)}, or {advice} in a profile");
         }
         else if (resource.Collection.IsConvention && exchange.Request.Method != HttpMethod.Post
             && parts.Index.MayBeCollection(service, exchange.Path)
-            && Missed(parts.Index.ListCollection(service, exchange.Path)) is { Length: > 0 } holders)
+            && parts.Index.ListCollection(service, exchange.Path) is var members && MissesSites(members))
         {
-            Warn($"this request does not reach {holders}, although the collection has replicants there. "
+            var sites = string.Join(", ", members.SelectMany(member => member.Sites).Distinct().Order(StringComparer.Ordinal));
+            Warn($"the collection has replicants at {sites}, and this request does not reach all of them. "
                 + $"Send one for each, or put \"collection\": \"{Encoding.ASCII.GetString(exchange.Path)}\" into a profile");
         }
 
-        string Missed(ImmutableArray<Replicant> replicants) =>
-            string.Join(" and ", replicants.SelectMany(replicant => replicant.Sites).Except(reached).Order(StringComparer.Ordinal));
+        bool MissesSites(ImmutableArray<Replicant> replicants) => replicants.Any(replicant => replicant.Sites.Except(reached).Any());
 
         void Warn(string text) => exchange.ResponseEdits.Added.Add("Warning"u8, WarningHeader.Of(_site, text));
     }

@@ -12,10 +12,13 @@ namespace Cheops.Tests.Unit.Replication;
 public sealed class ItemPathTests : IAsyncLifetime
 {
     private const string Both = "Site1 & Site2";
+    private const string NotAll = $"does not reach all of its sites. Give it the scope {Both}";
     private const string Issues = "/projects/plant/issues";
 
     private const string Profile = """
-        { "profile": "p", "services": { "described": { "resources": {
+        { "profile": "p", "services": {
+          "plain": { "resources": { "resources": { "collection": "/{path+}" } } },
+          "described": { "resources": {
             "silences": { "collection": "/silences", "item": "/silence/{id}", "id": "id" },
             "products": { "collection": "/products/", "item": "/products/{id}/", "id": "id" },
             "repos": { "collection": "/orgs/{owner}/repos", "alsoAt": "/me/repos", "item": "/repos/{owner}/{id}", "id": "title",
@@ -223,7 +226,7 @@ public sealed class ItemPathTests : IAsyncLifetime
         await CreateAsync("/me/repos", "tea");
         Set(tracker => tracker.PathField = "number");
         Assert.Null((await CreateAsync("/repos/ada/tea/tickets", "ticket", scope: "")).Field("Warning"));
-        Assert.Contains("does not reach Site2", (await CreateAsync("/repos/ada/tea/hooks", "hook", "")).Field("Warning"), StringComparison.Ordinal);
+        Assert.Contains(NotAll, (await CreateAsync("/repos/ada/tea/hooks", "hook", "")).Field("Warning"), StringComparison.Ordinal);
         AssertTitles(["hook", "tea", "ticket"], ["tea", "ticket"]);
 
         Set(tracker => tracker.Items.Remove("/repos/ada/tea/tickets/1"));
@@ -264,13 +267,15 @@ public sealed class ItemPathTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("Site1", "", "does not reach Site2")]
-    [InlineData("Site1", "Site2", "does not reach Site1")]
-    [InlineData("Site1", "Site1 ; Site2", "does not reach Site2")]
-    public async Task An_action_at_one_site_says_which_sites_it_does_not_reach(string site, string scope, string warning)
+    [InlineData("")]
+    [InlineData("Site2")]
+    [InlineData("Site1 ; Site2")]
+    [InlineData("Site1 + Site2")]
+    [InlineData("Site1 & Site3")]
+    public async Task An_action_says_that_it_does_not_reach_all_sites(string scope)
     {
         var id = Json(await AskAsync("Site1", "POST", "/items", Both, """{"title":"tea","stock":5}""", 201))["id"];
-        Assert.Contains(warning, (await AskAsync(site, "POST", $"/items/{id}/sell", scope)).Field("Warning"), StringComparison.Ordinal);
+        Assert.Contains(NotAll, (await AskAsync("Site1", "POST", $"/items/{id}/sell", scope)).Head, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -297,7 +302,7 @@ public sealed class ItemPathTests : IAsyncLifetime
         await CreateAsync("/items", "tea");
         _one.Add("/notes", "own");
         Assert.Null((await AskAsync("Site1", "DELETE", "/notes")).Field("Warning"));
-        Assert.Contains("does not reach Site2", (await AskAsync("Site1", "DELETE", "/items")).Field("Warning"), StringComparison.Ordinal);
+        Assert.Contains("at Site1, Site2, and", (await AskAsync("Site1", "DELETE", "/items")).Field("Warning"), StringComparison.Ordinal);
     }
 
     private static JsonNode Json(Asked response) => JsonNode.Parse(response.Content)!;
