@@ -44,8 +44,10 @@ internal sealed class KubernetesWatch : IWatchFormat
     /// <inheritdoc/>
     public bool NamesJointVersion(ReadOnlySpan<byte> target)
     {
-        if (target.IndexOf("resourceVersion=1"u8) is not (>= 0 and var at)) return false;
-        var value = target[(at + "resourceVersion="u8.Length)..];
+        // A selector may have the same text inside its value.
+        var at = Math.Max(target.IndexOf("?resourceVersion=1"u8), target.IndexOf("&resourceVersion=1"u8));
+        if (at < 0) return false;
+        var value = target[(at + "?resourceVersion="u8.Length)..];
         var digits = value.IndexOfAnyExceptInRange((byte)'0', (byte)'9');
         return (digits < 0 ? value.Length : digits) > OwnVersionDigitsMax;
     }

@@ -1,86 +1,122 @@
 using System.Buffers;
+using System.Collections.Immutable;
 using System.Globalization;
 using System.Text;
+using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Resources;
+using Cheops.Proto;
 
 namespace Cheops.Agent.Applications.Kubernetes;
 
-/// <summary>Replaces each <see cref="JointVersion"/> in one streamed body by the version of the site that gets the body.</summary>
+/// <summary>
+/// Replaces a <see cref="JointVersion"/> by the version of the site that gets one body: in the object's metadata, and in the preconditions
+/// of a deletion or an eviction. The same digits anywhere else are a user's value.
+/// </summary>
 /// <remarks>
 /// Clients write back the versions that a watch gave them, or use them as preconditions. The body keeps its length: in JSON and YAML white
-/// space fills the gap, and in protobuf an unknown field.
+/// space fills the gap, and in protobuf an unknown field. It is held until its end; one that is larger than any object passes unchanged.
 /// </remarks>
 internal sealed class OwnVersions(string site) : IBodyFilter
 {
-    // In protobuf a text's length precedes it, here in up to two bytes. The filler field after it has a head of four bytes.
-    private const int LengthSizeMax = 2;
+    // The filler field has a head of four bytes.
     private const int FillerField = 2047;
     private const int FillerHeadSize = 4;
 
-    private static readonly SearchValues<byte> Digits = SearchValues.Create("0123456789"u8);
+    private static readonly ImmutableArray<FieldPath> Fields =
+        FieldConventions.Paths("metadata.resourceVersion", "preconditions.resourceVersion", "deleteOptions.preconditions.resourceVersion");
 
-    private byte[] _held = [];
+    // The same fields by their numbers, from the envelope on.
+    private static readonly int[] InMetadata = [KubernetesObject.UnknownRaw, KubernetesObject.ObjectMetadata, 6];
+    private static readonly int[] InDeleteOptions = [KubernetesObject.UnknownRaw, 2, 2];
+    private static readonly int[] InEviction = [KubernetesObject.UnknownRaw, 2, 2, 2];
+
+    private ArrayBufferWriter<byte>? _held = new();
 
     /// <inheritdoc/>
     public void Feed(ReadOnlySpan<byte> input, IBufferWriter<byte> output)
     {
-        byte[] all = [.. _held, .. input];
-        var done = ReplaceIn(all, isLast: false, output);
+        if (_held is not null && _held.WrittenCount + input.Length > Bounds.OwnedObjectSizeMax)
+        {
+            output.Write(_held.WrittenSpan);
+            _held = null;
+        }
 
-        // Hold back digits that may continue in the next piece, with the length before them.
-        var open = all.AsSpan(done).LastIndexOfAnyExcept(Digits) + 1 + done;
-        var end = all.Length - open > JointVersion.SizeMax ? all.Length : Math.Max(done, open - LengthSizeMax);
-        output.Write(all.AsSpan(done..end));
-        _held = all[end..];
+        (_held ?? output).Write(input);
     }
 
     /// <inheritdoc/>
-    public void Complete(IBufferWriter<byte> output) => output.Write(_held.AsSpan(ReplaceIn(_held, isLast: true, output)));
-
-    private int ReplaceIn(byte[] all, bool isLast, IBufferWriter<byte> output)
+    public void Complete(IBufferWriter<byte> output)
     {
-        var (done, at) = (0, 0);
-        while (all.AsSpan(at).IndexOfAny(Digits) is >= 0 and var next)
-        {
-            at += next;
-            var length = all.AsSpan(at).IndexOfAnyExcept(Digits);
-            if (length < 0 && !isLast) break;
-            if (length < 0) length = all.Length - at;
-            if (length >= JointVersion.SizeMin && at > done) done = Replace(all, done, at, length, output);
-            at += length;
-        }
-
-        return done;
+        if (_held is not { WrittenCount: > 0 }) return;
+        var body = output.GetSpan(_held.WrittenCount)[.._held.WrittenCount];
+        _held.WrittenSpan.CopyTo(body);
+        if (body.StartsWith(KubernetesObject.Magic)) ReplaceInProtobuf(body);
+        else if (HasLongNumber(body)) ReplaceInText(body);
+        output.Advance(body.Length);
     }
 
-    private int Replace(byte[] all, int done, int at, int length, IBufferWriter<byte> output)
+    // Few bodies have one, so most need no parsing.
+    private static bool HasLongNumber(ReadOnlySpan<byte> body)
     {
-        var end = at + length;
-        if (all[at - 1] is (byte)'"' or (byte)'\'')
+        var digits = 0;
+        foreach (var one in body)
         {
-            if (end == all.Length || all[end] != all[at - 1] || OwnOf(all.AsSpan(at, length)) is not { } text) return done;
-            output.Write(all.AsSpan(done..at));
-            output.Write(Encoding.ASCII.GetBytes($"{text}{(char)all[end]}{new string(' ', length - text.Length)}"));
-            return end + 1;
+            digits = char.IsAsciiDigit((char)one) ? digits + 1 : 0;
+            if (digits == JointVersion.SizeMin) return true;
         }
 
-        // In protobuf the byte after the version may be a digit too, so the length decides.
-        var isLong = at - done > 1 && all[at - 2] > 0x7F;
-        var size = isLong ? (all[at - 2] & 0x7F) | (all[at - 1] << 7) : all[at - 1];
-        if (size > length || OwnOf(all.AsSpan(at, size)) is not { } own) return done;
-        var before = at - (isLong ? 2 : 1);
-        var filled = at + size - before - 1 - own.Length - FillerHeadSize;
-        output.Write(all.AsSpan(done..before));
-        output.Write<byte>([(byte)own.Length, .. Encoding.ASCII.GetBytes(own)]);
-        output.Write<byte>([((FillerField << 3) & 0x7F) | 0x80 | 2, FillerField >> 4]);
-        output.Write<byte>([(byte)((filled & 0x7F) | 0x80), (byte)(filled >> 7), .. new byte[filled]]);
-        return at + size;
+        return false;
+    }
+
+    private void ReplaceInText(Span<byte> body)
+    {
+        var isPatch = body.TrimStart(" \t\r\n"u8) is [(byte)'[', ..];
+        foreach (var place in ValuePlaces.In(body, Fields, isPatch) ?? YamlPlaces.In(body, Fields) ?? [])
+        {
+            var written = body[place.Start..place.End];
+            if (written is not [(byte)'"' or (byte)'\'', _, .., var quote] || OwnOf(written[1..^1]) is not { } own) continue;
+            written[1..].Fill((byte)' ');
+            own.CopyTo(written[1..]);
+            written[1 + own.Length] = quote;
+        }
+    }
+
+    private void ReplaceInProtobuf(Span<byte> body)
+    {
+        var (kind, envelope) = (KubernetesObject.Read(body)?.Kind, KubernetesObject.Magic.Length);
+        if (kind is null) return;
+        Replace(body[envelope..], kind == "DeleteOptions" ? InDeleteOptions : InMetadata);
+        if (kind == "Eviction") Replace(body[envelope..], InEviction);
+    }
+
+    private void Replace(Span<byte> message, ReadOnlySpan<int> path)
+    {
+        var reader = new ProtobufReader(message);
+        for (var start = 0; reader.TryRead(out var number, out var bytes, out var isWhole); start = message.Length - reader.Left)
+        {
+            if (number != path[0] || !isWhole) continue;
+            var end = message.Length - reader.Left;
+            if (path.Length > 1) Replace(message[(end - bytes.Length)..end], path[1..]);
+            else if (OwnOf(bytes) is { } own) Overwrite(message[start..end], number, own);
+        }
+    }
+
+    private static void Overwrite(Span<byte> field, int number, byte[] own)
+    {
+        var filled = field.Length - 2 - own.Length - FillerHeadSize;
+        byte[] head =
+        [
+            (byte)(number << 3 | 2), (byte)own.Length, .. own,
+            ((FillerField << 3) & 0x7F) | 0x80 | 2, FillerField >> 4, (byte)((filled & 0x7F) | 0x80), (byte)(filled >> 7),
+        ];
+        field.Clear();
+        head.CopyTo(field);
     }
 
     // A site that the joint version lacks gets version 1. No object has that any more, so the service refuses it as outdated.
-    private string? OwnOf(ReadOnlySpan<byte> digits) =>
-        JointVersion.Read(Encoding.ASCII.GetString(digits)) is { } joint
-            ? Math.Max(1, joint.Of(site)?.Number ?? 0).ToString(CultureInfo.InvariantCulture)
+    private byte[]? OwnOf(ReadOnlySpan<byte> digits) =>
+        digits.Length <= JointVersion.SizeMax && JointVersion.Read(Encoding.ASCII.GetString(digits)) is { } joint
+            ? Encoding.ASCII.GetBytes(Math.Max(1, joint.Of(site)?.Number ?? 0).ToString(CultureInfo.InvariantCulture))
             : null;
 }

@@ -17,7 +17,7 @@ internal static class OwnVersionsBody
         : body => new FilteredBody(WithoutMark(body, profile.SiteField), format.CreateVersionFilter(site));
 
     private static BodySource WithoutMark(BodySource body, FieldPath? mark) =>
-        mark is null ? body : new FilteredBody(body, new SiteMarks(mark.Segments[^1]));
+        mark is null ? body : new FilteredBody(body, new SiteMarks(mark));
 
     private sealed class FilteredBody(BodySource body, IBodyFilter filter) : ChangedBody(body)
     {

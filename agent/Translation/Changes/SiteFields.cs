@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
@@ -33,17 +34,21 @@ public static class SiteFields
             using (var json = new Utf8JsonWriter(output, Writing)) Write(json, from.RootElement, own.RootElement, siteSpecific.Root);
             return output.WrittenMemory;
         }
-        catch (JsonException)
+        catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
             return null;
         }
     }
 
+    // A value stays as it was written. Encoding it anew would change its escapes, and fail on half of a surrogate pair.
+    private static void Copy(Utf8JsonWriter json, JsonElement value) =>
+        json.WriteRawValue(JsonMarshal.GetRawUtf8Value(value), skipInputValidation: true);
+
     private static void Write(Utf8JsonWriter json, JsonElement sent, JsonElement own, FieldNode<FieldEdit>? node)
     {
         if (node is null)
         {
-            sent.WriteTo(json);
+            Copy(json, sent);
         }
         else if (sent.ValueKind == JsonValueKind.Object)
         {
@@ -56,7 +61,7 @@ public static class SiteFields
                     && !(edit.Kept is { } kept && member.Value.ValueKind == JsonValueKind.String && member.Value.ValueEquals(kept));
                 if (isOwn && value.ValueKind == JsonValueKind.Undefined) continue;
                 json.WritePropertyName(member.Name);
-                if (isOwn) value.WriteTo(json);
+                if (isOwn) Copy(json, value);
                 else Write(json, member.Value, value, inside);
             }
 
@@ -76,7 +81,7 @@ public static class SiteFields
         }
         else
         {
-            sent.WriteTo(json);
+            Copy(json, sent);
         }
     }
 }

@@ -42,6 +42,10 @@ internal static class JsonPatchEdit
     public static string PointerTo(FieldPath field) => string.Concat(field.Segments.Select(
         name => "/" + name.Replace("~", "~0", StringComparison.Ordinal).Replace("/", "~1", StringComparison.Ordinal)));
 
+    /// <summary>The names and indexes in a JSON Pointer.</summary>
+    public static string[] SegmentsOf(string pointer) => Array.ConvertAll(
+        pointer.Split('/')[1..], name => name.Replace("~1", "/", StringComparison.Ordinal).Replace("~0", "~", StringComparison.Ordinal));
+
     // Reads to the end of the operation.
     private static bool Names(ref Utf8JsonReader reader, ImmutableArray<FieldPath> fields)
     {
@@ -59,9 +63,7 @@ internal static class JsonPatchEdit
 
     private static bool IsIn(string pointer, ImmutableArray<FieldPath> fields)
     {
-        var segments = pointer.Split('/')[1..];
-        for (var i = 0; i < segments.Length; i++)
-            segments[i] = segments[i].Replace("~1", "/", StringComparison.Ordinal).Replace("~0", "~", StringComparison.Ordinal);
+        var segments = SegmentsOf(pointer);
         return fields.Any(field => segments.Length >= field.Segments.Length
             && field.Segments.Zip(segments).All(pair => FieldPath.Covers(pair.First, pair.Second)));
     }

@@ -9,15 +9,17 @@ namespace Cheops.Tests.Unit.Translation;
 /// <summary>The mark of its site is taken out of what a client puts back, and nothing else.</summary>
 public class SiteMarksTests
 {
+    private static readonly FieldPath Mark = FieldPath.Parse("a['x/s']")!;
+
     [Theory]
     [InlineData("""{"a":{"x/s":"S"},"b":1}""", """{"a":{},"b":1}""")]
     [InlineData("""{"a":{"x/s" : "S,T" , "c":"x/s"},"b":1}""", """{"a":{"c":"x/s"},"b":1}""")]
-    [InlineData("{\n  \"c\": 1,\n  \"x/s\": \"S\"\n}", """{"c":1}""")]
-    [InlineData("""[{"c":1,"x/s":"S","d":2},{"x/s":"S","x/s":"T","d":"\"x/s\":\"S\""}]""", """[{"c":1,"d":2},{"d":"\"x/s\":\"S\""}]""")]
-    [InlineData("""{"x/s":null,"c":["x/s","x/s"],"d":{"x/s":{"e":1}}}""", """{"x/s":null,"c":["x/s","x/s"],"d":{"x/s":{"e":1}}}""")]
+    [InlineData("{\"a\":{\n  \"c\": 1,\n  \"x/s\": \"S\"\n}}", """{"a":{"c":1}}""")]
+    [InlineData("""{"a":{"x/s":"S","x/s":"T","d":"\"x/s\":\"S\""}}""", """{"a":{"d":"\"x/s\":\"S\""}}""")]
+    [InlineData("""{"x/s":"S","labels":{"x/s":"S"},"a":{"b":{"x/s":"S"}}}""", """{"x/s":"S","labels":{"x/s":"S"},"a":{"b":{"x/s":"S"}}}""")]
     public void Only_the_mark_goes_however_the_body_is_cut(string body, string expected) => Gen.Int[0, 9].Array[0, 60].Sample(cuts =>
     {
-        var (marks, output, at) = (new SiteMarks("x/s"), new ArrayBufferWriter<byte>(), 0);
+        var (marks, output, at) = (new SiteMarks(Mark), new ArrayBufferWriter<byte>(), 0);
         var bytes = Encoding.UTF8.GetBytes(body);
         foreach (var cut in cuts.Append(bytes.Length))
         {
@@ -30,4 +32,15 @@ public class SiteMarksTests
         Assert.Equal(bytes.Length, output.WrittenCount);
         Assert.True(JsonNode.DeepEquals(JsonNode.Parse(expected), JsonNode.Parse(output.WrittenSpan)), Encoding.UTF8.GetString(output.WrittenSpan));
     });
+
+    [Theory]
+    [InlineData("data:\n  file: |\n    {\"a\": {\"x/s\": \"S\"}}\n")]
+    [InlineData("k8s\0\u0012\u0011{\"a\":{\"x/s\":\"S\"}}")]
+    public void Text_in_a_body_that_is_not_JSON_stays(string body)
+    {
+        var (marks, output) = (new SiteMarks(Mark), new ArrayBufferWriter<byte>());
+        foreach (var piece in Encoding.UTF8.GetBytes(body).Chunk(3)) marks.Feed(piece, output);
+        marks.Complete(output);
+        Assert.Equal(body, Encoding.UTF8.GetString(output.WrittenSpan));
+    }
 }

@@ -32,42 +32,76 @@ public class VersionTests
     [InlineData("111111111111111111111111111111111111111")]
     public void Nothing_else_is_one(string text) => Assert.Null(JointVersion.Read(text));
 
+    // '%' is a version in its own field, and '#' the same digits as a user's value.
     [Theory]
-    [InlineData("{\"a\":\"12\",\"metadata\":{\"resourceVersion\":\"%\"},\"b\":3}", "{\"a\":\"12\",\"metadata\":{\"resourceVersion\":\"77\"_},\"b\":3}")]
-    [InlineData("resourceVersion: '%'\nname: x\n", "resourceVersion: '77'_\nname: x\n")]
-    [InlineData("{\"note\":\"\\\"%\\\"\", \"n\":%}", "{\"note\":\"\\\"%\\\"\", \"n\":%}")]
-    public void Where_it_is_put_back_the_site_gets_its_own(string body, string expected)
+    [InlineData("""{"a":"#","metadata":{"resourceVersion":"%","labels":{"resourceVersion":"#"}},"n":#}""")]
+    [InlineData("""{"data":{"metadata":{"resourceVersion":"#"},"file":"resourceVersion: '#'"},"resourceVersion":"#"}""")]
+    [InlineData("""{"kind":"DeleteOptions","preconditions":{"uid":"#","resourceVersion":"%"}}""")]
+    [InlineData("""{"kind":"Eviction","deleteOptions":{"preconditions":{"resourceVersion":"%"}}}""")]
+    [InlineData("""[{"value":"%","op":"test","path":"/metadata/resourceVersion"},{"op":"add","path":"/data/a","value":"#"}]""")]
+    [InlineData("""[{"op":"replace","path":"/metadata","value":{"name":"#","resourceVersion":"%"}},{"op":"remove","path":"/metadata"}]""")]
+    [InlineData("data:\n  é😀: '#'\n  file: |\n    metadata:\n      resourceVersion: '#'\nmetadata:\n  resourceVersion: '%'\n  name: x\n")]
+    [InlineData("\uFEFF---\r\nmetadata: {resourceVersion: \"%\", name: \"#\"}\r\n")]
+    [InlineData("{metadata: {resourceVersion: '%'}, data: {a: '#'}}")]
+    [InlineData("resourceVersion: '#'\n\"neither: [")]
+    public void In_its_own_field_alone_the_site_gets_its_own(string body)
     {
-        body = body.Replace("%", Joint, StringComparison.Ordinal);
-        expected = expected.Replace("%", Joint, StringComparison.Ordinal).Replace("_", new string(' ', Joint.Length - 2), StringComparison.Ordinal);
-        Gen.Int[1, 80].Array[0, 8].Sample(cuts => Assert.Equal(expected, Encoding.UTF8.GetString(Edit(Encoding.UTF8.GetBytes(body), cuts))));
+        var gap = new string(' ', Joint.Length - 2);
+        body = body.Replace("#", Joint, StringComparison.Ordinal);
+        var expected = body.Replace("%\"", $"77\"{gap}", StringComparison.Ordinal).Replace("%'", $"77'{gap}", StringComparison.Ordinal);
+        var sent = Encoding.UTF8.GetBytes(body.Replace("%", Joint, StringComparison.Ordinal));
+        Gen.Int[1, 80].Array[0, 8].Sample(cuts => Assert.Equal(expected, Encoding.UTF8.GetString(Edit(sent, cuts, "Site2"))), iter: 10);
+    }
+
+    [Theory]
+    [InlineData("ConfigMap", new[] { 1, 6 }, true)]
+    [InlineData("ConfigMap", new[] { 2, 2 }, false)]
+    [InlineData("ConfigMap", new[] { 1, 12, 2 }, false)]
+    [InlineData("DeleteOptions", new[] { 2, 2 }, true)]
+    [InlineData("Eviction", new[] { 2, 2, 2 }, true)]
+    public void In_protobuf_it_keeps_its_length_too(string kind, int[] path, bool isVersion)
+    {
+        foreach (var sites in (int[])[1, 2, 5, 256])
+        {
+            var joint = Enumerable.Range(1, sites)
+                .Aggregate(JointVersion.None, (version, i) => version.With($"Site{i}", new SiteVersion(Shown.All, 100 + i)));
+            var field = Field(path[^1], Encoding.ASCII.GetBytes(joint.ToString()));
+            var filled = field.Length - 9;
+            byte[] own = [.. Field(path[^1], [.. "101"u8]), 0xFA, 0x7F, (byte)(filled | 0x80), (byte)(filled >> 7), .. new byte[filled]];
+            Assert.Equal(Object(isVersion ? own : field), Edit(Object(field), [3, 50], "Site1"));
+        }
+
+        // The tag of the field that follows looks like a digit.
+        byte[] Object(byte[] field) =>
+        [
+            .. "k8s\0"u8, .. Field(1, Field(2, Encoding.ASCII.GetBytes(kind))),
+            .. Field(2, Enumerable.Reverse(path[..^1]).Aggregate((byte[])[.. field, 0x38, 0x31], (inner, number) => Field(number, inner))),
+        ];
+
+        static byte[] Field(int number, byte[] content) => content.Length > 127
+            ? [(byte)(number << 3 | 2), (byte)(content.Length | 0x80), (byte)(content.Length >> 7), .. content]
+            : [(byte)(number << 3 | 2), (byte)content.Length, .. content];
     }
 
     [Fact]
-    public void In_protobuf_it_keeps_its_length_too()
+    public void A_body_that_is_larger_than_any_object_passes_as_it_is()
     {
-        // Metadata with a resourceVersion (6), and after it a generation (7), whose tag looks like a digit.
-        foreach (var sites in (int[])[1, 2, 5])
-        {
-            var joint = Enumerable.Range(1, sites).Aggregate(JointVersion.None, (version, i) => version.With($"Site{i}", new SiteVersion(Shown.All, 100 + i))).ToString();
-            byte[] length = joint.Length > 127 ? [(byte)(joint.Length & 0x7F | 0x80), (byte)(joint.Length >> 7)] : [(byte)joint.Length];
-            byte[] metadata = [0x0A, 3, .. "web"u8, 0x32, .. length, .. Encoding.ASCII.GetBytes(joint), 0x38, 0x31];
-            Gen.Int[1, 80].Array[0, 8].Sample(cuts =>
-            {
-                var edited = Edit(metadata, cuts);
-                Assert.Equal(metadata.Length, edited.Length);
-                Assert.Equal([0x0A, 3, .. "web"u8, 0x32, 3, .. "101"u8], edited[..10]);
-                var filled = (edited[12] & 0x7F) | (edited[13] << 7);
-                Assert.Equal(2047 << 3 | 2, (edited[10] & 0x7F) | (edited[11] << 7));
-                Assert.Equal([0x38, 0x31], edited[(14 + filled)..]);
-            });
-        }
+        var body = Encoding.UTF8.GetBytes($$"""{"metadata":{"resourceVersion":"{{Joint}}"},"a":"{{new string('a', 3 << 20)}}"}""");
+        Assert.True(body.AsSpan().SequenceEqual(Edit(body, [100, 3 << 20], "Site1")));
     }
 
-    private static byte[] Edit(byte[] body, int[] cuts)
+    [Fact]
+    public void In_a_query_it_is_the_value_of_its_own_parameter()
+    {
+        var format = new KubernetesWatch();
+        Assert.True(format.NamesJointVersion(Encoding.ASCII.GetBytes($"/pods?labelSelector=resourceVersion=1&resourceVersion={Joint}")));
+        Assert.False(format.NamesJointVersion(Encoding.ASCII.GetBytes($"/pods?labelSelector=resourceVersion={Joint}")));
+    }
+
+    private static byte[] Edit(byte[] body, int[] cuts, string site)
     {
         var output = new ArrayBufferWriter<byte>();
-        var versions = new OwnVersions(site: body.AsSpan().IndexOf("web"u8) == 2 ? "Site1" : "Site2");
+        var versions = new OwnVersions(site);
         var at = 0;
         foreach (var cut in cuts.Append(body.Length))
         {
