@@ -656,6 +656,9 @@ public static class Bounds
     /// <summary>How long a client waits for the outcome of its operation before it gets 504.</summary>
     public const int OperationWaitMaxMs = 50_000;
 
+    /// <summary>Most resources that one replicated change may name by numbers that a site has counted up. Each site reads each.</summary>
+    public const int NumberedReferencesMax = 256;
+
     /// <summary>How long a site may take for a preflight or a dry run.</summary>
     public const int PreflightTimeMaxMs = 1_000;
 

@@ -93,6 +93,9 @@ public sealed record ResourceProfile
     /// <summary>The same field of the body of a DELETE.</summary>
     public FieldPath? DeletionGuard { get; init; }
 
+    /// <summary>Where a change names the revision that it replaces; null where the profile does not say.</summary>
+    public RevisionProfile? Revision { get; init; }
+
     /// <summary>The variable that names it in the collections of what is in it, and goes when it goes; empty for none.</summary>
     public string Contains { get; init; } = "";
 

@@ -16,6 +16,7 @@ namespace Cheops.Agent.Profiles;
 ///              "never"?: [mark], "staysHere"?: [mark], "idsBelow"?: { path: [service "/"] name }, "makes"?: { create | path: [service "/" name] }, "owners"?: field, "handedOn"?: [field], "passwords"?: [field], "identity"?, "operations"?: { kind: { "method", "action"?, "contentType"?: [type], "idempotent"?, "creates"? } },
 ///              "resolution"?: { kind: { kind: both | first | second | inOrder | reverse } }, content }
 /// content  = "verbatim"?: [type], "upload"?: { "of": name, "idParameter": name }, "places"?: [field | path]
+/// revision = { "field"?: [field], "parameter"?: [name], "header"?: [name] }, as the resource's member "revision"
 /// rest     = { "status": field, "values": [text], "failed"?: [text], "begun"?: [text], "task"?: field, "reason"?: field }
 /// </code>
 /// </remarks>
@@ -59,7 +60,7 @@ internal sealed class ResourceReader
         CheckPaths(document, resource, collection, item);
         CheckOthers(document, resource, collection, item);
         CheckLookup(document, resource, collection);
-        return resource with { Collection = collection, Item = item };
+        return RevisionProfile.AddTo(resource) with { Collection = collection, Item = item };
     }
 
     private ResourceProfile ReadMembers(ResourceProfile otherwise, ProfileObject document)
@@ -81,6 +82,7 @@ internal sealed class ResourceReader
             Guard = ReadField(document, "guard") ?? otherwise.Guard,
             DeletionGuard = ReadField(document, "deletionGuard") ?? otherwise.DeletionGuard,
             EndsLater = document.Choice("ends", otherwise.EndsLater, ("atOnce", false), ("later", true)),
+            Revision = RevisionProfile.Read(document) ?? otherwise.Revision,
             Rest = RestProfile.Read(document) ?? otherwise.Rest,
             Contains = document.Text("contains") ?? otherwise.Contains,
             Defines = document.Text("defines") ?? otherwise.Defines,

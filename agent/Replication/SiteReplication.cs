@@ -74,7 +74,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         // Probing and reconciliation.
         var dryRuns = new DryRuns(context, instance, sender);
         var names = new NameConflictCheck(context, Index, instance.Reader, instance.Ids);
-        var preflight = new Preflight(context, groups, dryRuns, names, variants);
+        var preflight = new Preflight(context, groups, dryRuns, names, instance.References, variants);
         var probe = new ReplicaProbe(context, new ReplicaComparer(context, Index, instance, variants));
         var reconciler = new Reconciler(context, Index, parts.Blobs, instance, probe, preflight);
         var changes = new RecentChanges(context);

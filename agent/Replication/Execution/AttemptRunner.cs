@@ -28,7 +28,8 @@ internal sealed class AttemptRunner(
     ReplicaIdentityCheck identity,
     NameConflictResolver conflicts,
     ReadinessWait readiness,
-    JobReader replicas)
+    JobReader replicas,
+    NumberedReferences references)
 {
     /// <exception cref="IOException">The service cannot be asked what is in doubt, or the body cannot be had now.</exception>
     /// <exception cref="OperationCanceledException">The operation is not due any more.</exception>
@@ -36,7 +37,7 @@ internal sealed class AttemptRunner(
     {
         if (attempt.Context.IsBehindNestedOperation()) return AttemptResult.RetryAfterPredecessor;
         var job = attempt.Job with { Namesakes = attempt.Retry.Namesakes, DropsPreferences = attempt.Retry.DropsPreferences };
-        attempt = attempt with { Job = job };
+        attempt = attempt with { Job = job with { IsTagDemanded = attempt.Retry.IsTagDemanded } };
         client.SetFallback(job.Operation.Id, new FallbackOptions(job.MayUseSiteCredential, attempt.Context.ReadSuccessorsAsync));
         try
         {
@@ -60,6 +61,7 @@ internal sealed class AttemptRunner(
     {
         var (job, execution, retry, cancellation) = attempt;
         if (retry.MayBeExecuted && await resolver.ResolveAsync(job, cancellation) is { } resolved) return new(resolved);
+        if (await CompareReferencesAsync(attempt) is { } mismatch) return mismatch;
         var isRepetition = retry.MayBeExecuted && job.Operation.RetrySafety == RetrySafety.Idempotent;
         var arePredecessorsDone = execution.ArePredecessorsDone;
         var check = await identity.CheckAsync(attempt);
@@ -120,7 +122,7 @@ internal sealed class AttemptRunner(
     {
         var (job, execution, retry, cancellation) = attempt;
         if (retry.MayBeExecuted && await resolver.ResolveAsync(job, cancellation) is { } resolved) return new(resolved);
-        if (CheckPrerequisites(attempt) is { } unmet) return unmet;
+        if ((CheckPrerequisites(attempt) ?? await CompareReferencesAsync(attempt)) is { } unmet) return unmet;
 
         // A 404 from an API version that is not served here would pass for a completed deletion.
         if (requests.ByRecordedPath(job) is { } byRecordedPath && !await replicas.IsTargetServedAsync(job.Operation, cancellation))
@@ -133,12 +135,14 @@ internal sealed class AttemptRunner(
         if (identity.OutcomeOf(job, check) is { } absent) return new(absent);
 
         (job, var reply) = await SendAsync(attempt, check);
+        if (await FindUndeletedAsync(job, reply, cancellation) is { } undeleted) return undeleted;
         if (reply.Response is { } response && IsSuccess(response, job, isRepetition: true)) return new(await DoneAsync(job, response));
 
         // A 401 is no refusal here: the site goes on trying, with the credentials that the operation may fall back to.
         var isRefused = reply.Response is { } refusal && ServiceStatus.IsRefusal(refusal.Status);
         var isBlocked = isRefused && !arePredecessorsDone && await execution.IsBlockedByPredecessorAsync(job.Operation, reply.Response!);
         if (isRefused && !isBlocked && TryDropPreferences(job, retry, reply.Response!)) return AttemptResult.RetryLater;
+        if (isRefused && !isBlocked && TryOwnTag(job, retry, reply.Response!)) return AttemptResult.RetryLater;
         if (isRefused && !isBlocked && await JudgeRefusalAsync(job, retry, reply, cancellation) is { } outcome) return new(outcome);
 
         // Some services fail on every repetition of a change that they have made.
@@ -181,6 +185,28 @@ internal sealed class AttemptRunner(
         return true;
     }
 
+    // Most services do without the client's conditions, and a tag may depend on how a resource is read. So it is sent only on demand.
+    private bool TryOwnTag(ExecutionJob job, RetryState retry, BufferedResponse refusal) =>
+        !retry.IsTagDemanded && (retry.IsTagDemanded = context.MayDemandTag(job.Operation, refusal.Status));
+
+    // A 404 to a deletion with a query may be about a revision in that query, and not about the resource.
+    private async Task<AttemptResult?> FindUndeletedAsync(ExecutionJob job, ServiceReply reply, CancellationToken cancellation)
+    {
+        if (job is not { Operation.Kind: OperationKind.Delete, Precondition: "" } || reply.Response is not { Status: 404 or 410 } refusal)
+            return null;
+        if (!job.Operation.Target.Contains('?', StringComparison.Ordinal)) return null;
+        var item = (await replicas.ReadItemAsync(job, cancellation)).Response;
+        if (item is null || ServiceStatus.IsBusy(item.Status)) return AttemptResult.RetryLater;
+        if (item.Status != 200 || context.IsTerminating(job.Operation, item)) return null;
+        context.Events.Publish(new OperationRefused(job.View, refusal.Status, false));
+        return new(Explained(job, ExecutionOutcome.Refused(refusal)));
+    }
+
+    private ExecutionOutcome Explained(ExecutionJob job, ExecutionOutcome outcome) =>
+        outcome is { Kind: OutcomeKind.Refused, Response: { } refusal } && context.ExplainByRevision(job.Operation, refusal) is { } reason
+            ? outcome with { Result = outcome.Result with { Excerpt = Excerpts.Of(reason) } }
+            : outcome;
+
     // Null while the refusal may pass. The refusal of a repetition does not prove that the operation was refused: the first request may
     // have been executed or may still be under way, and services accept some requests only once.
     private async Task<ExecutionOutcome?> JudgeRefusalAsync(
@@ -203,17 +229,42 @@ internal sealed class AttemptRunner(
         if (outcome.Kind == OutcomeKind.Done) return outcome;
         if (mayPass || (outcome.Kind == OutcomeKind.InDoubt && !isLasting)) return null;
         context.Events.Publish(new OperationRefused(job.View, refusal.Status, outcome.Kind == OutcomeKind.InDoubt));
-        return outcome;
+        return Explained(job, outcome);
     }
 
     // The deciding site's acceptance proves that the user is allowed and that the resource exists. A service that says otherwise may have
     // just started, and not know its users and kinds yet. A replica that the body was fitted to may have changed since it was read.
     private bool MayPass(BufferedResponse refusal, Operation operation) =>
         refusal.Status is 403 or 404
-        || (refusal.Status is 409 or 412 && requests.NeedsReplica(operation))
+        || (refusal.Status is 409 or 412 && (requests.NeedsReplica(operation) || context.RevisionIn(operation) is not null)
+            && context.LackedRevision(operation).Length == 0)
         || context.ProfileOf(operation.Replicant).Trial?.MayPass(refusal.Body.Span) == true;
 
     // ---- both ----
+
+    // Null when nothing speaks against the request. An earlier operation may be the one that makes what is missing.
+    private async ValueTask<AttemptResult?> CompareReferencesAsync(Attempt attempt)
+    {
+        var (job, execution, retry, cancellation) = attempt;
+        var arePredecessorsDone = execution.ArePredecessorsDone;
+        ReferenceMismatch? mismatch;
+        try
+        {
+            mismatch = await references.CompareAsync(job.Operation, isQuiet: false, ReadOptions.WithFallback, cancellation);
+        }
+        catch (IOException e)
+        {
+            execution.ReportWaiting(e.Message);
+            return AttemptResult.RetryLater;
+        }
+
+        if (mismatch is null || (mismatch.IsMissing && !arePredecessorsDone)) return null;
+        context.Events.Publish(new OperationFailed(job.View, mismatch.Reason));
+
+        // A deciding site's refusal says that it has not executed the operation.
+        var isInDoubt = job.Decides && retry.MayBeExecuted && job.Operation.RetrySafety == RetrySafety.Idempotent;
+        return new(ExecutionOutcome.Without(isInDoubt ? OutcomeKind.InDoubt : OutcomeKind.Refused, mismatch.Status, mismatch.Reason));
+    }
 
     private async Task<(ExecutionJob Job, ServiceReply Reply)> SendAsync(Attempt attempt, IdentityCheckResult check)
     {

@@ -1,4 +1,5 @@
 using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Operations;
 
@@ -38,6 +39,15 @@ internal sealed record ExecutionJob(
 
     /// <inheritdoc cref="RetryState.DropsPreferences"/>
     public bool DropsPreferences { get; init; }
+
+    /// <inheritdoc cref="RetryState.IsTagDemanded"/>
+    public bool IsTagDemanded { get; init; }
+
+    /// <summary>The replica's revision, for the places that the profile names; null for none.</summary>
+    public OwnRevision? Revision { get; init; }
+
+    /// <summary>The replica's entity tag, for a service that has demanded it; null for none.</summary>
+    public OwnRevision? Tag { get; init; }
 
     /// <summary>The path of the replica at a site, or of whatever has the replicant's name there.</summary>
     public string ItemPathAt(string site) => View.Key.ItemPath(Replicant?.LocalIds.GetValueOrDefault(site) ?? View.Key.MetaId);

@@ -36,7 +36,8 @@ internal sealed class OperationExecutor
             new ReplicaIdentityCheck(context, requests, replicas, creates),
             new NameConflictResolver(context, sender, requests, replicas, outcomes),
             new ReadinessWait(context, replicas, journal),
-            replicas);
+            replicas,
+            instance.References);
     }
 
     /// <summary>Makes the single attempts.</summary>

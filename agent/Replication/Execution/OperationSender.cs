@@ -1,3 +1,4 @@
+using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Proto.Http;
 using Cheops.Proto.Operations;
@@ -19,6 +20,14 @@ internal sealed class OperationSender(LocalInstance instance, RequestBuilder req
             if (read.Response is not { Status: 200 or 404 })
                 return new ServiceReply(ReplyKind.Unreachable, null, $"what is to be replaced cannot be read: {read.Describe()}");
             if (read.Response.Status == 200) replica = read.Response.Body;
+            job = WithRevisions(job, read.Response);
+        }
+        else if (!job.Decides && (requests.RevisionIn(operation) is not null || job.IsTagDemanded))
+        {
+            var read = await ReadRevisionAsync(job, cancellation);
+            if (read.Response is null || ServiceStatus.IsTransient(read.Response.Status))
+                return new ServiceReply(ReplyKind.Unreachable, null, $"the replica's revision cannot be read: {read.Describe()}");
+            job = WithRevisions(job, read.Response);
         }
 
         var isJournalled = operation.RetrySafety == RetrySafety.JournalFirst;
@@ -53,6 +62,19 @@ internal sealed class OperationSender(LocalInstance instance, RequestBuilder req
             }
         }
     }
+
+    // A part below the item may have an entity tag of its own. A field of the profile is the item's.
+    private async Task<ServiceReply> ReadRevisionAsync(ExecutionJob job, CancellationToken cancellation) =>
+        job.Operation.Method != "POST" && requests.RevisionIn(job.Operation) is null or { Fields.IsEmpty: true }
+        && await replicas.ReadTargetAsync(job.Operation, cancellation) is { Response.Status: not (404 or 405) } ofTarget
+            ? ofTarget
+            : await replicas.ReadItemAsync(job, cancellation);
+
+    private ExecutionJob WithRevisions(ExecutionJob job, BufferedResponse replica) => replica.Status != 200 ? job : job with
+    {
+        Revision = requests.RevisionIn(job.Operation) is { } profile ? OwnRevision.Of(profile, replica) : null,
+        Tag = job.IsTagDemanded ? OwnRevision.Of(OwnRevision.ByTag, replica) : null,
+    };
 
     /// <summary>Overwrites an existing resource with a create's body. A PUT is idempotent, so it needs no note.</summary>
     public Task<ServiceReply> ReplaceAsync(ExecutionJob create, ReadOnlyMemory<byte> existing, CancellationToken cancellation) =>

@@ -34,14 +34,17 @@ internal sealed class RequestBuilder(ReplicationContext context, BlobStore blobs
     {
         if (!job.Decides) job = await LoadIfOwnedAsync(job, cancellation);
         var operation = job.Operation;
-        var target = Encoding.ASCII.GetBytes(QueryCredentials.Restore(TargetOf(operation, job.Decides), caller.Query));
+        var fitted = TargetOf(operation, job.Decides);
+        var target = Encoding.ASCII.GetBytes(QueryCredentials.Restore(job.Revision?.InTarget(fitted) ?? fitted, caller.Query));
         var request = new InstanceRequest(operation.Replicant.Service, operation.Method, target, HeadersOf(operation, caller, job.Decides))
         {
             AsFrontProxy = caller.AsFrontProxy,
         };
+        if (job.Revision is not null || job.IsTagDemanded) request = request with { Headers = WithOwnConditions(request.Headers, job) };
         if (!operation.BodyHash.IsEmpty) return await WithBlobAsync(request, job, cancellation);
 
         var body = !operation.HasBody ? default : job.Decides ? ids.ToLocal(operation, operation.Body) : FollowerBody(job, replica);
+        if (job.Revision is { } revision && context.HasRevisionFields(operation)) body = revision.InBody(operation, body);
         if (WithPrecondition(job, body) is { } guarded)
         {
             // A deletion without a body gets one in JSON, whatever media type its client named.
@@ -96,6 +99,9 @@ internal sealed class RequestBuilder(ReplicationContext context, BlobStore blobs
             && context.KindOfBody(operation) is { SiteSpecific.IsEmpty: false } or { Fixed.IsEmpty: false })
         || owners.PatchesOwners(operation);
 
+    /// <inheritdoc cref="RevisionRules.RevisionIn"/>
+    public RevisionProfile? RevisionIn(Operation operation) => context.RevisionIn(operation);
+
     /// <summary>Whether the operation has preferred values, which a site may be unable to give.</summary>
     public bool HasPreferences(Operation operation) =>
         operation.Method != "PUT" && context.ResourceOf(operation) is { Preferred.IsEmpty: false }
@@ -142,6 +148,19 @@ internal sealed class RequestBuilder(ReplicationContext context, BlobStore blobs
         return caller.Headers.IsEmpty ? recorded : [.. recorded, .. caller.Headers.Span];
     }
 
+    // A star is no tag of any site.
+    private static byte[] WithOwnConditions(ReadOnlyMemory<byte> headers, ExecutionJob job)
+    {
+        var (lines, operation) = (headers.ToArray(), job.Operation);
+        foreach (var name in job.IsTagDemanded ? Conditionals : [])
+        {
+            if (operation.Header(name) == "*") lines = HeaderLines.With(lines, name, "*");
+        }
+
+        lines = job.Tag?.InHeaders(lines, operation) ?? lines;
+        return job.Revision?.InHeaders(lines, operation) ?? lines;
+    }
+
     // The profile's parameters for following sites go first: of a parameter that is given twice, the first counts.
     private string TargetOf(Operation operation, bool decides)
     {
@@ -173,7 +192,7 @@ internal sealed class RequestBuilder(ReplicationContext context, BlobStore blobs
     }
 
     // A blob is stored once, with meta-ids, and each site puts its own ids in as it sends it.
-    // Site-specific values are only taken out of a blob. It is never fitted to the replica.
+    // Site-specific values are only taken out of a blob. Of the replica it gets nothing but the revision.
     private async Task<(InstanceRequest Request, IAsyncDisposable? Body)> WithBlobAsync(
         InstanceRequest request, ExecutionJob job, CancellationToken cancellation)
     {
@@ -201,9 +220,9 @@ internal sealed class RequestBuilder(ReplicationContext context, BlobStore blobs
         var body = new EditedBody(await OpenAsync(job, cancellation), NewEdit()!);
         return (request with { Body = body, BodySize = size }, body);
 
-        BodyEdit? NewEdit() => !job.Decides && FollowerRules(job.Operation, !job.DropsPreferences) is { } rules
-            ? RequestBodies.SiteSpecificEdit(rules, job.Operation.MediaType())
-            : null;
+        BodyEdit? NewEdit() => job.Decides || FollowerRules(job.Operation, !job.DropsPreferences) is not { } rules ? null
+            : job.Operation.IsJson() && job.Revision?.NewEdit(rules) is { } withRevision ? withRevision
+            : RequestBodies.SiteSpecificEdit(rules, job.Operation.MediaType());
     }
 
     private async Task<ContentBody> OpenAsync(ExecutionJob job, CancellationToken cancellation) =>

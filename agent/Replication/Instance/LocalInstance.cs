@@ -19,6 +19,7 @@ internal sealed class LocalInstance
         Limiters = new ServiceLimiters(context.Time, context.Closing);
         Client = new InstanceClient(context.Site, service, seal, credentials, Limiters, context.Profiles, context.Time);
         Reader = new ReplicaReader(context, Client, translation);
+        References = new NumberedReferences(context, Reader, translation);
         Versions = new ServedVersions(context, Reader);
         Ids = new ReplicaIds(context, translation, random);
         Operations = new OperationFactory(context, random);
@@ -32,6 +33,8 @@ internal sealed class LocalInstance
     public InstanceClient Client { get; }
 
     public ReplicaReader Reader { get; }
+
+    public NumberedReferences References { get; }
 
     public ServedVersions Versions { get; }
 

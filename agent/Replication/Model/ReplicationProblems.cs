@@ -62,6 +62,17 @@ internal static class ReplicationProblems
         Members = [("refusedAt", refusal.Site)],
     };
 
+    public static Problem OtherReferent(PreflightRefusal refusal) => new()
+    {
+        Kind = "reference-differs",
+        Title = "A number in the request does not name the same resource at all sites, so that nothing was done",
+        Status = refusal.Status,
+        Detail = refusal.Message,
+        Stage = Stage.Replicate,
+        RetrySafe = true,
+        Members = [("refusedAt", refusal.Site)],
+    };
+
     public static Problem NotAdopted(string detail, int status = 409) => new()
     {
         Kind = "not-taken-in",

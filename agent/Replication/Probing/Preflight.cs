@@ -4,6 +4,7 @@ using Cheops.Agent.Calls;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Json;
@@ -14,16 +15,23 @@ namespace Cheops.Agent.Replication.Probing;
 
 /// <summary>
 /// Asks the other sites, before a create is proposed, whether they would accept it. Each has its service dry-run the request as the same
-/// user, or checks that the name is free where the service has no dry runs.
+/// user, or checks that the name is free where the service has no dry runs. Before any change with
+/// <see cref="NumberedReferences"/>, each compares what those name.
 /// </summary>
 /// <remarks>
 /// A preflight reserves nothing, and does not wait for a site that is slow. A site that refuses the create after all has failed it.
 /// </remarks>
 internal sealed class Preflight(
-    ReplicationContext context, GroupRegistry groups, DryRuns dryRuns, NameConflictCheck names, IReplicaVariant variants)
-    : AgentService(LinkService, Bounds.GroupEntrySizeMax)
+    ReplicationContext context,
+    GroupRegistry groups,
+    DryRuns dryRuns,
+    NameConflictCheck names,
+    NumberedReferences references,
+    IReplicaVariant variants) : AgentService(LinkService, Bounds.GroupEntrySizeMax)
 {
     public const string LinkService = "cheops.trials";
+
+    private const string ReferencesPath = "/references";
 
     // The last byte of a response. Agents of the earlier releases read any value but 0 as "exists".
     private const byte Exists = 1;
@@ -36,23 +44,36 @@ internal sealed class Preflight(
     public async Task<PreflightRefusal?> AskAsync(Operation create, ImmutableArray<string> sites)
     {
         if (!create.BodyHash.IsEmpty || (context.ProfileOf(create.Replicant).Trial is null && !names.MayConflict(create))) return null;
-        var asked = context.Mesh.Sites.Where(site =>
-            site is { IsSelf: false, State: SiteState.Up } && sites.Contains(site.Name)
-            && !site.Troubles.ContainsKey(create.Replicant.Service) && !HasPrerequisiteLeft(site.Name, create));
+        var asked = Askable(create, sites).Where(site => !HasPrerequisiteLeft(site.Name, create));
         var request = new ProposedEntry(create).Encode();
-        var refusals = await Task.WhenAll(asked.Select(site => AskAsync(site.Name, request)));
+        var refusals = await Task.WhenAll(asked.Select(site => AskAsync(site.Name, "/", request)));
 
         // A resource of any name may grant a permission, so a 403 counts only from a site that has nothing left to execute.
         return refusals.FirstOrDefault(refusal => refusal is not null
             && (refusal.Status != 403 || groups.All.All(group => group.Open(open => open.IsOpenAt(refusal.Site)).IsEmpty)));
     }
 
+    /// <summary>Asks those of the sites that are up whether a change's numbers name the same there; null when none denies it.</summary>
+    public async Task<PreflightRefusal?> AskOfReferencesAsync(Operation change, ImmutableArray<string> sites)
+    {
+        if (!NumberedReferences.AreRecorded(change)) return null;
+
+        // Agents of the earlier releases ignore the path, and would take a create for the usual question.
+        var request = new ProposedEntry(change.WithBody(default) with { Kind = OperationKind.Update }).Encode();
+        var refusals = await Task.WhenAll(Askable(change, sites).Select(site => AskAsync(site.Name, ReferencesPath, request)));
+        return refusals.FirstOrDefault(refusal => refusal is not null);
+    }
+
+    private IEnumerable<SiteStatus> Askable(Operation operation, ImmutableArray<string> sites) => context.Mesh.Sites.Where(site =>
+        site is { IsSelf: false, State: SiteState.Up } && sites.Contains(site.Name)
+        && !site.Troubles.ContainsKey(operation.Replicant.Service));
+
     // An agent of the first release responds with an error, or not at all.
-    private async Task<PreflightRefusal?> AskAsync(string site, ReadOnlyMemory<byte> request)
+    private async Task<PreflightRefusal?> AskAsync(string site, string path, ReadOnlyMemory<byte> request)
     {
         try
         {
-            var response = await _client.PostInTimeAsync(site, "/", request, context.Time, context.Closing);
+            var response = await _client.PostInTimeAsync(site, path, request, context.Time, context.Closing);
             var reader = new EntryReader(response.Body);
             var (status, message, exists) = (reader.Small(), reader.Text(Bounds.ResponseExcerptSizeMax), reader.Byte());
             return response.Status == 200 && reader.IsWhole && status is >= 400 and < 500
@@ -84,15 +105,33 @@ internal sealed class Preflight(
     /// <inheritdoc/>
     protected override async Task<AgentResponse> HandleAsync(AgentRequest request)
     {
-        if (request.Body is not { } body) return new(400);
-        if (GroupEntry.Decode(body) is not ProposedEntry { Operation: { Kind: OperationKind.Create } create }) return new(400);
+        if (request.Body is not { } body || GroupEntry.Decode(body) is not ProposedEntry { Operation: var operation }) return new(400);
+        if (request.Target != ReferencesPath && operation.Kind != OperationKind.Create) return new(400);
 
-        var refusal = HasPrerequisiteLeft(context.Site, create)
-            ? null
-            : await CheckAsync(variants.ForThisSite(create, null, isDecided: false));
+        var refusal = request.Target == ReferencesPath ? await CompareReferencesAsync(operation)
+            : HasPrerequisiteLeft(context.Site, operation) ? null
+            : await CheckAsync(variants.ForThisSite(operation, null, isDecided: false));
         byte exists = refusal switch { { HasAnotherId: true } => ExistsWithAnotherId, { AlreadyExists: true } => Exists, _ => 0 };
         var message = Excerpts.Of(refusal?.Message ?? "");
         return AgentResponse.Binary(new EntryWriter().Small(refusal?.Status ?? 0).Text(message).Byte(exists).Written);
+    }
+
+    private async Task<PreflightRefusal?> CompareReferencesAsync(Operation change)
+    {
+        using var deadline = context.DeadlineIn(Bounds.PreflightTimeMaxMs, context.Closing);
+        var isQuiet = groups.All.All(group => group.OpenCount <= Bounds.PreflightOpenMax && group.Open(IsUnderWay).IsEmpty);
+        try
+        {
+            return await references.CompareAsync(change, isQuiet, ReadOptions.None, deadline.Token) is { } mismatch
+                ? new PreflightRefusal(context.Site, mismatch.Status, mismatch.Reason, AlreadyExists: false)
+                : null;
+        }
+        catch (Exception e) when (e is IOException or OperationCanceledException)
+        {
+            return null;
+        }
+
+        bool IsUnderWay(OperationView open) => open.Key.Service == change.Replicant.Service && open.Steps.Contains(SiteStep.Pending);
     }
 
     private async Task<PreflightRefusal?> CheckAsync(Operation create)

@@ -8,6 +8,7 @@ using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Agent.Replication.Writes.Steps;
 using Cheops.Agent.Requests;
 using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Resources;
@@ -35,13 +36,15 @@ internal sealed class ReplicantGuard(WriteParts parts) : IWriteGuard
     {
         // Another site's agent examines what is sent there.
         if (!parts.Index.Any || plan is SitePlan { IsLocal: false } || RequestPlanner.IsRead(request.Exchange.Request)) return false;
-        return parts.Index.Store.MayHaveUncertain(request.Service) || parts.Index.MayBeNested(request.Service, request.Exchange.Path);
+        return parts.Index.Store.MayHaveUncertain(request.Service) || parts.Index.MayBeNested(request.Service, request.Exchange.Path)
+            || MovesAndLocks.HasDestination(request.Exchange.Request);
     }
 
     /// <inheritdoc/>
     public async ValueTask<(Plan Plan, Problem? Refusal)> CheckAsync(PlannedRequest request, Plan plan)
     {
         await Scheduling.Yield();
+        if (plan is not AllPlan && new MovesAndLocks(parts.Index).WhyNotHereAlone(request) is { } refusal) return (plan, refusal);
         var named = (plan as AllPlan)?.Replicant;
         if (RequestShape.Of(request, named).Shape is not { Kind: not null } shape) return (plan, null);
 

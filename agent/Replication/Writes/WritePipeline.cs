@@ -1,5 +1,6 @@
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Replication.Writes.Steps;
 using Cheops.Proto.Operations;
@@ -28,6 +29,7 @@ internal sealed class WritePipeline
         var capture = new OperationCapture(context, parts.Credentials, instance);
         var own = new OwnResources(context, instance.Reader, parts.Reconciler);
         var repair = new ScopedRepair(parts.Reconciler, parts.Credentials);
+        var moves = new MovesAndLocks(parts.Index);
         var awaitReplicas = new AwaitReplicas(context);
         _responder = responder;
 
@@ -37,6 +39,7 @@ internal sealed class WritePipeline
             When(Always, w => w.IsPlanned ? w.Policy.Route(w) : w.Refusal),
             When(w => !w.Sites.Contains(site), w => new WriteOutcome.Forward(context.Mesh.Sites.Nearest(w.Sites))),
             When(w => w.IsPlanned, new ClassifyRequest(site)),
+            When(w => w.IsPlanned, w => moves.WhyNotReplicated(w.Request, w.Replicant)),
             When(NamesItem, new BlockedSiteRouting(context, parts.Groups, parts.Index)),
             When(NamesItem, new MissingReplicaRouting(context, parts.Index, instance.Operations, parts.Credentials, own)),
 
@@ -56,6 +59,8 @@ internal sealed class WritePipeline
             // Admit: everything that can refuse the write before anything is changed.
             When(Always, new OpenGroup(context, parts.Groups)),
             new(Always, w => w.Policy.AdmitAsync(w)),
+            When(w => w.Replicant is not null, RefuseUnfitRevision),
+            When(w => !IsDeletion(w), new CheckReferences(site, parts.Index, parts.Groups, instance.References, parts.Preflight)),
             When(w => NamesItem(w) && w.NamesSites && !IsDeletion(w), new AdoptExisting(site, repair, instance.Translation)),
             When(w => w.Operation.Replicant.MetaId.Length > 0, new CheckReplica(site, parts.Index, own)),
             When(
@@ -79,6 +84,9 @@ internal sealed class WritePipeline
             When(w => IsAccepted(w) && w.Operation.Kind == OperationKind.Update, new RepairMissing(repair, parts.Retrier, awaitReplicas)),
             new(w => w.IsPlanned && w.FoundNoReplicaAt(site), ChangeOwnResourceAsync),
         ];
+
+        WriteOutcome? RefuseUnfitRevision(WriteContext write) =>
+            context.WhyRevisionDoesNotFit(write.Operation) is { } reason ? ReplicationProblems.NotReplicable(reason) : null;
 
         // The name is read before the deletion, while the resource still exists.
         async ValueTask<WriteOutcome?> ReadNameAsync(WriteContext write)

@@ -48,10 +48,14 @@ internal sealed record RequestShape(ResourceProfile Resource, string Collection,
 
         var operation = action.Length > 0 ? OperationKind.Update
             : head.Method == HttpMethod.Delete ? OperationKind.Delete
-            : known is null && head.Method is HttpMethod.Put or HttpMethod.Patch ? OperationKind.Create
+            : known is null && MayCreateAtPath(head) ? OperationKind.Create
             : OperationKind.Update;
         return (new RequestShape(match.Resource!, known?.Record?.Key.Collection ?? item[..slash], id, operation, rule.Idempotent), null);
     }
+
+    // The last two are WebDAV's, and make a collection.
+    private static bool MayCreateAtPath(RequestHead head) => head.Method is HttpMethod.Put or HttpMethod.Patch
+        || head.MethodBytes.SequenceEqual("MKCOL"u8) || head.MethodBytes.SequenceEqual("MKCALENDAR"u8);
 
     private static (RequestShape?, Problem?) NotReplicable(RequestHead head, string path, string reason) =>
         (null, ReplicationProblems.NotReplicable($"{Encoding.ASCII.GetString(head.MethodBytes)} {path}: {reason}"));

@@ -1,0 +1,126 @@
+using System.Buffers;
+using System.Collections.Immutable;
+using System.Text;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Translation.Ids;
+using Cheops.Agent.Translation.Json;
+using Cheops.Agent.Translation.Text;
+using Cheops.Proto;
+
+namespace Cheops.Agent.Translation.Changes;
+
+/// <summary>
+/// Finds the references of one streamed body whose values are numbers that a site has counted up, bare or at the end of a URL. It reads
+/// JSON, a JSON Patch, and both encodings of a form.
+/// </summary>
+internal sealed class NumberReader
+{
+    // A part's headers and a number fit into this, so a multipart form is searched with so much of the previous piece.
+    private const int PartSizeMax = 512;
+
+    private readonly ImmutableArray<ResourceReference> _references;
+    private readonly string _mediaType;
+    private readonly JsonCursor<Referring>? _cursor;
+    private readonly List<DeclaredReference> _found = [];
+    private readonly ArrayBufferWriter<byte> _held = new();
+
+    /// <summary>Creates a reader. The media type is in lower case without parameters.</summary>
+    public NumberReader(ImmutableArray<ResourceReference> references, string mediaType)
+    {
+        (_references, _mediaType) = (references, mediaType);
+        if (!RequestBodies.IsJson(mediaType) || RequestBodies.IsJsonPatch(mediaType)) return;
+        var root = new FieldNode<Referring>();
+        foreach (var reference in references) root.Reach(reference.Field.Segments).Data.Field = reference.Field;
+        _cursor = new JsonCursor<Referring>(new JsonTokenizer(), root);
+    }
+
+    /// <summary>Whether a body of a media type can have references.</summary>
+    public static bool Reads(string mediaType) => RequestBodies.IsJson(mediaType) || mediaType is Forms.Encoded or Forms.Multipart;
+
+    /// <summary>Whether an id may name different resources at different sites although nobody chose it twice.</summary>
+    public static bool IsCounted(string id) => IdShape.Of(id) == IdKind.Number && !IdShape.IsMadeNumber(id);
+
+    /// <summary>Takes the next piece of the body.</summary>
+    public void Feed(ReadOnlySpan<byte> input)
+    {
+        if (_cursor is not null)
+        {
+            for (var at = 0; _cursor.TryRead(input, ref at, out var token, out var node);)
+            {
+                if (node.Data.Field is { } field) AddJson(field, token.Bytes);
+            }
+        }
+        else if (_mediaType == Forms.Multipart)
+        {
+            _held.Write(input);
+            var window = _held.WrittenSpan.ToArray();
+            FindInParts(window);
+            _held.ResetWrittenCount();
+            _held.Write(window.AsSpan(Math.Max(0, window.Length - PartSizeMax)));
+        }
+        else if (_held.WrittenCount < Bounds.OwnedObjectSizeMax)
+        {
+            _held.Write(input);
+        }
+    }
+
+    /// <summary>Ends the body. It gives each reference once, and at most <see cref="Bounds.NumberedReferencesMax"/> + 1.</summary>
+    public List<DeclaredReference> Complete()
+    {
+        var body = _held.WrittenSpan.ToArray();
+        if (RequestBodies.IsJsonPatch(_mediaType))
+        {
+            foreach (var place in ValuePlaces.In(body, [.. _references.Select(static one => one.Field)], isPatch: true) ?? [])
+                AddJson(place.Field, body.AsSpan(place.Start..place.End));
+        }
+        else if (_mediaType == Forms.Encoded)
+        {
+            foreach (var parameter in Encoding.Latin1.GetString(body).Split('&'))
+            {
+                foreach (var reference in _references)
+                {
+                    if (Forms.NameOf(parameter) == Forms.NameOf(reference.Field)) Add(reference.Field, Forms.ValueOf(parameter));
+                }
+            }
+        }
+
+        return _found;
+    }
+
+    private void FindInParts(ReadOnlySpan<byte> window)
+    {
+        foreach (var reference in _references)
+        {
+            var name = Encoding.UTF8.GetBytes($" name=\"{Forms.NameOf(reference.Field)}\"");
+            for (var rest = window; rest.IndexOf(name) is >= 0 and var at;)
+            {
+                rest = rest[(at + name.Length)..];
+                var part = rest[..Math.Min(rest.Length, PartSizeMax)];
+                if (part.IndexOf("\r\n\r\n"u8) is >= 0 and var head && part[(head + 4)..].IndexOf("\r\n"u8) is >= 0 and var length)
+                    Add(reference.Field, Encoding.UTF8.GetString(part.Slice(head + 4, length)));
+            }
+        }
+    }
+
+    private void AddJson(FieldPath field, ReadOnlySpan<byte> value)
+    {
+        if (value[0] == '"' && !JsonText.TryUnescape(value[1..^1], new byte[value.Length], out value)) return;
+        Add(field, Encoding.UTF8.GetString(value));
+    }
+
+    private void Add(FieldPath field, string value)
+    {
+        if (UrlTranslator.PathStart(Encoding.UTF8.GetBytes(value)) >= 0) value = value.Split('?')[0].TrimEnd('/').Split('/')[^1];
+        if (!IsCounted(value)) return;
+        foreach (var reference in _references)
+        {
+            if (reference.Field != field || _found.Count > Bounds.NumberedReferencesMax) continue;
+            if (!_found.Exists(one => one.Reference == reference && one.Id == value)) _found.Add(new DeclaredReference(reference, value));
+        }
+    }
+
+    private sealed class Referring
+    {
+        public FieldPath? Field { get; set; }
+    }
+}
