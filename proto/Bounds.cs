@@ -757,6 +757,21 @@ public static class Bounds
     /// </summary>
     public const int DeletedPathKeepMs = 600_000;
 
+    /// <summary>Bytes of a verbatim resource whose references are read: registries take no larger manifest.</summary>
+    public const int VerbatimSizeMax = 4 * 1024 * 1024;
+
+    /// <summary>Most resources that one verbatim resource refers to, directly or through others.</summary>
+    public const int ReferencedContentsMax = 4_096;
+
+    /// <summary>How long a response waits for uploads and verbatim resources to arrive at the other sites that are up.</summary>
+    public const int ContentWaitMaxMs = 30_000;
+
+    /// <summary>Most tokens that a site has issued, and most hashes that clients have asked for, that are remembered.</summary>
+    public const int SiteBoundValuesMax = 4_096;
+
+    /// <summary>How long those are remembered.</summary>
+    public const int SiteBoundTimeMaxMs = 3_600_000;
+
     /// <summary>Most paths of deleted resources that are remembered.</summary>
     public const int DeletedPathsKeptMax = 1_024;
 

@@ -66,11 +66,11 @@ internal static class RequestComposition
         var users = new UserFinder(parts.Site, parts.Tokens);
         var oneSite = new OneSite(places, parts.Tokens);
         IReplicants replicants = parts.Replication is { } known ? known.Replicants : new NoReplicants();
-        var replicated = parts.Replication?.ReplicatedRequests(oneSite);
+        var replicated = parts.Replication?.ReplicatedRequests(oneSite, places);
         var planner = new RequestPlanner(
             new Planner(parts.Site, parts.Services.Keys.Concat(parts.Profiles.ServiceNames), replicants.Index), parts.Mesh, mayReplicate: parts.Replication is not null, parts.Plans);
         var defaults = new DefaultScopes(parts.Site, parts.DefaultScopes, places, parts.Tokens, parts.Owner, planner);
-        var deletions = parts.Replication?.CollectionRequests(oneSite, defaults, users, parts.Bodies, next: oneSite);
+        var deletions = parts.Replication?.CollectionRequests(oneSite, places, defaults, users, parts.Bodies, next: oneSite);
         var atFirst = new MadeAtFirst(parts.Site, places, parts.Mesh, parts.Known);
         var spread = new SpreadRequests(
             parts.Site, places, parts.Mesh, replicants.Index, parts.Bodies, replicated, deletions, atFirst.RunAsync);
@@ -83,7 +83,9 @@ internal static class RequestComposition
                     parts.Site, places, parts.Mesh, from.Index, parts.Bodies, users, [new PlacesShown(parts.Site, places, from.Index), .. parts.Known is { } shown ? [shown.Shown] : (IShownHere[])[]], spread,
                     new DividedLists(
                         parts.Site, places, parts.Mesh, from.Index, users,
-                        from.CollectionRequests(oneSite, defaults, users, parts.Bodies, from.RemoteReplicantRequests(oneSite, places, users, parts.Bodies))))
+                        from.CollectionRequests(
+                            oneSite, places, defaults, users, parts.Bodies,
+                            from.RemoteReplicantRequests(oneSite, places, users, parts.Bodies))))
                 : null,
             Lent = new LentReads(places, users),
             First = new FirstThatWorks(parts.Site, places, parts.Bodies, planner, () => collaborations),

@@ -10,7 +10,8 @@ using Cheops.Agent.Support;
 namespace Cheops.Agent.Replication;
 
 /// <summary>The collaboration for plans that replicate. A write enters the <see cref="WritePipeline"/>.</summary>
-internal sealed class ReplicatedRequests(WriteParts parts, WritePipeline pipeline, ApplyReads applyReads) : ICollaboration
+internal sealed class ReplicatedRequests(WriteParts parts, WritePipeline pipeline, ApplyReads applyReads, ContentProbes probes)
+    : ICollaboration
 {
     /// <inheritdoc/>
     public async ValueTask RunAsync(PlannedRequest request, Plan plan)
@@ -22,7 +23,8 @@ internal sealed class ReplicatedRequests(WriteParts parts, WritePipeline pipelin
         // Other reads are planned for one site, and do not come here.
         if (RequestPlanner.IsRead(request.Exchange.Request))
         {
-            await applyReads.RespondAsync(request, sites);
+            var isProbe = RequestPlanner.AsksBeforeUpload(request.Exchange, request.Profile);
+            await (isProbe ? probes.RespondAsync(request, sites) : applyReads.RespondAsync(request, sites));
             return;
         }
 

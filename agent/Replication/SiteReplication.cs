@@ -14,6 +14,7 @@ using Cheops.Agent.Replication.Status;
 using Cheops.Agent.Replication.Writes;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Replication.Writes.Steps;
+using Cheops.Agent.Replication.Writes.Verbatim;
 using Cheops.Agent.Requests;
 using Cheops.Proto.Scopes;
 using Cheops.Store.Bodies;
@@ -103,6 +104,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             Retrier = retrier,
             Changes = changes,
             Conflicts = conflicts,
+            SiteBound = new SiteBoundValues(context),
             Deletions = new RecentDeletions(context, Index, instance),
             Blobs = parts.Blobs,
             Policies = new OperatorPolicies(
@@ -167,13 +169,16 @@ internal sealed class SiteReplication : IAsyncDisposable
     }
 
     /// <summary>The collaboration for plans that replicate.</summary>
-    public ICollaboration ReplicatedRequests(ICollaboration oneSite) => new ReplicatedRequests(
-        _writes, PipelineOver(oneSite), new ApplyReads(_context, Index, _writes.Instance, _writes.Credentials, _writes.Probe, oneSite));
+    public ICollaboration ReplicatedRequests(ICollaboration oneSite, Places places) => new ReplicatedRequests(
+        _writes,
+        PipelineOver(oneSite, places),
+        new ApplyReads(_context, Index, _writes.Instance, _writes.Credentials, _writes.Probe, oneSite),
+        new ContentProbes(VerbatimOver(places), _writes.SiteBound, oneSite));
 
     /// <summary>The collaboration for requests that may concern replicants although their plans name none.</summary>
     public ICollaboration CollectionRequests(
-        ICollaboration oneSite, DefaultScopes defaults, UserFinder users, IBodyStore bodies, ICollaboration next) =>
-        new CollectionRequests(_writes, PipelineOver(oneSite), defaults, users, bodies, next);
+        ICollaboration oneSite, Places places, DefaultScopes defaults, UserFinder users, IBodyStore bodies, ICollaboration next) =>
+        new CollectionRequests(_writes, PipelineOver(oneSite, places), defaults, users, bodies, next);
 
     /// <summary>The collaboration for requests that may name a replicant of other sites.</summary>
     public ICollaboration RemoteReplicantRequests(ICollaboration oneSite, Places places, UserFinder users, IBodyStore bodies) =>
@@ -198,5 +203,9 @@ internal sealed class SiteReplication : IAsyncDisposable
         _closing.Dispose();
     }
 
-    private WritePipeline PipelineOver(ICollaboration oneSite) => new(_writes, new WriteResponder(_context, Ids, _writes.Sender, oneSite));
+    private WritePipeline PipelineOver(ICollaboration oneSite, Places places) =>
+        new(_writes, VerbatimOver(places), new WriteResponder(_context, Ids, _writes.Sender, oneSite));
+
+    private VerbatimParts VerbatimOver(Places places) =>
+        new(_context, _writes.Groups, Index, _writes.Instance, _writes.Credentials, _writes.Blobs, places);
 }

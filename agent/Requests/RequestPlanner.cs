@@ -4,6 +4,7 @@ using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Translation.Changes;
+using Cheops.Agent.Translation.Text;
 using Cheops.Proto.Http;
 using Cheops.Proto.Operations;
 using Cheops.Proto.Problems;
@@ -63,7 +64,8 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
         {
             planned = planned with { Plan = whole };
         }
-        else if (isRead && planned.Plan is AllPlan all)
+        else if (isRead && planned.Plan is AllPlan all
+            && (!mayReplicate || Composition.Spreads(all) || !AsksBeforeUpload(exchange, profile)))
         {
             // A list of what several sites have is theirs together; one resource is read at one of them, unless that may have only a part.
             var isJoined = planned.Replicant is null && (profile.KindOf(exchange.Path) is ReadKind.List or ReadKind.Unknown || Composition.Spreads(all));
@@ -73,6 +75,12 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
         counters.Planned(PlanCounters.FateOf(planned.Plan!));
         return planned;
     }
+
+    /// <summary>Whether a request may ask for content in order to skip its upload. Then it matters what all sites have.</summary>
+    public static bool AsksBeforeUpload(Exchange exchange, ServiceProfile profile) =>
+        exchange.Request.Method == HttpMethod.Head
+        && (profile.Paths.Match(exchange.Path) is { Kind: PathKind.Item, Resource.IsVerbatim: true }
+            || ContentHashes.In(exchange.Path[(exchange.Path.LastIndexOf((byte)'/') + 1)..]).Count > 0);
 
     // Whoever reads a resource to see what is to be changed there asks all of its sites.
     private AllPlan? AskedToApply(in Planned planned, Exchange exchange, ServiceProfile profile) =>

@@ -29,6 +29,9 @@ public sealed record Problem
     /// <summary>The media type.</summary>
     public const string MediaType = "application/problem+json";
 
+    /// <summary>The name of the member that says which member a profile lacks.</summary>
+    public const string ProfileLacks = "profileLacks";
+
     /// <summary>A name for this kind of problem, in lower case with hyphens; <c>type</c> is <c>urn:cheops:problem:</c> and this.</summary>
     public required string Kind { get; init; }
 

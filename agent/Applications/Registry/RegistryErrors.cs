@@ -21,13 +21,17 @@ internal sealed class RegistryErrors : IErrorFormat
         json.WriteStartArray("errors");
         json.WriteStartObject();
         json.WriteString("code", CodeOf(problem.Status));
-        json.WriteString("message", ProblemDocument.MessageOf(problem));
+        json.WriteString("message", ProblemDocument.MessageOf(problem) + AdviceFor(problem));
         json.WriteEndObject();
         json.WriteEndArray();
 
         // Clients ignore other members, and programs that know problems find them.
         ProblemDocument.WriteMembers(json, problem);
     });
+
+    private static string AdviceFor(Problem problem) => problem.Members.Any(static member => member.Name == Problem.ProfileLacks)
+        ? ". The built-in profile has that: set CHEOPS_PROFILES=oci-registry, and call the service 'registry'"
+        : "";
 
     // Clients take the codes about manifests for a reason to convert the image and push it again.
     private static string CodeOf(int status) => status switch

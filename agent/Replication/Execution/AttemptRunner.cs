@@ -28,6 +28,7 @@ internal sealed class AttemptRunner(
     ReplicaIdentityCheck identity,
     NameConflictResolver conflicts,
     ReadinessWait readiness,
+    VerbatimRunner verbatim,
     JobReader replicas,
     NumberedReferences references)
 {
@@ -41,6 +42,7 @@ internal sealed class AttemptRunner(
         client.SetFallback(job.Operation.Id, new FallbackOptions(job.MayUseSiteCredential, attempt.Context.ReadSuccessorsAsync));
         try
         {
+            if (verbatim.Handles(job.Operation)) return await verbatim.RunAsync(attempt);
             return await (job.Decides ? DecideAsync(attempt) : readiness.FollowUntilReadyAsync(attempt, FollowAsync));
         }
         catch (BlobLostException e)

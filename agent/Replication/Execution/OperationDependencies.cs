@@ -48,6 +48,7 @@ internal sealed class OperationDependencies
         var (own, other) = (_operation.Replicant, earlier.Key);
         if (other == own || _needs.Contains(NameOf(other, earlier.Resource))) return true;
         if (other.Service != own.Service) return false;
+        if (IsVerbatim(_operation.Resource) && IsVerbatim(earlier.Resource) && ParentOf(own) == ParentOf(other)) return true;
         if (Contains(other, earlier.Resource, own) || Contains(own, _operation.Resource, other)) return true;
         if (refusal.Status is 403 or 404 && IsGoverning(other)) return true;
         return earlier.Kind is OperationKind.Delete or OperationKind.Update && MayLackCapacity(refusal) && MayShareContainers(own, other);
@@ -61,6 +62,11 @@ internal sealed class OperationDependencies
 
     private static string NameOf(ReplicantKey key, string resource) =>
         key.MetaId.Length == 0 ? "" : NameOf(key.Service, resource, key.MetaId);
+
+    // Verbatim resources of one parent may be the same under other names, so their order counts.
+    private bool IsVerbatim(string kind) => _profile.Resources.GetValueOrDefault(kind) is { IsVerbatim: true };
+
+    private static string ParentOf(ReplicantKey key) => key.Collection[..Math.Max(0, key.Collection.LastIndexOf('/'))];
 
     private bool Contains(ReplicantKey container, string containerKind, ReplicantKey item) =>
         container.MetaId.Length > 0

@@ -1,3 +1,4 @@
+using System.Text;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Proto.Http;
@@ -75,6 +76,27 @@ internal sealed class OperationSender(LocalInstance instance, RequestBuilder req
         Revision = requests.RevisionIn(job.Operation) is { } profile ? OwnRevision.Of(profile, replica) : null,
         Tag = job.IsTagDemanded ? OwnRevision.Of(OwnRevision.ByTag, replica) : null,
     };
+
+    /// <summary>Sends one request of an upload, with the operation's headers and credential.</summary>
+    /// <param name="attempt">The attempt.</param>
+    /// <param name="method">The request's method.</param>
+    /// <param name="target">Its target, which this site's service may have issued. It is sent as it is.</param>
+    /// <param name="withBody">Whether it carries the operation's body.</param>
+    public Task<ServiceReply> SendStepAsync(Attempt attempt, string method, string target, bool withBody = false)
+    {
+        var (job, execution, _, cancellation) = attempt;
+        if (!withBody) job = job with { Operation = job.Operation.WithBody(ReadOnlyMemory<byte>.Empty) };
+        return instance.Client.SendAsync(job.Operation, mayFallBack: !job.Decides || job.View.IsTakenOver, BuildAsync, cancellation);
+
+        async Task<(InstanceRequest, IAsyncDisposable?)> BuildAsync(Caller caller)
+        {
+            var (request, body) = await requests.BuildAsync(job, caller, default, cancellation);
+            var sent = Encoding.Latin1.GetBytes(QueryCredentials.Add(target, caller.Query));
+            if (execution.IsDue) return (request with { Method = method, Target = sent }, body);
+            if (body is not null) await body.DisposeAsync();
+            throw new OperationCanceledException();
+        }
+    }
 
     /// <summary>Overwrites an existing resource with a create's body. A PUT is idempotent, so it needs no note.</summary>
     public Task<ServiceReply> ReplaceAsync(ExecutionJob create, ReadOnlyMemory<byte> existing, CancellationToken cancellation) =>

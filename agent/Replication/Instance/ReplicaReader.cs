@@ -22,6 +22,9 @@ internal enum ReadOptions
 
     /// <summary>In the encoding of the operation's body, so that the two can be compared or merged.</summary>
     InBodyEncoding = 2,
+
+    /// <summary>By a HEAD, which only asks whether the resource exists.</summary>
+    HeadOnly = 16,
 }
 
 /// <summary>The resources that have a natural key.</summary>
@@ -53,14 +56,16 @@ internal sealed class ReplicaReader(ReplicationContext context, InstanceClient c
         var address = HeaderLines.Pick(onBehalfOf.Headers, OperationHeaders.Address);
         var accept = options.HasFlag(ReadOptions.InBodyEncoding) && context.BinaryFormatOf(onBehalfOf) is { } format
             ? Encoding.ASCII.GetBytes($"Accept: {format.MediaType}, application/json\r\n")
+            : context.ResourceOf(onBehalfOf) is { IsVerbatim: true } kind ? Encoding.ASCII.GetBytes($"Accept: {kind.Verbatim}\r\n")
             : AcceptJson;
+        var method = options.HasFlag(ReadOptions.HeadOnly) ? "HEAD" : "GET";
         return client.SendAsync(onBehalfOf, options.HasFlag(ReadOptions.WithFallback), Build, cancellation, receive);
 
         Task<(InstanceRequest, IAsyncDisposable?)> Build(Caller caller)
         {
             var withCredentials = Encoding.ASCII.GetBytes(QueryCredentials.Add(target, caller.Query));
             byte[] headers = [.. address, .. accept, .. caller.Headers.Span];
-            var request = new InstanceRequest(onBehalfOf.Replicant.Service, "GET", withCredentials, headers);
+            var request = new InstanceRequest(onBehalfOf.Replicant.Service, method, withCredentials, headers);
             return Task.FromResult((request with { AsFrontProxy = caller.AsFrontProxy }, (IAsyncDisposable?)null));
         }
     }

@@ -23,6 +23,10 @@ internal static class OperationHeaders
     private const string Prefix = "Cheops-";
     private const string NameConflict = "Cheops-Taken";
     private const string Shares = "Cheops-Shares";
+    private const string Replaces = "Cheops-Replaces";
+
+    /// <summary>What a deletion replaces that only records that a resource is gone.</summary>
+    public const string Nothing = "nothing";
 
     /// <summary>The headers that say by which address a client came. A service that redirects to https needs them in every read.</summary>
     public static ImmutableArray<string> Address { get; } = ["Host", "X-Forwarded-Proto", "X-Forwarded-Host", "X-Forwarded-Port"];
@@ -42,8 +46,15 @@ internal static class OperationHeaders
     /// <summary>The change of a <see cref="Division"/> that an operation carries; empty for none.</summary>
     public static string SharesOf(Operation operation) => operation.Operator == Operation.Divided ? operation.Header(Shares) : "";
 
+    /// <summary>Records the hash of the verbatim resource that an operation replaces or deletes at the site where it has entered.</summary>
+    public static Operation Replacing(this Operation operation, string hash) => operation.WithHeader(Replaces, hash);
+
+    /// <summary>What <see cref="Replacing"/> has recorded; empty when that site had no such resource.</summary>
+    public static string ReplacedBy(Operation operation) => operation.Header(Replaces);
+
     /// <summary>Whether a client's header would pass for one that decides name conflicts.</summary>
-    public static bool IsReserved(string name) => name.Equals(NameConflict, StringComparison.OrdinalIgnoreCase);
+    public static bool IsReserved(string name) =>
+        name.Equals(NameConflict, StringComparison.OrdinalIgnoreCase) || name.Equals(Replaces, StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Whether a recorded header is for agents only.</summary>
     public static bool IsForAgents(string name) => name.StartsWith(Prefix, StringComparison.Ordinal);

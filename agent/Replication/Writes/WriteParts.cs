@@ -7,6 +7,7 @@ using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Replication.Writes.Steps;
+using Cheops.Agent.Replication.Writes.Verbatim;
 
 namespace Cheops.Agent.Replication.Writes;
 
@@ -42,6 +43,8 @@ internal sealed record WriteParts
     public required WriteConflictDetector Conflicts { get; init; }
 
     public required RecentDeletions Deletions { get; init; }
+
+    public required SiteBoundValues SiteBound { get; init; }
 
     public required BlobStore Blobs { get; init; }
 

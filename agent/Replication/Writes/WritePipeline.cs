@@ -3,6 +3,7 @@ using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Replication.Writes.Steps;
+using Cheops.Agent.Replication.Writes.Verbatim;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Writes;
@@ -23,7 +24,7 @@ internal sealed class WritePipeline
 
     private readonly record struct Step(Func<WriteContext, bool> When, Func<WriteContext, ValueTask<WriteOutcome?>> Run);
 
-    public WritePipeline(WriteParts parts, WriteResponder responder)
+    public WritePipeline(WriteParts parts, VerbatimParts verbatim, WriteResponder responder)
     {
         var (context, site, instance, deletions) = (parts.Context, parts.Context.Site, parts.Instance, parts.Deletions);
         var capture = new OperationCapture(context, parts.Credentials, instance);
@@ -31,6 +32,7 @@ internal sealed class WritePipeline
         var repair = new ScopedRepair(parts.Reconciler, parts.Credentials);
         var moves = new MovesAndLocks(parts.Index);
         var awaitReplicas = new AwaitReplicas(context);
+        var (openGroup, siteBound) = (new OpenGroup(context, parts.Groups), parts.SiteBound);
         _responder = responder;
 
         _capture =
@@ -40,6 +42,8 @@ internal sealed class WritePipeline
             When(w => !w.Sites.Contains(site), w => new WriteOutcome.Forward(context.Mesh.Sites.Nearest(w.Sites))),
             When(w => w.IsPlanned, new ClassifyRequest(site)),
             When(w => w.IsPlanned, w => moves.WhyNotReplicated(w.Request, w.Replicant)),
+            When(w => w.IsPlanned && w.Shape.Resource.Upload is not null, new Uploads(verbatim, openGroup)),
+            When(w => w.IsPlanned && siteBound.MayHaveAny, w => siteBound.WhyNotWithToken(w)),
             When(NamesItem, new BlockedSiteRouting(context, parts.Groups, parts.Index)),
             When(NamesItem, new MissingReplicaRouting(context, parts.Index, instance.Operations, parts.Credentials, own)),
 
@@ -52,12 +56,17 @@ internal sealed class WritePipeline
                 w => w.Source == SiteSource.Unresolved,
                 new ResolveSites(site, parts.Index, parts.Groups, deletions, parts.Policies, capture)),
             When(w => w.Source == SiteSource.Collection, new DeleteCollection(context, instance, parts.Policies, capture, CommitAsync)),
+
+            // What is stored byte for byte is never adopted, filtered or repaired, so it has steps of its own.
+            When(w => w.Shape.Resource.IsVerbatim, new VerbatimWrites(verbatim, openGroup, new Submit(capture))),
+            new(_ => siteBound.MayHaveAny, async w => await siteBound.WhyNotWithContentAsync(w, verbatim)),
+            When(w => !w.Shape.Resource.Places.IsEmpty, new PlacesOfData(context, instance)),
         ];
 
         _commit =
         [
             // Admit: everything that can refuse the write before anything is changed.
-            When(Always, new OpenGroup(context, parts.Groups)),
+            When(Always, openGroup),
             new(Always, w => w.Policy.AdmitAsync(w)),
             When(w => w.Replicant is not null, RefuseUnfitRevision),
             When(w => !IsDeletion(w), new CheckReferences(site, parts.Index, parts.Groups, instance.References, parts.Preflight)),
@@ -79,8 +88,10 @@ internal sealed class WritePipeline
             // After the decision.
             Then(w => IsAccepted(w) && IsDeletion(w), RememberDeletion),
             Then(w => IsAccepted(w) && !w.IsPlanned && !IsDeletion(w), w => deletions.Remove(w.Operation.Replicant, w.NameAddress)),
+            Then(IsAccepted, siteBound.NoteResponse),
             Then(w => w.RepeatsRevertedChange, WarnOfConflict),
             When(w => w.Source != SiteSource.CollectionMember, awaitReplicas),
+            When(IsAccepted, w => SiteBoundValues.WhyNotEverywhere(w)),
             When(w => IsAccepted(w) && w.Operation.Kind == OperationKind.Update, new RepairMissing(repair, parts.Retrier, awaitReplicas)),
             new(w => w.IsPlanned && w.FoundNoReplicaAt(site), ChangeOwnResourceAsync),
         ];
@@ -142,7 +153,8 @@ internal sealed class WritePipeline
 
     private static bool Always(WriteContext write) => true;
 
-    private static bool NamesItem(WriteContext write) => write.IsPlanned && write.Shape.MetaId.Length > 0;
+    private static bool NamesItem(WriteContext write) =>
+        write is { IsPlanned: true, Shape: { MetaId.Length: > 0, Resource.IsVerbatim: false } };
 
     private static bool IsDeletion(WriteContext write) => write.Operation.Kind == OperationKind.Delete;
 

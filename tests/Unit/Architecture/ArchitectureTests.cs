@@ -33,7 +33,8 @@ public sealed class ArchitectureTests
         "Replication/Model", "Replication/Bodies", "Replication/Index", "Replication/Instance", "Replication/Execution",
         "Replication/Probing",
         "Replication/Consensus/State", "Replication/Consensus/Groups", "Replication/Consensus/Moves", "Replication/Consensus",
-        "Replication/Reconciliation", "Replication/Writes/Context", "Replication/Writes/Steps", "Replication/Writes",
+        "Replication/Reconciliation", "Replication/Writes/Context", "Replication/Writes/Steps",
+        "Replication/Writes/Verbatim", "Replication/Writes",
         "Replication/Reads", "Replication/Shares", "Replication/Status", "Replication/Admin", "Replication",
 
         // The applications' own code, the composition, the command line, and Program.cs.

@@ -130,7 +130,11 @@ internal sealed class WriteContext(PlannedRequest request, AllPlan plan, Operato
     /// <summary>Adds a warning about replicas.</summary>
     public void Warn(string text) => _warnings.Add(WarningHeader.Unattributed(text));
 
-    public void StartDeadline(DeadlineScope deadline) => _deadline = deadline;
+    public void StartDeadline(DeadlineScope deadline)
+    {
+        _deadline?.Dispose();
+        _deadline = deadline;
+    }
 
     /// <summary>Gives a write without a plan its sites and its operator.</summary>
     public void Place(SiteSource source, ImmutableArray<string> sites, OperatorPolicy byPolicy, string self)
