@@ -99,7 +99,7 @@ public sealed class NewApplicationTests
     }
 
     [Theory]
-    [InlineData("\"errors\": \"libary\"", "is not one of problem, kubernetes, openstack, library")]
+    [InlineData("\"errors\": \"libary\"", "did you mean 'library'")]
     [InlineData("\"identity\": \"frontProxy\"", "has no front proxy")]
     public void A_profile_cannot_choose_a_part_that_no_application_offers(string member, string expected)
     {
