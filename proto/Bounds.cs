@@ -414,6 +414,9 @@ public static class Bounds
     /// <summary>Most connections at once through the proxy of <c>cheops run</c>.</summary>
     public const int RunProxyConnectionsMax = 1024;
 
+    /// <summary>Most warnings that <c>cheops run</c> remembers, so that it prints each once.</summary>
+    public const int RunNotesMax = 4096;
+
     // ---- operation log ----
 
     /// <summary>Largest payload of one record: a body of <see cref="BodyMemorySizeMax"/> with its head and ids; it fits on a page.</summary>

@@ -1,17 +1,21 @@
 using System.Buffers;
 using System.Net.Sockets;
 using System.Text;
+using Cheops.Agent.Applications;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
 using Cheops.Proto.Http;
+using Cheops.Proto.Problems;
 
 namespace Cheops.Agent.Cli.Running;
 
 /// <summary>One request through <see cref="ScopeProxy"/>: its head is rewritten, everything else passes byte for byte.</summary>
-internal sealed class ProxyExchange(Socket client, string scope, Action<string> noteTunnel, TimeProvider time)
+internal sealed class ProxyExchange(
+    Socket client, string scope, ProxyNotes notes, Func<int, string, IErrorFormat?> errorsOf, TimeProvider time)
 {
     private const int BufferSize = 64 * 1024;
+    private const byte TlsHandshake = 0x16;
 
     private readonly RequestHead _head = new();
     private byte[] _input = new byte[BufferSize];
@@ -24,12 +28,10 @@ internal sealed class ProxyExchange(Socket client, string scope, Action<string> 
         var rest = _input.AsMemory(consumed, _length - consumed);
         if (TunnelTarget() is { } tunnel)
         {
-            noteTunnel(tunnel.Host);
             if (await ConnectAsync(tunnel, cancellation) is not { } far) return;
             using var _ = far;
             await SendAsync(client, "HTTP/1.1 200 Connection established\r\n\r\n"u8.ToArray(), cancellation);
-            await SendAsync(far, rest, cancellation);
-            await RelayBothAsync(far, cancellation);
+            await TunnelAsync(tunnel.Host, rest, far, cancellation);
             return;
         }
 
@@ -43,7 +45,8 @@ internal sealed class ProxyExchange(Socket client, string scope, Action<string> 
         using (service)
         {
             await SendAsync(service, Rewritten(), cancellation);
-            var answering = RelayAsync(service, client, cancellation);
+            var warnings = new ResponseWarnings(notes.Warn);
+            var answering = RelayAsync(service, client, piece => warnings.Feed(piece.Span), cancellation);
             var asking = _head.IsUpgrade ? SendThenRelayAsync(rest, service, cancellation) : RelayBodyAsync(rest, service, cancellation);
             await Task.WhenAny(answering, asking);
             if (asking.IsFaulted) await asking;
@@ -135,16 +138,38 @@ internal sealed class ProxyExchange(Socket client, string scope, Action<string> 
         catch (Exception e) when (e is SocketException or OperationCanceledException)
         {
             socket.Dispose();
-            await AnswerAsync(502, $"{target} was not reached: {e.Message}", cancellation);
+            await AnswerUnreachedAsync(target, $"{target} was not reached: {e.Message}", cancellation);
             return null;
         }
     }
 
-    private Task AnswerAsync(int status, string why, CancellationToken cancellation)
+    private Task AnswerUnreachedAsync(HostPort target, string why, CancellationToken cancellation)
     {
-        var body = $"cheops run: {why}\n";
-        var head = $"HTTP/1.1 {status} {Encoding.ASCII.GetString(Reasons.Of(status))}\r\nContent-Type: text/plain; charset=utf-8\r\nContent-Length: {Encoding.UTF8.GetByteCount(body)}\r\nConnection: close\r\n\r\n";
-        return SendAsync(client, Encoding.UTF8.GetBytes(head + body), cancellation);
+        var form = IsConnect ? null : errorsOf(target.Port, Encoding.ASCII.GetString(TargetParts.PathOf(_head.Target)));
+        if (form is null) return AnswerAsync(502, why, cancellation);
+        var problem = new Problem
+        {
+            Kind = "agent-unreachable",
+            Title = "cheops run did not reach the agent",
+            Status = 502,
+            Detail = why,
+            Stage = Stage.Connect,
+            RetrySafe = true,
+        };
+        return AnswerAsync(502, why, form.MediaType, form.Write(problem), cancellation);
+    }
+
+    private Task AnswerAsync(int status, string why, CancellationToken cancellation) =>
+        AnswerAsync(status, why, "text/plain; charset=utf-8", Encoding.UTF8.GetBytes($"cheops run: {why}\n"), cancellation);
+
+    // The user is told, too, since the form may not be the client's.
+    private Task AnswerAsync(int status, string why, string mediaType, ReadOnlyMemory<byte> body, CancellationToken cancellation)
+    {
+        notes.Fail(why);
+        var head = $"HTTP/1.1 {status} {Encoding.ASCII.GetString(Reasons.Of(status))}\r\nContent-Type: {mediaType}\r\n"
+            + $"Content-Length: {body.Length}\r\nConnection: close\r\n\r\n";
+        if (_input.AsSpan(0, _length).StartsWith("HEAD "u8)) body = default;
+        return SendAsync(client, (byte[])[.. Encoding.ASCII.GetBytes(head), .. body.Span], cancellation);
     }
 
     private static async Task SendAsync(Socket to, ReadOnlyMemory<byte> data, CancellationToken cancellation)
@@ -152,20 +177,43 @@ internal sealed class ProxyExchange(Socket client, string scope, Action<string> 
         while (data.Length > 0) data = data[await to.SendAsync(data, SocketFlags.None, cancellation)..];
     }
 
-    private async Task RelayBothAsync(Socket far, CancellationToken cancellation) =>
-        await Task.WhenAll(RelayAsync(far, client, cancellation), RelayAsync(client, far, cancellation));
+    // Clients of registries try TLS first. Where the other side speaks none, no request passes, and there is nothing to tell.
+    private async Task TunnelAsync(string host, ReadOnlyMemory<byte> first, Socket far, CancellationToken cancellation)
+    {
+        var (isFirstOut, isFirstIn) = (true, true);
+        if (!first.IsEmpty) Out(first);
+        await SendAsync(far, first, cancellation);
+        await Task.WhenAll(RelayAsync(far, client, In, cancellation), RelayAsync(client, far, Out, cancellation));
+
+        void Out(ReadOnlyMemory<byte> piece)
+        {
+            if (isFirstOut && piece.Span[0] != TlsHandshake) notes.Tunnel(host);
+            isFirstOut = false;
+        }
+
+        void In(ReadOnlyMemory<byte> piece)
+        {
+            if (isFirstIn && piece.Span[0] == TlsHandshake) notes.Tunnel(host);
+            isFirstIn = false;
+        }
+    }
 
     private async Task SendThenRelayAsync(ReadOnlyMemory<byte> first, Socket to, CancellationToken cancellation)
     {
         await SendAsync(to, first, cancellation);
-        await RelayAsync(client, to, cancellation);
+        await RelayAsync(client, to, null, cancellation);
     }
 
-    private static async Task RelayAsync(Socket from, Socket to, CancellationToken cancellation)
+    // Each piece is seen before it is sent: the command may end as soon as it has the piece.
+    private static async Task RelayAsync(Socket from, Socket to, Action<ReadOnlyMemory<byte>>? see, CancellationToken cancellation)
     {
         var buffer = new byte[BufferSize];
         while (await from.ReceiveAsync(buffer, SocketFlags.None, cancellation) is > 0 and var read)
+        {
+            see?.Invoke(buffer.AsMemory(0, read));
             await SendAsync(to, buffer.AsMemory(0, read), cancellation);
+        }
+
         to.Shutdown(SocketShutdown.Send);
     }
 

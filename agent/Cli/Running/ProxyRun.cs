@@ -9,11 +9,18 @@ namespace Cheops.Agent.Cli.Running;
 /// <summary>Runs any command behind a proxy of its own that adds the scope to its plain requests.</summary>
 internal static class ProxyRun
 {
+    private const string Unused =
+        "cheops run: no request passed the proxy, so none had the scope. Some clients ignore http_proxy, and Go programs do so for "
+        + "localhost and 127.x.x.x. Use another name of the agent, a path prefix /@SCOPE, or a listener with a scope";
+
     private static readonly string[] ProxyVariables = ["http_proxy", "HTTP_PROXY", "https_proxy", "HTTPS_PROXY", "all_proxy", "ALL_PROXY"];
 
     public static async Task<int> RunAsync(Invocation invocation, string scope)
     {
-        await using var proxy = new ScopeProxy(scope, note => invocation.Error.WriteLine($"cheops run: {note}"), invocation.Context.Time);
+        await using var proxy = new ScopeProxy(scope, invocation.Error.WriteLine, invocation.Context.Time)
+        {
+            ErrorsOf = (port, path) => ProxyErrors.FormOf(invocation.Context.Environment, port, path),
+        };
         proxy.Start();
         var start = new ProcessStartInfo(invocation.Rest[0], invocation.Rest[1..]) { UseShellExecute = false };
         foreach (var name in ProxyVariables) start.Environment[name] = $"http://{proxy.Address}";
@@ -26,11 +33,28 @@ internal static class ProxyRun
             using var process = Process.Start(start)!;
             using var signals = new PassedSignals(process.Id);
             await process.WaitForExitAsync();
+            if (!proxy.WasUsed && LooksLikeClient(invocation)) await invocation.Error.WriteLineAsync(Unused);
             return process.ExitCode;
         }
         catch (Win32Exception e)
         {
             return RunCommand.NotStarted(invocation, invocation.Rest[0], e.NativeErrorCode);
+        }
+    }
+
+    // A script may have had nothing to ask. A Go program may have its address in a file, and says by an ELF note what it is.
+    private static bool LooksLikeClient(Invocation invocation)
+    {
+        if (invocation.Rest.Any(static argument => argument.Contains("://", StringComparison.Ordinal))) return true;
+        try
+        {
+            using var program = File.OpenHandle(Programs.Find(invocation.Rest[0], invocation.Context.SearchPath) ?? invocation.Rest[0]);
+            Span<byte> start = stackalloc byte[4096];
+            return start[..RandomAccess.Read(program, start, 0)].IndexOf("\u0004\0\0\0Go\0\0"u8) >= 0;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return false;
         }
     }
 

@@ -21,8 +21,9 @@ internal static class RunCommand
               kubectl    gets --server SERVER/@SCOPE, with the server of its kubeconfig and context.
               others     get http_proxy: a proxy on loopback, for as long as the command runs, that adds the Scope
                          header to http:// requests which have none. What does not look at http_proxy, and Go programs
-                         that talk to loopback addresses, are not reached. Requests to https:// addresses pass
-                         unchanged, since nobody can add a header inside them; that is said once.
+                         that talk to loopback addresses, are not reached; that is said at the end. Requests to https://
+                         addresses pass unchanged, since nobody can add a header inside them; that is said once.
+            Warnings of responses, such as a site that is missing in a list, are printed on standard error, each once.
             The command keeps its input, output, signals and exit code (126: it cannot be started; 127: not found).
             """,
         Options = [ScopeOption],

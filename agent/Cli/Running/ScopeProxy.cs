@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
+using Cheops.Agent.Applications;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Cli.Running;
@@ -15,16 +16,22 @@ internal sealed class ScopeProxy : IAsyncDisposable
     private readonly CancellationTokenSource _ending = new();
     private readonly ConcurrentDictionary<Task, bool> _connections = new();
     private readonly string _scope;
-    private readonly Action<string> _note;
+    private readonly ProxyNotes _notes;
     private readonly TimeProvider _time;
     private Task _accepting = Task.CompletedTask;
-    private int _tunnelNoted;
+    private volatile bool _wasUsed;
 
     /// <summary>A proxy, not yet listening.</summary>
     /// <param name="scope">The scope.</param>
-    /// <param name="note">Told what the user should know.</param>
+    /// <param name="note">Prints a line that the user should read.</param>
     /// <param name="time">The clock.</param>
-    public ScopeProxy(string scope, Action<string> note, TimeProvider time) => (_scope, _note, _time) = (scope, note, time);
+    public ScopeProxy(string scope, Action<string> note, TimeProvider time) => (_scope, _notes, _time) = (scope, new(note), time);
+
+    /// <summary>Gives the form of the proxy's own errors for a port and a path; null for plain text.</summary>
+    public Func<int, string, IErrorFormat?> ErrorsOf { get; init; } = static (_, _) => null;
+
+    /// <summary>Whether any client has connected.</summary>
+    public bool WasUsed => _wasUsed;
 
     /// <summary>Where it listens, once started.</summary>
     public IPEndPoint Address => (IPEndPoint)_listener.LocalEndPoint!;
@@ -44,6 +51,7 @@ internal sealed class ScopeProxy : IAsyncDisposable
             try
             {
                 var client = await _listener.AcceptAsync(_ending.Token);
+                _wasUsed = true;
                 if (_connections.Count >= Bounds.RunProxyConnectionsMax)
                 {
                     client.Dispose();
@@ -67,18 +75,12 @@ internal sealed class ScopeProxy : IAsyncDisposable
         client.NoDelay = true;
         try
         {
-            await new ProxyExchange(client, _scope, NoteTunnel, _time).RunAsync(_ending.Token);
+            await new ProxyExchange(client, _scope, _notes, ErrorsOf, _time).RunAsync(_ending.Token);
         }
         catch (Exception e) when (e is IOException or SocketException or OperationCanceledException or ObjectDisposedException)
         {
             // One of the two went away: closing tells the other.
         }
-    }
-
-    private void NoteTunnel(string host)
-    {
-        if (Interlocked.Exchange(ref _tunnelNoted, 1) == 0)
-            _note($"requests to https://{host} (and other https addresses) pass without the scope: nobody can add a header inside TLS. Use the agent's http listener, or a path prefix /@SCOPE");
     }
 
     /// <summary>Ends all connections.</summary>

@@ -45,6 +45,7 @@ def tell(answer):
     value = getattr(answer, 'headers', None) and answer.headers.get('Warning')
     for text in WARNING.findall(value or ''):
         text = re.sub(r'\\(.)', r'\1', text).encode('latin-1', 'replace').decode('utf-8', 'replace')
+        text = ''.join(c if c.isprintable() else ' ' for c in text)  # it may quote any site's service
         if text not in _told:
             _told.add(text)
             print(f'Warning: {text}', file=sys.stderr)

@@ -104,6 +104,58 @@ public sealed class ScopeProxyTests : IAsyncDisposable
         Assert.Contains("https://127.0.0.1", Assert.Single(_notes), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("HTTP/1.1 400 Bad Request", 0)]
+    [InlineData("\u0016\u0003\u0003hello", 1)]
+    public async Task A_try_of_TLS_is_told_only_where_the_other_side_speaks_it(string reply, int notes)
+    {
+        using var client = await ConnectAsync();
+        await SendAsync(client, $"CONNECT {Service} HTTP/1.1\r\nHost: {Service}\r\n\r\n");
+        using var far = await _service.AcceptAsync();
+        await ReadUntilAsync(client, "\r\n\r\n");
+        await SendAsync(client, "\u0016\u0003\u0001hello");
+        await ReadUntilAsync(far, "hello");
+        await SendAsync(far, reply);
+        Assert.Equal(reply, await ReadUntilAsync(client, reply));
+        Assert.Equal(notes, _notes.Count);
+    }
+
+    [Fact]
+    public async Task Each_warning_is_printed_once_and_the_response_passes_unchanged()
+    {
+        foreach (var site in (string[])["Site2", "Site2", "Site3"])
+        {
+            using var client = await ConnectAsync();
+            await SendAsync(client, $"GET http://{Service}/ HTTP/1.1\r\nHost: {Service}\r\n\r\n");
+            using var far = await _service.AcceptAsync();
+            await ReadUntilAsync(far, "\r\n\r\n");
+            var answer = $"HTTP/1.1 200 OK\r\nWarning: 299 Site1 \"{site} is away\"\r\nContent-Length: 2\r\n\r\nhi";
+            await SendAsync(far, answer);
+            Assert.Equal(answer, await ReadUntilAsync(client, "hi"));
+        }
+
+        Assert.Equal(["Warning: Site2 is away", "Warning: Site3 is away"], _notes);
+    }
+
+    [Fact]
+    public async Task An_agent_that_is_not_reached_is_told_in_the_client_s_form()
+    {
+        var notes = new List<string>();
+        await using var proxy = new ScopeProxy("Site2", notes.Add, TimeProvider.System)
+        {
+            ErrorsOf = (port, path) => ProxyErrors.FormOf(new Dictionary<string, string>(), port, path),
+        };
+        proxy.Start();
+        using var closed = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        closed.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        using var client = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        await client.ConnectAsync(proxy.Address);
+        var at = closed.LocalEndPoint;
+        await SendAsync(client, $"GET http://{at}/api/v1/namespaces/a/pods HTTP/1.1\r\nHost: {at}\r\n\r\n");
+        Assert.Contains("\"kind\":\"Status\"", await ReadToEndAsync(client), StringComparison.Ordinal);
+        Assert.StartsWith($"cheops run: {at} was not reached", Assert.Single(notes), StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task An_upgrade_goes_on_in_both_directions()
     {

@@ -1,0 +1,37 @@
+using Cheops.Proto;
+
+namespace Cheops.Agent.Cli.Running;
+
+/// <summary>What the proxy of <c>cheops run</c> tells the user, each text once. Safe from any thread.</summary>
+/// <param name="print">Prints a line.</param>
+internal sealed class ProxyNotes(Action<string> print)
+{
+    private readonly HashSet<string> _told = [];
+    private int _hasTunnel;
+
+    /// <summary>A response has a warning, which most clients do not show.</summary>
+    public void Warn(string text) => Once($"Warning: {text}");
+
+    /// <summary>The proxy has failed a request.</summary>
+    public void Fail(string why) => Once($"cheops run: {why}");
+
+    /// <summary>Requests pass within a tunnel.</summary>
+    public void Tunnel(string host)
+    {
+        if (Interlocked.Exchange(ref _hasTunnel, 1) != 0) return;
+        Once($"cheops run: requests to https://{host} (and other https addresses) pass without the scope: nobody can add a header inside "
+            + "TLS. Use the agent's http listener, a path prefix /@SCOPE, or a listener with a scope");
+    }
+
+    // A command that runs for days may meet ever new texts: it then sees an old one again, and misses none.
+    private void Once(string line)
+    {
+        lock (_told)
+        {
+            if (_told.Contains(line)) return;
+            if (_told.Count >= Bounds.RunNotesMax) _told.Clear();
+            _told.Add(line);
+            print(line);
+        }
+    }
+}

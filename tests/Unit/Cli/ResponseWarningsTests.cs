@@ -1,0 +1,44 @@
+using System.Text;
+using Cheops.Agent.Cli.Running;
+
+namespace Cheops.Tests.Unit.Cli;
+
+public sealed class ResponseWarningsTests
+{
+    [Theory]
+    [InlineData("299 Site1 \"Site2 is away\"", "Site2 is away")]
+    [InlineData("299 - \"a, \\\"b\\\"\" \"Sun, 27 Dec 2026 06:00:00 GMT\", 110 cache \"stale\", 299 - \"c\"", "a, \"b\"|c")]
+    [InlineData("299 - \"red\u009b31m\ttab\u202eturned é\"", "red 31m tab turned é")]
+    [InlineData("299 - \"does not end", "does not end")]
+    [InlineData("299 - \"\"", "")]
+    [InlineData("no warning", "")]
+    public void Texts_are_unquoted_and_have_no_control_characters(string value, string expected) =>
+        Assert.Equal(expected, string.Join('|', ResponseWarnings.TextsIn(value)));
+
+    [Fact]
+    public void Any_split_gives_the_warnings_of_the_head_and_none_of_the_body()
+    {
+        var response = Encoding.UTF8.GetBytes(
+            "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 201 Created\r\nWarning: 299 - \"one\"\r\nwarning: 299 - \"two\"\r\n\r\n"
+            + "HTTP/1.1 200 OK\r\nWarning: 299 - \"of the body\"\r\n\r\n");
+        for (var size = 1; size <= response.Length; size++)
+        {
+            var told = new List<string>();
+            var warnings = new ResponseWarnings(told.Add);
+            foreach (var piece in response.Chunk(size)) warnings.Feed(piece);
+            Assert.Equal(["one", "two"], told);
+        }
+    }
+
+    [Fact]
+    public void The_environment_tells_the_form_of_the_proxy_s_errors()
+    {
+        var environment = new Dictionary<string, string>
+        {
+            ["CHEOPS_SERVICES"] = "kube@127.0.0.1:16443=http://127.0.0.1:6443",
+            ["CHEOPS_PROFILES"] = "kubernetes",
+        };
+        Assert.Equal("application/json", ProxyErrors.FormOf(environment, 16443, "/")?.MediaType);
+        Assert.Null(ProxyErrors.FormOf(environment, 8080, "/"));
+    }
+}
