@@ -437,6 +437,7 @@ internal sealed class Call : IForClient, ITimed
     {
         if (Answer.Status == 101) return await SwitchAsync(exchange, connection);
         var body = _rewriting?.Answer(Answer, connection.Body, exchange.ResponseEdits) ?? connection.Body;
+        body = await exchange.FitAsync(Answer, body, isFromAgent: _pool is null);
         var framing = exchange.StartAnswer(Answer, body.Framing, isFromAgent: _pool is null);
         var output = exchange.Output;
         var fromService = true;

@@ -37,11 +37,22 @@ internal sealed class HeadPreparation(Passages passages)
 
         // What the agent must read is asked for as it is, not compressed.
         if (isRead) edits.RemovedNames.Add(AcceptEncoding);
+        else if (exchange.Links is { ReadsBody: true } && request.Question is null) AcceptOnlyGzip(exchange.Request, edits);
 
         // Whoever sends these would be believed: only what the agent itself has verified may say who the user is.
         if (request.Profile.FrontProxy is { } proxy) AddUser(proxy, edits, request.User, assertUser);
         if (request.Workflow is not null) AddWorkflow(exchange.Request, edits, request.Fields);
         if (request.Question is { } question) AddQuestion(edits, question, request.Profile);
+    }
+
+    // The agent decodes no other coding, and links in the response may need the prefix.
+    private static void AcceptOnlyGzip(RequestHead head, HeadEdits edits)
+    {
+        if (!head.TryGet(AcceptEncoding, out var line)) return;
+        var kept = Encoding.Latin1.GetString(head.Value(line)).Split(',', StringSplitOptions.TrimEntries)
+            .FirstOrDefault(static coding => coding.StartsWith("gzip", StringComparison.OrdinalIgnoreCase));
+        edits.RemovedNames.Add(AcceptEncoding);
+        edits.Added.Add(AcceptEncoding, kept ?? "identity");
     }
 
     // What speaks of the client's body, or of what the client has already, is not the question's.

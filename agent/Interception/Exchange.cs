@@ -72,6 +72,9 @@ public sealed class Exchange : ITimed, IInputOwner
     /// <summary>What the answer's head becomes on its way to the client.</summary>
     public HeadEdits ResponseEdits { get; } = new();
 
+    /// <summary>Puts the request's prefix into the links of its answer; null for a request without a prefix.</summary>
+    internal IResponseLinks? Links { get; set; }
+
     /// <summary>The target that the service gets: the request's, without a scope's prefix.</summary>
     public ReadOnlySpan<byte> Target => _rootedTarget.Length > 0 ? _rootedTarget : Request.Target[_targetStart..];
 
@@ -142,6 +145,7 @@ public sealed class Exchange : ITimed, IInputOwner
         _aborted = false;
         Pump = null;
         OnClientGone = null;
+        Links = null;
         if (Request.SignsIn) SignedIn ??= new SignedInClient();
         _closeAfter = !Request.KeepAlive;
         RequestBody.Begin(Request.Framing, Request.ContentLength);
@@ -203,6 +207,15 @@ public sealed class Exchange : ITimed, IInputOwner
         await Output.FlushAsync();
     }
 
+    /// <summary>The body of an answer that is relayed, as this client gets it; at once where nothing is to be changed.</summary>
+    /// <param name="head">The answer's head.</param>
+    /// <param name="body">Its body.</param>
+    /// <param name="isFromAgent">Whether another site's agent sent it.</param>
+    internal ValueTask<BodySource> FitAsync(ResponseHead head, BodySource body, bool isFromAgent) =>
+        isFromAgent && RelayedErrors.NeedsForm(head, _errors) ? RelayedErrors.InFormAsync(body, _errors, ResponseEdits)
+        : Links is { ReadsBody: true } links ? links.EditAsync(head, body, ResponseEdits)
+        : new(body);
+
     /// <summary>Writes the head of the application's answer, without sending it.</summary>
     /// <param name="head">The head.</param>
     /// <param name="framing">How the body is delimited where it comes from.</param>
@@ -212,6 +225,7 @@ public sealed class Exchange : ITimed, IInputOwner
     {
         AnswerStarted = true;
         Status = head.Status;
+        Links?.EditHead(head.Status, head, ResponseEdits);
         if (framing == BodyFraming.UntilClose) framing = BodyFraming.Chunked;
         if (framing == BodyFraming.Chunked && Request.MinorVersion == 0) framing = BodyFraming.UntilClose;
         if (framing == BodyFraming.UntilClose || !BodyIsRead || IsDraining()) _closeAfter = true;
@@ -317,6 +331,13 @@ public sealed class Exchange : ITimed, IInputOwner
     internal ValueTask RespondAsync(BufferedResponse answer)
     {
         if (ClientGone) return default;
+        if (answer.Status >= 400 && answer.Header("Content-Type") == Problem.MediaType && RelayedErrors.Read(answer.Body) is { } problem)
+        {
+            // Another site's agent has made it, and has logged it.
+            WriteProblem(problem);
+            return SendAsync();
+        }
+
         var fields = new FieldLines().AddEncoded(answer.Headers.Span);
         WriteOwn(answer.Status, "", answer.Body.Span, fields);
         return SendAsync();
@@ -362,6 +383,7 @@ public sealed class Exchange : ITimed, IInputOwner
         if (!BodyIsRead || IsDraining()) _closeAfter = true;
         var added = ResponseEdits.Added;
         if (fields is not null) added.AddEncoded(fields.Written);
+        Links?.EditHead(status, null, ResponseEdits);
         added.AddEncoded(_context.SiteLine);
         added.AddEncoded(_context.Date.Now);
         if (mediaType.Length > 0) added.Add("Content-Type"u8, mediaType);
@@ -403,6 +425,7 @@ public sealed class Exchange : ITimed, IInputOwner
     {
         var framing = Request.MinorVersion == 0 ? BodyFraming.UntilClose : BodyFraming.Chunked;
         if (framing == BodyFraming.UntilClose) _closeAfter = true;
+        body = Links?.Edit(status, fields, body) ?? body;
         WriteOwnHead(status, "", null, fields);
         var isWaiting = false;
         try
@@ -504,6 +527,7 @@ public sealed class Exchange : ITimed, IInputOwner
     {
         // What the answer before it had is not this one's.
         ResponseEdits.Clear();
+        Links = null;
         _closeAfter = true;
         Failure = Placed(problem);
         HeadWasLate = true;

@@ -2,6 +2,7 @@ using Cheops.Agent.Calls;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Requests.Links;
 using Cheops.Agent.Support;
 
 namespace Cheops.Agent.Requests;
@@ -57,6 +58,7 @@ internal sealed class RequestHandler(RequestSteps steps) : IExchangeHandler
         var profile = steps.Profiles.For(service);
         var found = steps.Scopes.Find(exchange, profile);
         if (found.Problem is { } problem) return exchange.RespondAsync(problem);
+        if (found.Prefix is { } prefix) exchange.Links = new ResponseLinks(exchange, profile, prefix);
 
         // 3. What may name a replicant is looked up off the threads that serve sockets.
         return steps.Replicants.Index.MayName(service, exchange.Path)
