@@ -633,8 +633,8 @@ public static class Bounds
     /// <summary>The first pause before a new resource's path is read again after a 404. Each further pause is twice as long.</summary>
     public const int PathPauseFirstMs = 60;
 
-    /// <summary>The last such pause. The create's client waits for all of them, some 0.9 s.</summary>
-    public const int PathPauseLastMs = 480;
+    /// <summary>How long a create waits for its resource to show at the guessed path. Later changes read that path again.</summary>
+    public const int PathLateMaxMs = 1_000;
 
     /// <summary>
     /// By how many milliseconds a resource may seem older than the create that has made it: the clocks of sites and services differ.

@@ -30,7 +30,7 @@ public sealed record VariableSource(FieldPath Field, string Read)
     }
 }
 
-/// <summary>Derives the paths of a kind of resource from each other. An item need not be below the collection in which it is made.</summary>
+/// <summary>Derives the paths of a kind of resource from each other. An item need not be below its collection.</summary>
 public static class ResourcePaths
 {
     /// <summary>The variables of an item's path that the path of its create lacks.</summary>

@@ -146,7 +146,8 @@ public sealed record ResourceProfile
 
     /// <summary>Whether its items are parts of those of another kind, by <see cref="IsOfParent"/>.</summary>
     public bool IsPartOf(ResourceProfile parent) =>
-        IsOfParent && Item.Segments.Length > parent.Item.Segments.Length && Item.Segments.AsSpan().StartsWith(parent.Item.Segments.AsSpan());
+        IsOfParent && Item.Segments.Length > parent.Item.Segments.Length
+        && Item.Segments.AsSpan().StartsWith(parent.Item.Segments.AsSpan());
 
     /// <summary>Whether it is a part of another resource, which a field names: it is made where that is.</summary>
     public bool IsPart => References.Any(static reference => reference.Dependency == Dependency.Composition);

@@ -22,14 +22,15 @@ internal sealed class OutcomeBuilder(ReplicationContext context, ReplicaIds ids,
     public async ValueTask<ExecutionOutcome> DoneAsync(ExecutionJob job, BufferedResponse? response, string localId = "")
     {
         response ??= new BufferedResponse(job.Operation.Kind == OperationKind.Delete ? 204 : 200, default, default);
-        if (job.Operation.Kind == OperationKind.Create && localId.Length == 0) return await CreatedAsync(job, response);
+        if (job.Operation.Kind == OperationKind.Create && localId.Length == 0)
+            return await CreatedAsync(job, response, ids.LocalIdIn(job.Operation, response));
         var outcome = Done(job, response.Status, localId, response);
         return await IsTerminatingAsync(job, response) ? outcome with { IsTerminating = true } : outcome;
     }
 
     /// <summary>The outcome of an operation of whose response the journal has a note.</summary>
-    public async ValueTask<ExecutionOutcome> RecalledAsync(ExecutionJob job, int status, string localId, CancellationToken cancellation) =>
-        Done(job, status, await _paths.ConfirmAsync(job, localId, cancellation), null);
+    public async ValueTask<ExecutionOutcome> RecalledAsync(ExecutionJob job, int status, string localId) =>
+        await CreatedAsync(job, new BufferedResponse(status, default, default), localId) with { Response = null };
 
     /// <summary>The outcome of an operation whose response is known, at least from the journal.</summary>
     public ExecutionOutcome Done(ExecutionJob job, int status, string localId, BufferedResponse? response)
@@ -45,12 +46,12 @@ internal sealed class OutcomeBuilder(ReplicationContext context, ReplicaIds ids,
         return new(OutcomeKind.Done, result, metaId, response);
     }
 
-    private async Task<ExecutionOutcome> CreatedAsync(ExecutionJob job, BufferedResponse response)
+    private async Task<ExecutionOutcome> CreatedAsync(ExecutionJob job, BufferedResponse response, string localId)
     {
-        var (address, warning) = await _paths.FindAsync(job, response);
+        var (address, warning) = await _paths.FindAsync(job, response, localId);
 
-        // The journal has the guess. After a crash it would stand in for a path that is known to be another.
-        if (!address.HasIdInPath && journal.Find(job.Operation.Id) is not null)
+        // The journal has the guess, and not all of the response that has disproved it.
+        if (!address.HasIdInPath && address.ToString() != localId && journal.Find(job.Operation.Id) is not null)
             await journal.NoteResponseAsync(job.Operation.Id, response.Status, address.ToString());
         var outcome = Done(job, response.Status, address.ToString(), response);
         return warning.Length == 0 ? outcome : outcome with { Result = outcome.Result with { Excerpt = Excerpts.Of(warning) } };

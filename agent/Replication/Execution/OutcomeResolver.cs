@@ -37,7 +37,7 @@ internal sealed class OutcomeResolver(
                 };
             default:
                 return journal.Find(job.Operation.Id) is { } note && ServiceStatus.IsSuccess(note.Status)
-                    ? await outcomes.RecalledAsync(job, note.Status, note.LocalId, cancellation)
+                    ? await outcomes.RecalledAsync(job, note.Status, note.LocalId)
                     : WithoutSuccess(job);
         }
     }

@@ -1,7 +1,5 @@
-using System.Text;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
-using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Resources;
@@ -25,75 +23,81 @@ internal sealed class PathFinder(ReplicationContext context, ReplicaIds ids, Job
 {
     private static readonly FoundPath Nothing = new(new ReplicaAddress(""));
 
-    /// <summary>Finds the address of what a create has made. It does not throw, since the create is executed.</summary>
-    public async Task<FoundPath> FindAsync(ExecutionJob job, BufferedResponse response)
-    {
-        var operation = job.Operation;
-        var guess = ReplicaAddress.Parse(ids.LocalIdIn(operation, response));
-        var isGiven = operation.Method != "POST" || operation.Replicant.MetaId.Length > 0 || guess is { Kind: AddressKind.ById, Id: not "" };
-        if (isGiven || context.ResourceOf(operation) is not { } resource) return new(guess);
-
-        var search = new Search(operation, resource, response, ids.LocalPath(operation), guess.Id);
-        if (search.IsActionOn(guess.Id)) return Nothing;
-        var aboveItem = ids.LocalPathOf(operation.Replicant, operation.Replicant.Collection);
-        var guessed = guess.Id.Length > 0 ? $"{aboveItem}/{Uri.EscapeDataString(guess.Id)}" : null;
-        var read = guessed is null ? null : await ReadAsync(search, guessed);
-        if (IsConfirmed(search, read)) return new(new ReplicaAddress(guess.Id));
-
-        var location = response.Header("Location");
-        foreach (var path in PathCandidates.Of(resource, aboveItem, location, response.Body).Where(path => path != guessed))
-        {
-            if (search.IsAbove(path)) return response.Status == 201 ? await GiveUpAsync(search, guessed, read) : Nothing;
-            var isStated = response.Status == 201 && path == PathCandidates.PathIn(location);
-            if (!ids.IsReplicaAt(operation.Replicant, path) && IsProven(search, await ReadAsync(search, path), isStated))
-                return new(AddressAt(search, aboveItem, path));
-        }
-
-        return await GiveUpAsync(search, guessed, read);
-    }
-
-    /// <summary>Checks a guess from the journal. The response is lost, so a wrong guess stays unconfirmed.</summary>
-    public async ValueTask<string> ConfirmAsync(ExecutionJob job, string localId, CancellationToken cancellation)
+    /// <summary>Finds the address of what a create has made.</summary>
+    /// <param name="job">The create.</param>
+    /// <param name="response">Its response; without headers and body when only the journal's note is left.</param>
+    /// <param name="localId">What <see cref="ReplicaIds.LocalIdIn"/> has found in the response.</param>
+    /// <exception cref="OperationCanceledException">The agent shuts down.</exception>
+    public async ValueTask<FoundPath> FindAsync(ExecutionJob job, BufferedResponse response, string localId)
     {
         var (operation, guess) = (job.Operation, ReplicaAddress.Parse(localId));
-        if (guess.Kind != AddressKind.Unconfirmed || context.ResourceOf(operation) is not { } resource) return localId;
-        var read = (await replicas.ReadAsync(operation, operation.Replicant.ItemPath(localId), cancellation)).Response;
-        var stands = read is { Status: 200 }
-            ? (PathCandidates.IdIn(resource, read.Body.Span) ?? guess.Id) == guess.Id
-            : read is not null && !resource.Collection.IsConvention;
-        return stands ? guess.Id : localId;
+        if (guess.Kind != AddressKind.Unconfirmed || context.ResourceOf(operation) is not { } resource) return new(guess);
+        var search = new Search(operation, resource, response, ids.LocalPath(operation), guess);
+        if (search.IsActionOnItem) return Nothing;
+
+        // A service may show a resource only a moment after its create, and one that is busy has disproved nothing.
+        var began = context.Time.GetTimestamp();
+        for (var pause = Bounds.PathPauseFirstMs; ; pause = Math.Min(2 * pause, Bounds.FollowPauseMaxMs))
+        {
+            if (await TryAsync(search) is { } found) return found;
+            var mayBeLate = search.AtGuess is { Status: 404 } && response.Status != 202 && resource.Collection.IsConvention;
+            var waitMs = search.WasBusy ? Bounds.FollowRefusedMs : mayBeLate ? Bounds.PathLateMaxMs : 0;
+            if (context.Time.GetElapsedTime(began).TotalMilliseconds + pause > waitMs) return GiveUp(search);
+            await Task.Delay(TimeSpan.FromMilliseconds(pause), context.Time, context.Closing);
+        }
     }
 
-    // A representation without an id contradicts nothing, so the guess stands.
-    private static bool IsConfirmed(Search search, BufferedResponse? read) =>
-        read is { Status: 200 } && PathCandidates.AreSame(search.Resource, search.Response.Body, read.Body) != false;
-
-    // Any other path needs proof. A response that is no 201 may show a resource that was there before, such as a search's best match.
-    private bool IsProven(Search search, BufferedResponse? read, bool isStated)
+    // Null when no path is proven.
+    private async Task<FoundPath?> TryAsync(Search search)
     {
+        var key = search.Operation.Replicant;
+        var aboveItem = ids.LocalPathOf(key, key.Collection);
+        search.WasBusy = false;
+        if (search.Id.Length > 0)
+        {
+            search.AtGuess = await ReadAsync(search, $"{aboveItem}/{Uri.EscapeDataString(search.Id)}");
+
+            // A representation without an id contradicts nothing, so the guess stands.
+            if (search.AtGuess is { Status: 200 } read && search.IsShownBy(read) != false) return new(new ReplicaAddress(search.Id));
+        }
+
+        foreach (var path in search.Guess.OtherPaths)
+        {
+            if (search.IsAbove(path) && search.Response.Status != 201) return Nothing;
+            if (search.IsAbove(path) || ids.IsReplicaAt(key, path)) continue;
+            if (IsProven(search, path, await ReadAsync(search, path))) return new(AddressAt(search, aboveItem, path));
+        }
+
+        return null;
+    }
+
+    // A response that is no 201 may show a resource that was there before, such as a search's best match.
+    private bool IsProven(Search search, string path, BufferedResponse? read)
+    {
+        var (operation, isNew) = (search.Operation, search.Response.Status == 201);
+        var isStated = isNew && path == PathCandidates.PathIn(search.Response.Header("Location"));
         if (read is not { Status: 200 }) return isStated && read is not { Status: 404 or 410 };
-        var (resource, operation) = (search.Resource, search.Operation);
-        var isSame = PathCandidates.AreSame(resource, search.Response.Body, read.Body);
-        if (isSame == false) return false;
-        return isStated || (isSame == true && search.Response.Status == 201)
-            || PathCandidates.Reflects(resource, read.Body, ids.ToLocal(operation, operation.Body));
+        var isShown = search.IsShownBy(read);
+        return isShown != false
+            && (isStated || (isShown == true && isNew)
+                || PathCandidates.Reflects(search.Resource, read.Body, ids.ToLocal(operation, operation.Body)));
     }
 
     private ReplicaAddress AddressAt(Search search, string aboveItem, string path)
     {
         var slash = path.LastIndexOf('/');
         var last = Uri.UnescapeDataString(path[(slash + 1)..]);
-        var isText = !last.Any(char.IsControl);
-        if (search.Id.Length == 0 && isText && path[..slash] == aboveItem) return new(last);
-        var id = search.Id.Length > 0 ? search.Id : isText ? last : "";
-        var address = new ReplicaAddress(id, AddressKind.Elsewhere, ids.MetaPathOf(search.Operation.Replicant, path[..slash]) + path[slash..]);
-        return Encoding.UTF8.GetByteCount(address.ToString()) <= Bounds.LocalIdSizeMax ? address : new("", AddressKind.Unknown);
+        var id = search.Id.Length > 0 ? search.Id : last.Any(char.IsControl) ? "" : last;
+        if (id == last && path[..slash] == aboveItem) return new(id);
+        var address = new ReplicaAddress(
+            id, AddressKind.Elsewhere, ids.MetaPathOf(search.Operation.Replicant, path[..slash]) + path[slash..]);
+        return address.FitsRecord ? address : new("", AddressKind.Unknown);
     }
 
-    private async Task<FoundPath> GiveUpAsync(Search search, string? guessed, BufferedResponse? read)
+    private static FoundPath GiveUp(Search search)
     {
-        var (status, collection) = (search.Response.Status, search.Operation.Replicant.Collection);
-        if (guessed is null)
+        var (status, collection, read) = (search.Response.Status, search.Operation.Replicant.Collection, search.AtGuess);
+        if (search.Id.Length == 0)
         {
             var uuid = PathCandidates.OnlyUuidIn(search.Response.Body);
             if (uuid is null && status != 201) return Nothing;
@@ -102,23 +106,14 @@ internal sealed class PathFinder(ReplicationContext context, ReplicaIds ids, Job
             return Unknown(new(uuid?.Value ?? "", AddressKind.Unknown, field ?? ""), "the response names no path", line);
         }
 
-        // A profile that names the kind says where its items are. Only another resource there disproves that.
-        if (read is not { Status: 200 } && !search.Resource.Collection.IsConvention) return new(new ReplicaAddress(search.Id));
-
-        // A service may show a resource only a moment after its create, or long after a 202.
-        for (var pause = Bounds.PathPauseFirstMs; read is { Status: 404 } && status != 202 && pause <= Bounds.PathPauseLastMs; pause *= 2)
-        {
-            await Task.Delay(TimeSpan.FromMilliseconds(pause), context.Time, context.Closing);
-            read = await ReadAsync(search, guessed);
-            if (IsConfirmed(search, read)) return new(new ReplicaAddress(search.Id));
-        }
-
         if (read is { Status: 200 })
         {
             var line = ProfileAdvice.ItemLine(collection, collection, null);
-            return Unknown(new(search.Id, AddressKind.Unknown), "its id is another resource's path", line);
+            return Unknown(new(search.Id, AddressKind.Unknown), "another resource has its id in the path", line);
         }
 
+        // A profile that names the kind says where its items are. Only another resource there disproves that.
+        if (!search.Resource.Collection.IsConvention && !search.WasBusy) return new(new ReplicaAddress(search.Id));
         var unconfirmed = new ReplicaAddress(search.Id, AddressKind.Unconfirmed);
         return read is { Status: 405 or 410 or 501 } || (read is { Status: 404 } && status != 202)
             ? Unknown(unconfirmed, $"the path by its id gives {read.Status}", ProfileAdvice.ItemLine(collection, null, null))
@@ -131,23 +126,31 @@ internal sealed class PathFinder(ReplicationContext context, ReplicaIds ids, Job
     // A service whose collections end in a slash has its items end in one, too.
     private async Task<BufferedResponse?> ReadAsync(Search search, string path)
     {
-        try
-        {
-            return (await replicas.ReadAsync(search.Operation, search.Path.EndsWith('/') ? $"{path}/" : path, context.Closing)).Response;
-        }
-        catch (IOException)
-        {
-            return null;
-        }
+        var target = search.Path.EndsWith('/') ? $"{path}/" : path;
+        var response = (await replicas.ReadAsync(search.Operation, target, context.Closing)).Response;
+        search.WasBusy |= response is null || (ServiceStatus.IsBusy(response.Status) && response.Status != 501);
+        return response;
     }
 
-    private sealed record Search(Operation Operation, ResourceProfile Resource, BufferedResponse Response, string Path, string Id)
+    private sealed record Search(
+        Operation Operation, ResourceProfile Resource, BufferedResponse Response, string Path, ReplicaAddress Guess)
     {
+        public string Id => Guess.Id;
+
+        /// <summary>The latest response for the guessed path; null when there is none.</summary>
+        public BufferedResponse? AtGuess { get; set; }
+
+        /// <summary>Whether the service has failed a read of the latest round.</summary>
+        public bool WasBusy { get; set; }
+
+        /// <summary>Whether the request was an action below an item, and the response shows that item.</summary>
+        public bool IsActionOnItem =>
+            Response.Status != 201 && Path.TrimEnd('/').Split('/') is [.., { Length: > 0 } above, _] && above == Uri.EscapeDataString(Id);
+
         /// <summary>Whether the request's own path is below a path.</summary>
         public bool IsAbove(string path) => Path.StartsWith($"{path}/", StringComparison.Ordinal) && Path.Length > path.Length + 1;
 
-        /// <summary>Whether the request was an action below an item, and the response shows that item.</summary>
-        public bool IsActionOn(string id) =>
-            Response.Status != 201 && id.Length > 0 && Path.TrimEnd('/').Split('/') is [.., var above, _] && above == Uri.EscapeDataString(id);
+        /// <summary>Whether a representation is of the new resource; null when nothing shows that.</summary>
+        public bool? IsShownBy(BufferedResponse read) => PathCandidates.AreSame(Resource, Id, Response.Body, read.Body);
     }
 }

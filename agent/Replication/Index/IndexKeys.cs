@@ -15,7 +15,7 @@ namespace Cheops.Agent.Replication.Index;
 /// <item><term>m, l</term><description>Aliases by the bare ids, where a kind does not determine its collection.</description></item>
 /// <item><term>u</term><description>Aliases by the unique ids of replicants whose path is not known at some site.</description></item>
 /// <item><term>T</term><description>A flag for a service that has ids to translate.</description></item>
-/// <item><term>C</term><description>A flag for a collection that has such ids, or replicants that no profile describes.</description></item>
+/// <item><term>C</term><description>A flag for a collection with such ids, or replicants that no profile describes.</description></item>
 /// <item><term>U</term><description>Flags for a service and a collection that have had such a replicant as under u.</description></item>
 /// <item><term>D</term><description>The sites that have, or had, shares of a service's resources.</description></item>
 /// <item><term>P</term><description>A service's <see cref="DividedContainers"/>.</description></item>

@@ -115,7 +115,7 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
     /// <inheritdoc/>
     public string? CollectionOfReplicaAt(string service, string path) => AtItem(service, Encoding.UTF8.GetBytes(path))?.Key.Collection;
 
-    /// <summary>Whether a service, or one collection, may have a replicant whose path is not known at some site; false is certain.</summary>
+    /// <summary>Whether a service or a collection may have a replicant whose path is not known at some site; false is certain.</summary>
     public bool MayHaveUncertain(string service, string collection = "") =>
         HasAny(service) && IndexKeys.Uncertain(service, collection) is { Length: <= Bounds.TableKeySizeMax } key && table.MayHold(key);
 
@@ -372,7 +372,8 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
         _flagged.TryAdd(name, true);
     }
 
-    private static bool IsUncertain(ReplicantRecord record) => record.LocalIds.Values.Any(static id => ReplicaAddress.Parse(id).IsUncertain);
+    private static bool IsUncertain(ReplicantRecord record) =>
+        record.LocalIds.Values.Any(static id => ReplicaAddress.Parse(id).IsUncertain);
 
     private bool IsByConvention(ReplicantRecord record) =>
         profiles.For(record.Key.Service).Resources.GetValueOrDefault(record.Resource) is { Collection.IsConvention: true };
@@ -401,7 +402,8 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
 
         var address = ReplicaAddress.Parse(record.LocalIds[site]);
         yield return IndexKeys.Path('M', service, IndexKeys.ItemPath(record.Key, metaId));
-        if (address.Kind != AddressKind.Unknown) yield return IndexKeys.Path('L', service, IndexKeys.ItemPath(record.Key, address.ToString()));
+        if (address.Kind != AddressKind.Unknown)
+            yield return IndexKeys.Path('L', service, IndexKeys.ItemPath(record.Key, address.ToString()));
         foreach (var id in address.IsUncertain ? (string[])[metaId, address.Id] : [])
         {
             if (IdShape.IsUnique(id)) yield return IndexKeys.Id('u', service, "", Encoding.UTF8.GetBytes(id));

@@ -151,7 +151,8 @@ internal sealed class ResourceIndex : IReplicantIndex
 
     /// <summary>The <see cref="AddressOf"/> the collection in which a replicant is made.</summary>
     public string CollectionAddressOf(ReplicantKey key) => AddressOf(
-        key.Service, Encoding.UTF8.GetBytes(ResourcePaths.CollectionOf(_profiles.For(key.Service).Paths, key.Collection) ?? key.Collection));
+        key.Service,
+        Encoding.UTF8.GetBytes(ResourcePaths.CollectionOf(_profiles.For(key.Service).Paths, key.Collection) ?? key.Collection));
 
     /// <summary>The replicants in a request's collection, ordered by meta-id. It scans the whole table, so it is for rare use.</summary>
     public ImmutableArray<Replicant> ListCollection(string service, ReadOnlySpan<byte> path)

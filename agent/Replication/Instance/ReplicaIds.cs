@@ -66,8 +66,8 @@ internal sealed class ReplicaIds(ReplicationContext context, IdTranslation trans
         return (key, key.Target(context.ProfileOf(create.Replicant).Paths.Match(path), path));
     }
 
-    /// <summary>The local id in the response to a create. It is unconfirmed where neither the profile nor <c>Location</c> gives it.</summary>
-    /// <returns>Empty when the response has none, or the operation is no POST that creates. Any other create has its id in its path.</returns>
+    /// <summary>The local id in the response to a create. It is a guess where neither the profile nor <c>Location</c> gives it.</summary>
+    /// <returns>Empty when the operation is no POST that creates. Any other create has its id in its path.</returns>
     public string LocalIdIn(Operation operation, BufferedResponse response)
     {
         if (operation is not { Kind: OperationKind.Create, Method: "POST" } || response.Status >= 400) return "";
@@ -76,12 +76,12 @@ internal sealed class ReplicaIds(ReplicationContext context, IdTranslation trans
         reader.Feed(response.Body.Span);
         var service = context.ProfileOf(operation.Replicant).Named(operation.Replicant.Service);
         var location = Encoding.Latin1.GetBytes(response.Header("Location"));
-        return CreatedId.Find(service, Encoding.ASCII.GetBytes(LocalPath(operation)), location, reader) switch
-        {
-            null => "",
-            { Kind: AddressKind.Unconfirmed } guess when operation.Replicant.MetaId.Length > 0 => guess.Id,
-            { } address => address.ToString(),
-        };
+        var found = CreatedId.Find(service, Encoding.ASCII.GetBytes(LocalPath(operation)), location, reader);
+        var (id, key) = (found?.Id ?? "", operation.Replicant);
+        if (found is { Kind: AddressKind.ById } || key.MetaId.Length > 0) return id;
+        var aboveItem = LocalPathOf(key, key.Collection);
+        var others = PathCandidates.Of(resource, aboveItem, response.Header("Location"), response.Body);
+        return ReplicaAddress.Guess(id, [.. others.Where(path => path != $"{aboveItem}/{Uri.EscapeDataString(id)}")]).ToString();
     }
 
     /// <summary>

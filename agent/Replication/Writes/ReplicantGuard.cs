@@ -122,7 +122,8 @@ internal sealed class ReplicantGuard(WriteParts parts) : IWriteGuard
                 : default;
     }
 
-    private static bool NamesSites(in PlannedRequest request) => request.Workflow?.Scope.LocationOf(request.Service, addressed: true) is not null;
+    private static bool NamesSites(in PlannedRequest request) =>
+        request.Workflow?.Scope.LocationOf(request.Service, addressed: true) is not null;
 
     // A replicant that was taken from all other sites is changed like a resource of this site's own.
     private bool IsShared(ReplicantRecord record) => parts.Groups.SitesOf(record.Group).Any(site => site != _site);

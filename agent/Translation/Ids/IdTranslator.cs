@@ -5,7 +5,7 @@ using Cheops.Proto;
 
 namespace Cheops.Agent.Translation.Ids;
 
-/// <summary>Queries an <see cref="IIdMap"/> in one direction, for one service. It gives each id the parents with which it is meant.</summary>
+/// <summary>Queries an <see cref="IIdMap"/> in one direction, for one service. It looks each id up with its parents.</summary>
 internal sealed class IdTranslator(ServiceProfile service, Direction direction, IIdMap ids)
 {
     private byte[] _scratch = [];

@@ -45,18 +45,18 @@ public static class PathCandidates
 
     /// <summary>The one member of an object that has a UUID; null when none has, or several.</summary>
     public static KeyValuePair<string, string>? OnlyUuidIn(ReadOnlyMemory<byte> body) =>
-        ScalarsOf(body).Where(member => IdShape.Of(member.Value) is IdKind.Uuid or IdKind.CompactUuid).ToArray() is [var only] ? only : null;
+        ScalarsOf(body).FindAll(member => IdShape.Of(member.Value) is IdKind.Uuid or IdKind.CompactUuid) is [var only] ? only : null;
 
     /// <summary>The first member of an object that has a value; null for none.</summary>
     public static string? MemberWith(ReadOnlyMemory<byte> body, string value) =>
         ScalarsOf(body).FirstOrDefault(member => member.Value == value).Key;
 
-    /// <summary>Whether a representation is of the resource in the response to a create; null when nothing shows that.</summary>
-    public static bool? AreSame(ResourceProfile resource, ReadOnlyMemory<byte> created, ReadOnlyMemory<byte> read)
+    /// <summary>Whether a representation is of the resource with an id that a create has made; null when nothing shows that.</summary>
+    public static bool? AreSame(ResourceProfile resource, string id, ReadOnlyMemory<byte> created, ReadOnlyMemory<byte> read)
     {
         var byIdentity = ResourceIdentity.AreSame(ResourceIdentity.Of(resource, created.Span), ResourceIdentity.Of(resource, read.Span));
         if (byIdentity == false) return false;
-        return (IdIn(resource, created.Span), IdIn(resource, read.Span)) is ({ } made, { } found) ? made == found : null;
+        return id.Length > 0 && IdIn(resource, read.Span) is { } found ? found == id : null;
     }
 
     /// <summary>Whether a representation has some value of a request's body, and contradicts none.</summary>
@@ -75,7 +75,8 @@ public static class PathCandidates
             if (document.RootElement.ValueKind != JsonValueKind.Object) return members;
             foreach (var member in document.RootElement.EnumerateObject())
             {
-                if (member.Value.ValueKind is JsonValueKind.String or JsonValueKind.Number) members.Add(new(member.Name, member.Value.ToString()));
+                if (member.Value.ValueKind is JsonValueKind.String or JsonValueKind.Number)
+                    members.Add(new(member.Name, member.Value.ToString()));
             }
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)

@@ -1,3 +1,6 @@
+using System.Text;
+using Cheops.Proto;
+
 namespace Cheops.Agent.Translation.Text;
 
 /// <summary>What a site knows of the path of its replica.</summary>
@@ -23,7 +26,10 @@ public enum AddressKind
 /// </remarks>
 /// <param name="Id">The id in the resource's body; empty when it has none.</param>
 /// <param name="Kind">What is known of the path.</param>
-/// <param name="Detail">The path, with meta-ids for its parents; for <see cref="AddressKind.Unknown"/> the id's field; else empty.</param>
+/// <param name="Detail">
+/// For a replica that is elsewhere its path, with meta-ids for its parents. For an unknown path the id's field, if that is not a
+/// conventional one. For a guess that is still to be checked the <see cref="OtherPaths"/>.
+/// </param>
 public readonly record struct ReplicaAddress(string Id, AddressKind Kind = AddressKind.ById, string Detail = "")
 {
     // No id has control characters.
@@ -35,6 +41,18 @@ public readonly record struct ReplicaAddress(string Id, AddressKind Kind = Addre
     /// <summary>Whether the collection's path with the id is taken for the replica's.</summary>
     public bool HasIdInPath => Kind is AddressKind.ById or AddressKind.Unconfirmed;
 
+    /// <summary>The paths at this site that are tried if the guess is wrong.</summary>
+    public string[] OtherPaths => Kind == AddressKind.Unconfirmed ? Detail.Split(Separator, StringSplitOptions.RemoveEmptyEntries) : [];
+
+    /// <summary>Whether its text is within the bound of a local id.</summary>
+    public bool FitsRecord => Encoding.UTF8.GetByteCount(ToString()) <= Bounds.LocalIdSizeMax;
+
+    /// <summary>A guess that is still to be checked, with as many other paths as fit.</summary>
+    public static ReplicaAddress Guess(string id, ReadOnlySpan<string> otherPaths) =>
+        new ReplicaAddress(id, AddressKind.Unconfirmed, string.Join(Separator, otherPaths)) is { FitsRecord: true } guess ? guess
+        : otherPaths.IsEmpty ? new(id)
+        : Guess(id, otherPaths[..^1]);
+
     /// <summary>Reads a local id.</summary>
     public static ReplicaAddress Parse(string localId)
     {
@@ -43,7 +61,7 @@ public readonly record struct ReplicaAddress(string Id, AddressKind Kind = Addre
         return localId.AsSpan(at + 1) switch
         {
             ['/', ..] => new(localId[..at], AddressKind.Elsewhere, localId[(at + 1)..]),
-            ['?'] => new(localId[..at], AddressKind.Unconfirmed),
+            ['?', ..] => new(localId[..at], AddressKind.Unconfirmed, localId[(at + 2)..]),
             ['-', ..] => new(localId[..at], AddressKind.Unknown, localId[(at + 2)..]),
             _ => new(localId),
         };
@@ -54,7 +72,7 @@ public readonly record struct ReplicaAddress(string Id, AddressKind Kind = Addre
     {
         AddressKind.ById => Id,
         AddressKind.Elsewhere => $"{Id}{Separator}{Detail}",
-        AddressKind.Unconfirmed => $"{Id}{Separator}?",
+        AddressKind.Unconfirmed => $"{Id}{Separator}?{Detail}",
         _ => $"{Id}{Separator}-{Detail}",
     };
 }

@@ -109,7 +109,7 @@ internal sealed partial class Clients(World world)
         return ask.Deed is Deed.Read or Deed.ReadThere || _knownAt.Contains((ask.Site, ask.Thing));
     }
 
-    private static string CollectionOf(string thing) => "/v1/" + thing.TrimEnd([.. "0123456789"]) + "s";
+    private string CollectionOf(string thing) => world.Scenario.Layout.CollectionOf(thing);
 
     private sealed record Request(string Method, string Target, string Body, string MediaType = "application/json");
 

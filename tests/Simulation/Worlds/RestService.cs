@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
+using Cheops.Agent.Translation.Text;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
 
@@ -10,18 +11,18 @@ namespace Cheops.Tests.Simulation.Worlds;
 /// makes another thing, except of a name that is taken. Data are put below a thing once; those of names can be read again. It
 /// outlives its site's agent, and misbehaves to order.
 /// </summary>
-internal sealed class RestService(World world, string site, int firstId)
+internal sealed class RestService(World world, string site, int number)
 {
-    private static readonly string[] Collections = ["names", "numbers", "marks"];
+    private readonly Layout _layout = world.Scenario.Layout;
 
     private readonly Dictionary<string, SortedDictionary<string, Thing>> _things =
-        Collections.ToDictionary(name => name, _ => new SortedDictionary<string, Thing>(StringComparer.Ordinal));
+        world.Scenario.Layout.Collections.ToDictionary(path => path, _ => new SortedDictionary<string, Thing>(StringComparer.Ordinal));
 
     private readonly Dictionary<(string Collection, string Id), string> _given = [];
     private readonly Random _chance = world.ChanceFor($"service of {site}");
     private readonly Life _life = world.NewLife($"service of {site}");
     private readonly List<(Mishap Mishap, TaskCompletionSource Ends)> _mishaps = [];
-    private int _next = firstId;
+    private readonly Dictionary<string, int> _counts = [];
 
     /// <summary>One thing.</summary>
     /// <param name="Key">Its name in the history.</param>
@@ -38,10 +39,11 @@ internal sealed class RestService(World world, string site, int firstId)
     public IEnumerable<(string Id, Thing Thing)> Of(string key) => _things.Values.SelectMany(all => all).Where(one => one.Value.Key == key).Select(one => (one.Key, one.Value));
 
     /// <summary>Finds a thing.</summary>
-    public Thing? Find(string collection, string id) => _things[collection[(collection.LastIndexOf('/') + 1)..]].GetValueOrDefault(id);
+    public Thing? Find(string collection, string id) => _things[collection].GetValueOrDefault(ReplicaAddress.Parse(id).Id);
 
     /// <summary>The key of what was ever made under an id; null for nothing.</summary>
-    public string? KeyGiven(string collection, string id) => Depots.Has(collection) || Farms.Has(collection) ? id : _given.GetValueOrDefault((collection[(collection.LastIndexOf('/') + 1)..], id));
+    public string? KeyGiven(string collection, string id) =>
+        Depots.Has(collection) || Farms.Has(collection) ? id : _given.GetValueOrDefault((collection, id));
 
     /// <summary>Whether something was put below a thing of this key.</summary>
     public bool HasFile(string key) => Of(key).Any(one => one.Thing.File is not null);
@@ -172,19 +174,23 @@ internal sealed class RestService(World world, string site, int firstId)
     {
         if ((world.Depots?.Answer(site, asked) ?? world.Farms?.Answer(site, asked)) is { } other) return other;
         var parts = asked.First.Split(' ');
-        var path = parts[1].Split('?')[0].Split('/', StringSplitOptions.RemoveEmptyEntries);
-        if (path is not ["v1", var collection, ..] || !_things.TryGetValue(collection, out var things)) return (404, """{"error":"no such path"}""");
+        var whole = parts[1].Split('?')[0];
+        if (_things.Keys.FirstOrDefault(known => $"{whole}/".StartsWith($"{known}/", StringComparison.Ordinal)) is not { } collection)
+            return (404, """{"error":"no such path"}""");
+        var (things, path) = (_things[collection], whole[collection.Length..].Split('/', StringSplitOptions.RemoveEmptyEntries));
+        if (path.Length > 0) path[0] = _layout.IdAt(collection, path[0], number);
         var operation = asked.Field("X-Operation") ?? "";
         var answer = (parts[0], path) switch
         {
-            ("POST", [_, _]) => Make(collection, things, operation, asked.Body),
-            ("GET", [_, _]) => (200, $"[{string.Join(',', things.Select(one => Show(collection, one.Key, one.Value)))}]"),
-            ("GET", [_, _, var id]) => things.TryGetValue(id, out var thing) ? (200, Show(collection, id, thing)) : NotFound(id),
-            ("PUT", [_, _, var id]) => Change(collection, things, id, operation, _ => operation),
-            ("PATCH", [_, _, var id]) => Change(collection, things, id, operation, before => $"{before}+{operation}"),
-            ("PUT", [_, _, var id, "file"]) => Upload(things, id, operation, asked.Body),
-            ("GET", ["v1", "names", var id, "file"]) => things.TryGetValue(id, out var thing) && thing.File is var (_, data) ? (200, data) : NotFound(id),
-            ("DELETE", [_, _, var id]) => Remove(things, id, operation),
+            ("POST", []) => Make(collection, things, operation, asked.Body),
+            ("GET", []) => (200, $"[{string.Join(',', things.Select(one => Show(collection, one.Key, one.Value)))}]"),
+            ("GET", [var id]) => things.TryGetValue(id, out var thing) ? (200, Show(collection, id, thing)) : NotFound(id),
+            ("PUT", [var id]) => Change(collection, things, id, operation, _ => operation),
+            ("PATCH", [var id]) => Change(collection, things, id, operation, before => $"{before}+{operation}"),
+            ("PUT", [var id, "file"]) => Upload(things, id, operation, asked.Body),
+            ("GET", [var id, "file"]) when collection == "/v1/names" =>
+                things.TryGetValue(id, out var thing) && thing.File is var (_, data) ? (200, data) : NotFound(id),
+            ("DELETE", [var id]) => Remove(things, id, operation),
             _ => (405, """{"error":"not allowed"}"""),
         };
         if (parts[0] != "GET") world.Tell(site, asked.Field("X-Thing"), $"its service answers {answer.Item1} to {operation}: {parts[0]} {parts[1]}");
@@ -198,13 +204,20 @@ internal sealed class RestService(World world, string site, int firstId)
         using var sent = JsonDocument.Parse(body);
         var key = sent.RootElement.GetProperty("key").GetString()!;
         if (sent.RootElement.TryGetProperty("refuse", out _)) return (422, """{"error":"nobody wants it"}""");
-        var id = collection == "names" ? sent.RootElement.GetProperty("name").GetString()! : (_next++).ToString(CultureInfo.InvariantCulture);
+        var id = collection == "/v1/names" ? sent.RootElement.GetProperty("name").GetString()! : NextId(collection);
         if (things.ContainsKey(id)) return (409, $$"""{"error":"{{id}} is taken"}""");
         things[id] = new Thing(key, operation.Length > 0 ? operation : sent.RootElement.GetProperty("value").GetString()!);
         _given[(collection, id)] = key;
         if (operation.Length > 0) world.Applied(site, key, operation);
         else world.History.OnCopied(site, key, things[id].Value.Split('+'));
         return (201, Show(collection, id, things[id]));
+    }
+
+    private string NextId(string collection)
+    {
+        var counter = _layout.IsReal ? collection : "";
+        var count = _counts[counter] = _counts.GetValueOrDefault(counter) + 1;
+        return _layout.IdAt(collection, $"{(_layout.IsReal ? count : (1000 * number) + count - 1)}", number);
     }
 
     private (int, string) Change(string collection, SortedDictionary<string, Thing> things, string id, string operation, Func<string, string> change)
@@ -232,7 +245,10 @@ internal sealed class RestService(World world, string site, int firstId)
         return (204, "");
     }
 
-    private static string Show(string collection, string id, Thing thing) => collection == "names"
+    private string Show(string collection, string id, Thing thing) => collection == "/v1/names"
         ? $$"""{"name":"{{id}}","key":"{{thing.Key}}","value":"{{thing.Value}}"}"""
-        : $$"""{"id":{{id}},"key":"{{thing.Key}}","value":"{{thing.Value}}"}""";
+        : $$"""{"id":{{id}},{{NumberOf(collection, id)}}"key":"{{thing.Key}}","value":"{{thing.Value}}"}""";
+
+    private string NumberOf(string collection, string id) =>
+        _layout.IsReal && collection == "/v1/marks" ? $"\"number\":{int.Parse(id, CultureInfo.InvariantCulture) - number + 1}," : "";
 }

@@ -114,6 +114,9 @@ internal sealed record Wishes
 
     /// <summary>Whether several sites are one place to people; null for what the seed says.</summary>
     public bool? Herds { get; init; }
+
+    /// <summary>Whether ids and paths are as real services have them; null for what the seed says.</summary>
+    public bool? RealIds { get; init; }
 }
 
 /// <summary>All that is decided before a world begins: it is data, so that parts of it can be left out.</summary>
@@ -127,6 +130,9 @@ internal sealed record Scenario
     public required ImmutableSortedDictionary<string, ImmutableArray<string>> Things { get; init; }
 
     public required ImmutableArray<Step> Steps { get; init; }
+
+    /// <summary>The ids and paths of things.</summary>
+    public Layout Layout { get; init; } = new(IsReal: false);
 
     /// <summary>The sites of each box of the <see cref="Depots"/>, its clients' first; empty in a world without.</summary>
     public ImmutableSortedDictionary<string, ImmutableArray<string>> Boxes { get; init; } = ImmutableSortedDictionary<string, ImmutableArray<string>>.Empty;
@@ -187,6 +193,7 @@ internal sealed record Scenario
         {
             Seed = seed,
             Sites = sites,
+            Layout = new(wishes.RealIds ?? (wishes.HasExtras && Layout.IsDrawn(seed))),
             Things = things.AddRange(Enumerable.Range(0, count).Select(site => KeyValuePair.Create(LastThingOf(site), sites))),
             Steps = [.. steps.OrderBy(step => step.AtMs)],
             LeaderLostPerMille = calm ? 0 : chance.Next(3) * 15,

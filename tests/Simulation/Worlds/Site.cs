@@ -35,7 +35,7 @@ internal sealed partial class Site
     public Site(World world, string name, int number)
     {
         (_world, Name, _number) = (world, name, number);
-        Service = new RestService(world, name, 1000 * number);
+        Service = new RestService(world, name, number);
         _disk = new SiteDisk(world, world.ChanceFor($"disk of {name}"));
     }
 

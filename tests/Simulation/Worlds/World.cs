@@ -30,13 +30,6 @@ internal sealed partial class World
     /// <summary>The application's one service.</summary>
     public const string Service = "shop";
 
-    private const string Profile = """
-        { "profile": "p", "services": { "shop": { "resources": {
-            "names": { "collection": "/v1/names", "id": "name", "idChosenBy": "client" },
-            "numbers": { "collection": "/v1/numbers", "naturalKey": ["key"] },
-            "marks": { "collection": "/v1/marks" } } } } }
-        """;
-
     private const int MeetMs = 3_000;
     private const int RestMaxMs = 240_000;
 
@@ -67,7 +60,7 @@ internal sealed partial class World
         };
         // Worlds are short: leaders change as often as in a day of a real one.
         Groups = new SimulatedGroups(Clock, ChanceFor("groups"), faults, new GroupOptions { LeadTimeMin = TimeSpan.FromSeconds(2) });
-        string[] profiles = [Profile, .. scenario.Boxes.IsEmpty ? (string[])[] : [Depots.ProfileOf(scenario)], .. scenario.Herds.IsEmpty ? (string[])[] : [Farms.Profile]];
+        string[] profiles = [scenario.Layout.Profile, .. scenario.Boxes.IsEmpty ? (string[])[] : [Depots.ProfileOf(scenario)], .. scenario.Herds.IsEmpty ? (string[])[] : [Farms.Profile]];
         Profiles = ProfileLoader.Combine([.. profiles.Select(ProfileIn)], out _);
         Depots = scenario.Boxes.IsEmpty ? null : new Depots(this);
         Farms = scenario.Herds.IsEmpty ? null : new Farms(this);

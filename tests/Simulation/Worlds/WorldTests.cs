@@ -27,7 +27,16 @@ public sealed partial class WorldTests(ITestOutputHelper output)
         using var file = new StreamReader(typeof(WorldTests).Assembly.GetManifestResourceStream("seeds.txt")!);
         var known = file.ReadToEnd().Split('\n').Where(line => line.Length > 0 && line[0] != '#').Select(line => line.Split(' ', 4)).ToArray();
         Parallel.ForEach(known, OnAllCores, parts =>
-            Passes(Number(parts[0]), new Wishes { Sites = Number(parts[1]), Asks = Number(parts[2].TrimEnd('+', '*', '~', '%')), HasExtras = parts[2].Contains('+'), Changes = parts[2].Contains('*'), Neighbours = parts[2].Contains('~'), Herds = parts[2].Contains('%') }));
+            Passes(Number(parts[0]), new Wishes
+            {
+                Sites = Number(parts[1]),
+                Asks = Number(string.Concat(parts[2].TakeWhile(char.IsAsciiDigit))),
+                HasExtras = parts[2].Contains('+'),
+                Changes = parts[2].Contains('*'),
+                Neighbours = parts[2].Contains('~'),
+                Herds = parts[2].Contains('%'),
+                RealIds = parts[2].Contains('#'),
+            }));
         Assert.NotEmpty(known);
     }
 

@@ -136,7 +136,8 @@ public sealed class ItemPathTests : IAsyncLifetime
         Set(tracker => (tracker.PathField, tracker.NumberField) = ("seq", "seq"));
         Set(tracker => tracker.Add("/projects/office/issues", "elsewhere"));
         _two.Add(Issues, "before");
-        Assert.Contains($"\\\"collection\\\": \\\"{Issues}\\\"", (await CreateAsync(Issues, "shared")).Field("Warning"), StringComparison.Ordinal);
+        var made = await CreateAsync(Issues, "shared");
+        Assert.Contains($"\\\"collection\\\": \\\"{Issues}\\\"", made.Field("Warning"), StringComparison.Ordinal);
         _two.Add(Issues, "after");
 
         var refused = await AskAsync(site, "DELETE", $"{Issues}/{number}", status: 422);
@@ -177,6 +178,20 @@ public sealed class ItemPathTests : IAsyncLifetime
         }
 
         AssertTitles(["quiet"], ["quiet"]);
+    }
+
+    [Fact]
+    public async Task A_service_that_is_busy_disproves_no_path()
+    {
+        Set(tracker => tracker.PathField = "number");
+        _two.Add("/projects/office/issues", "elsewhere");
+        _two.IsBusy = request => request.StartsWith("GET", StringComparison.Ordinal);
+        await CreateAsync(Issues, "shared");
+        await _sites.PassAsync(10_000);
+        _two.IsBusy = static _ => false;
+        await _sites.PassAsync(10_000);
+        Assert.Null((await AskAsync("Site2", "DELETE", $"{Issues}/1")).Field("Warning"));
+        AssertTitles([], ["elsewhere"]);
     }
 
     [Fact]
@@ -326,7 +341,7 @@ public sealed class ItemPathTests : IAsyncLifetime
     {
         var headers = (scope.Length > 0 ? $"Scope: {scope}\r\n" : "") + (body.Length > 0 ? "Content-Type: application/json\r\n" : "");
         var response = await _sites.WithTimeAsync(_sites[site].AskAsync(_service, method, target, headers, body));
-        Assert.True(response.FirstLine.Contains($" {status} ", StringComparison.Ordinal), $"{method} {target}: {response.Head}{response.Content}");
+        Assert.True(response.FirstLine.Split(' ')[1] == $"{status}", $"{method} {target}: {response.Head}{response.Content}");
         await _sites.PassAsync(1_500);
         return response;
     }

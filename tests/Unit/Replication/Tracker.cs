@@ -98,5 +98,6 @@ internal sealed class Tracker
     }
 
     private static Task<string?> Answer(int status, JsonNode? body, string headers = "") =>
-        Task.FromResult<string?>(SimulatedSites.Answer(status, body?.ToJsonString() ?? "{}", $"Content-Type: application/json\r\n{headers}"));
+        Task.FromResult<string?>(
+            SimulatedSites.Answer(status, body?.ToJsonString() ?? "{}", $"Content-Type: application/json\r\n{headers}"));
 }

@@ -82,6 +82,6 @@ internal sealed class ResolveItemPath(ReplicationContext context, LocalInstance 
         if (JsonFields.Read(source.Field, body.Span) is { Length: > 0 } value and not ("." or "..")) return (value, null);
         var place = source.Read.Length > 0 ? $"the response to GET {source.Read}" : "the request's body";
         return ("", ReplicationProblems.NotReplicable(
-            $"the path of the new resource needs {{{name}}}, which the profile takes from '{source.Field}', and {place} has no such field"));
+            $"the new resource's path needs {{{name}}}, which the profile takes from '{source.Field}', and {place} has no such field"));
     }
 }
