@@ -78,7 +78,7 @@ internal sealed class ReplicaIds(ReplicationContext context, IdTranslation trans
         var location = Encoding.Latin1.GetBytes(response.Header("Location"));
         var found = CreatedId.Find(service, Encoding.ASCII.GetBytes(LocalPath(operation)), location, reader);
         var (id, key) = (found?.Id ?? "", operation.Replicant);
-        if (found is { Kind: AddressKind.ById } || key.MetaId.Length > 0) return id;
+        if (found is { Kind: AddressKind.ById } || (key.MetaId.Length > 0 && resource.IdChosenBy == IdChooser.Client)) return id;
         var aboveItem = LocalPathOf(key, key.Collection);
         var others = PathCandidates.Of(resource, aboveItem, response.Header("Location"), response.Body);
         return ReplicaAddress.Guess(id, [.. others.Where(path => path != $"{aboveItem}/{Uri.EscapeDataString(id)}")]).ToString();
