@@ -3,7 +3,8 @@ using Cheops.Proto.Problems;
 
 namespace Cheops.Agent.Applications;
 
-/// <summary>Writes Cheops' own errors in the form that an application's clients show. Every form has all members of the problem.</summary>
+/// <summary>Writes Cheops' own errors in the form that an application's clients show.</summary>
+/// <remarks>A form has all members of the problem, unless it is a single text.</remarks>
 public interface IErrorFormat
 {
     /// <summary>The <c>Content-Type</c> of an error.</summary>
@@ -11,6 +12,12 @@ public interface IErrorFormat
 
     /// <summary>Whether a request shows that its client reads this form. That counts for a service whose profile names no form.</summary>
     bool IsExpectedBy(RequestHead request) => false;
+
+    /// <summary>The form for one request, where an application has clients of several kinds.</summary>
+    IErrorFormat For(RequestHead request) => this;
+
+    /// <summary>The status with which a request's client shows an error.</summary>
+    int StatusFor(RequestHead request, Problem problem) => problem.Status;
 
     /// <summary>The body of an error.</summary>
     ReadOnlyMemory<byte> Write(Problem problem);

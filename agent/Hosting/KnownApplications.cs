@@ -1,4 +1,6 @@
 using Cheops.Agent.Applications;
+using Cheops.Agent.Applications.Alertmanager;
+using Cheops.Agent.Applications.Gitea;
 using Cheops.Agent.Applications.Kubernetes;
 using Cheops.Agent.Applications.OpenStack;
 using Cheops.Agent.Applications.Registry;
@@ -18,5 +20,7 @@ public static class KnownApplications
             OpenStackApplication.Formats,
             RegistryApplication.Formats,
             S3Application.Formats,
+            GiteaApplication.Formats,
+            AlertmanagerApplication.Formats,
         ]);
 }

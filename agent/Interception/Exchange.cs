@@ -81,6 +81,12 @@ public sealed class Exchange : ITimed, IInputOwner
     /// <summary><see cref="Target"/> without its query.</summary>
     public ReadOnlySpan<byte> Path => TargetParts.PathOf(Target);
 
+    /// <summary>The path of the item that the request is about, if its profile names another than its own; else null.</summary>
+    public byte[]? About { get; set; }
+
+    /// <summary>The path by which the request's resource is found: <see cref="About"/>, else <see cref="Path"/>.</summary>
+    public ReadOnlySpan<byte> ResourcePath => About is { } about ? about : Path;
+
     /// <summary>Whether anything of an answer was sent or gathered.</summary>
     public bool AnswerStarted { get; private set; }
 
@@ -136,6 +142,7 @@ public sealed class Exchange : ITimed, IInputOwner
         ResponseEdits.Clear();
         _rootedTarget = [];
         _targetStart = 0;
+        About = null;
         _underWay = null;
         _beside = [];
         AnswerStarted = false;
@@ -215,6 +222,24 @@ public sealed class Exchange : ITimed, IInputOwner
         isFromAgent && RelayedErrors.NeedsForm(head, _errors) ? RelayedErrors.InFormAsync(body, _errors, ResponseEdits)
         : Links is { ReadsBody: true } links ? links.EditAsync(head, body, ResponseEdits)
         : new(body);
+
+    /// <summary>Reads the body up to its end, or to a little over a size. Whoever reads the body next still gets all of it.</summary>
+    /// <exception cref="IOException">The client was lost, or its body is no valid HTTP.</exception>
+    internal async ValueTask<ReadOnlyMemory<byte>> PeekBodyAsync(int size)
+    {
+        await ContinueAsync();
+        var start = new ArrayBufferWriter<byte>();
+        while (start.WrittenCount <= size)
+        {
+            ArmBody();
+            if (await RequestBody.ReadAsync() is not { IsEmpty: false } piece) break;
+            start.Write(piece.Span);
+        }
+
+        Disarm();
+        RequestBody.Unread(start.WrittenMemory);
+        return start.WrittenMemory;
+    }
 
     /// <summary>Writes the head of the application's answer, without sending it.</summary>
     /// <param name="head">The head.</param>
@@ -300,9 +325,9 @@ public sealed class Exchange : ITimed, IInputOwner
 
     private void WriteProblem(Problem problem)
     {
-        var errors = (_errors is ProblemErrors ? _context.ErrorsExpectedBy(Request) : null) ?? _errors;
+        var errors = (_errors is ProblemErrors ? _context.ErrorsExpectedBy(Request) : null) ?? _errors.For(Request);
         var body = errors.Write(problem).Span;
-        WriteProblemHead(problem, errors.MediaType, body.Length);
+        WriteProblemHead(problem with { Status = errors.StatusFor(Request, problem) }, errors.MediaType, body.Length);
         if (Request.Method != Proto.Http.HttpMethod.Head) Output.Write(body);
     }
 

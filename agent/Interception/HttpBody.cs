@@ -15,6 +15,7 @@ internal sealed class HttpBody(InputWatch input, Deadlines? time = null, bool is
     private long _left;
     private volatile bool _complete;
     private bool _touched;
+    private ReadOnlyMemory<byte> _unread;
     private ChunkedDecoder _chunks = new(takesPadding: isAnswer);
     private BodyPatience _patience = new();
 
@@ -24,7 +25,7 @@ internal sealed class HttpBody(InputWatch input, Deadlines? time = null, bool is
 
     public override BodyFraming Framing => _framing;
 
-    public override bool IsComplete => _complete;
+    public override bool IsComplete => _complete && _unread.IsEmpty;
 
     public override bool IsTouched => _touched;
 
@@ -62,13 +63,28 @@ internal sealed class HttpBody(InputWatch input, Deadlines? time = null, bool is
         _framing = framing;
         _left = length;
         _touched = false;
+        _unread = default;
         _patience = new BodyPatience();
         _complete = framing == BodyFraming.None || (framing == BodyFraming.Length && length == 0);
+    }
+
+    /// <summary>Puts back a copy of what was read, as the next piece.</summary>
+    public void Unread(ReadOnlyMemory<byte> piece)
+    {
+        Release();
+        _unread = piece;
     }
 
     public override ValueTask<ReadOnlyMemory<byte>> ReadAsync()
     {
         Release();
+        if (!_unread.IsEmpty)
+        {
+            var piece = _unread;
+            _unread = default;
+            return new(piece);
+        }
+
         return _complete ? new(ReadOnlyMemory<byte>.Empty) : PullAsync();
     }
 

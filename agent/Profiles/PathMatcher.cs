@@ -54,7 +54,7 @@ public sealed class PathMatcher
     private ResourceProfile? Add(ResourceProfile resource, PathTemplate collectionPath, PathTemplate itemPath)
     {
         var collection = Reach(collectionPath.Segments.AsSpan(), manyAt: collectionPath.ManyAt);
-        var item = Reach(itemPath.Segments.AsSpan(), manyAt: itemPath.ManyAt);
+        var item = resource.HasNoItems ? new Node() : Reach(itemPath.Segments.AsSpan(), manyAt: itemPath.ManyAt);
         if ((collection.Terminal ?? item.Terminal) is { } taken)
             return taken.Resource;
         collection.Terminal = new Terminal(PathKind.Collection, resource, collectionPath);

@@ -80,6 +80,9 @@ public sealed record ServiceProfile
     /// <summary>The other services whose resources its own refer to.</summary>
     public ImmutableArray<string> RefersTo { get; init; } = [];
 
+    /// <summary>Whether any of its kinds has an <see cref="ResourceProfile.About"/>.</summary>
+    public bool HasAbout { get; init; }
+
     /// <summary>Finds the resource that a path names.</summary>
     public PathMatcher Paths { get; init; } = PathMatcher.Empty;
 

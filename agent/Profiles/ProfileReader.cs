@@ -2,6 +2,7 @@ using System.Collections.Frozen;
 using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
+using System.Text;
 using System.Text.Json;
 using Cheops.Agent.Applications;
 using Cheops.Agent.Translation.Json;
@@ -149,6 +150,14 @@ public sealed class ProfileReader
             resources[name] = resource;
             if (paths.Add(resource) is { } other)
                 document.Mistake(path, $"has the same path as the resource '{other.Name}'");
+        }
+
+        foreach (var resource in resources.Values.Where(resource => resource.About is not null))
+        {
+            var item = resource.About!.Item;
+            if (paths.Match(Encoding.UTF8.GetBytes(item.Text)).Kind != PathKind.Item)
+                document.Mistake($"{document.PathOf("resources")}.{resource.Name}.about.item", $"'{item}' is the item of no resource");
+            service = service with { HasAbout = true };
         }
 
         var referred = resources.Values.SelectMany(resource => resource.References).Select(reference => reference.Service).Distinct();

@@ -68,6 +68,10 @@ public static class ResourcePaths
         return null;
     }
 
+    /// <summary>The path by which an item is read; null when that is its own, or the match is no item's.</summary>
+    public static string? ReadPathOf(in PathMatch item) =>
+        item is { Kind: PathKind.Item, Resource.ReadAt: { } readAt } ? Fill(readAt, readAt.Segments.Length, item, null) : null;
+
     private static string? Fill(PathTemplate template, int segments, in PathMatch match, Dictionary<string, string>? given)
     {
         var path = new StringBuilder(Encoding.UTF8.GetString(match.Prefix));

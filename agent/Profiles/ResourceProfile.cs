@@ -57,6 +57,24 @@ public sealed record ResourceProfile
     /// </summary>
     public FieldPath? Id { get; init; }
 
+    /// <summary>The field with the id in the response to a POST, where that is not <see cref="Id"/>; null where it is.</summary>
+    public FieldPath? NewId { get; init; }
+
+    /// <summary>Whether a change may give a replica another id, which its response then has in <see cref="NewId"/>.</summary>
+    public bool ChangesId => NewId is not null && About is not null;
+
+    /// <summary>The item that requests to the collection's path are about; null where they are about the collection.</summary>
+    public AboutProfile? About { get; init; }
+
+    /// <summary>Whether what is posted to the collection gets no path, so that there is nothing to keep a record of.</summary>
+    public bool HasNoItems { get; init; }
+
+    /// <summary>Where an item is read whose own path takes no GET; null where it does.</summary>
+    public PathTemplate? ReadAt { get; init; }
+
+    /// <summary>The field by which a change gives an item another path; null for none.</summary>
+    public FieldPath? RenamedBy { get; init; }
+
     /// <summary>Who chooses the id.</summary>
     public IdChooser IdChosenBy { get; init; }
 

@@ -17,6 +17,8 @@ namespace Cheops.Agent.Profiles;
 ///              "resolution"?: { kind: { kind: both | first | second | inOrder | reverse } }, content }
 /// content  = "verbatim"?: [type], "upload"?: { "of": name, "idParameter": name }, "places"?: [field | path]
 /// revision = { "field"?: [field], "parameter"?: [name], "header"?: [name] }, as the resource's member "revision"
+/// further  = "newId"?: field, "about"?: { "item": path, "suffix"?: text, "failure"?: text }, "items"?: byPath | none,
+///              "readAt"?: path, "renamedBy"?: field
 /// rest     = { "status": field, "values": [text], "failed"?: [text], "begun"?: [text], "task"?: field, "reason"?: field }
 /// </code>
 /// </remarks>
@@ -72,6 +74,11 @@ internal sealed class ResourceReader
         return otherwise with
         {
             Id = ReadField(document, "id") ?? otherwise.Id,
+            NewId = ReadField(document, "newId") ?? otherwise.NewId,
+            About = AboutProfile.Read(document) ?? otherwise.About,
+            HasNoItems = document.Choice("items", otherwise.HasNoItems, ("byPath", false), ("none", true)),
+            ReadAt = document.Text("readAt") is { } readAt ? ReadPath(document, "readAt", readAt) : otherwise.ReadAt,
+            RenamedBy = ReadField(document, "renamedBy") ?? otherwise.RenamedBy,
             IdChosenBy = document.Choice("idChosenBy", otherwise.IdChosenBy, ("service", IdChooser.Service), ("client", IdChooser.Client)),
             HasUuids = document.Choice("idShape", otherwise.HasUuids, ("any", false), ("uuid", true)),
             NaturalKey = ReadFields(document, "naturalKey", otherwise.NaturalKey),
@@ -198,6 +205,8 @@ internal sealed class ResourceReader
                 $"'{item}' has the variable '{variable}', which neither the collection '{collection}' nor 'variables' gives");
         }
 
+        if (resource.ReadAt is { } readAt && (readAt.ManyAt >= 0 || !readAt.Variables.ToHashSet().SetEquals(item.Variables)))
+            document.Mistake(document.PathOf("readAt"), $"'{readAt}' does not have the same variables as the item '{item}'");
         foreach (var variable in resource.Variables.Keys.Except(item.Variables[..^1]))
             document.Mistake(document.PathOf("variables"), $"'{variable}' is no variable of the item '{item}'");
     }

@@ -30,8 +30,8 @@ internal static class ReplicantsOfRequests
     /// <returns>False when the request was answered, since it is not known.</returns>
     public static async ValueTask<bool> IsKnownAsync(this IReplicants replicants, Exchange exchange, string service)
     {
-        if (replicants.AreKnown || !replicants.Index.MayName(service, exchange.Path)) return true;
-        if (await replicants.WhyUnknownAsync(service, exchange.Path.ToArray(), RequestPlanner.IsRead(exchange.Request)) is not { } why) return true;
+        if (replicants.AreKnown || !replicants.Index.MayName(service, exchange.ResourcePath)) return true;
+        if (await replicants.WhyUnknownAsync(service, exchange.ResourcePath.ToArray(), RequestPlanner.IsRead(exchange.Request)) is not { } why) return true;
         await exchange.RespondAsync(RequestProblems.NotKnownYet(why));
         return false;
     }

@@ -59,12 +59,21 @@ internal sealed class RequestHandler(RequestSteps steps) : IExchangeHandler
         var found = steps.Scopes.Find(exchange, profile);
         if (found.Problem is { } problem) return exchange.RespondAsync(problem);
         if (found.Prefix is { } prefix) exchange.Links = new ResponseLinks(exchange, profile, prefix);
+        return profile.HasAbout && !AboutFinder.TryFind(exchange, profile)
+            ? LookUpByBodyAsync(exchange, profile, found)
+            : LookUpAsync(exchange, profile, found);
+    }
 
-        // 3. What may name a replicant is looked up off the threads that serve sockets.
-        return steps.Replicants.Index.MayName(service, exchange.Path)
+    private async ValueTask LookUpByBodyAsync(Exchange exchange, ServiceProfile profile, FoundScope found)
+    {
+        if (await AboutFinder.ReadAsync(exchange, profile)) await LookUpAsync(exchange, profile, found);
+    }
+
+    // 3. What may name a replicant is looked up off the threads that serve sockets.
+    private ValueTask LookUpAsync(Exchange exchange, ServiceProfile profile, in FoundScope found) =>
+        steps.Replicants.Index.MayName(exchange.Origin.Service, exchange.ResourcePath)
             ? HandleNamedAsync(exchange, profile, found)
             : PlanAsync(exchange, profile, found, mayNameReplicant: false);
-    }
 
     private async ValueTask HandleNamedAsync(Exchange exchange, ServiceProfile profile, FoundScope found)
     {

@@ -41,6 +41,10 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
     /// <summary>Whether a request's method only reads.</summary>
     public static bool IsRead(RequestHead head) => head.Method is HttpMethod.Get or HttpMethod.Head or HttpMethod.Options or HttpMethod.Trace;
 
+    /// <summary>Whether a request only reads, by its method or by what the profile says of its path.</summary>
+    public static bool IsRead(Exchange exchange, ServiceProfile profile) =>
+        IsRead(exchange.Request) || AboutFinder.OnlyReads(exchange, profile);
+
     /// <summary>Plans a request of a client, or of a service that acts for one.</summary>
     /// <param name="exchange">The request.</param>
     /// <param name="profile">The profile of its service.</param>
@@ -49,9 +53,11 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
     public Planned Plan(Exchange exchange, ServiceProfile profile, in FoundScope found, bool mayNameReplicant)
     {
         var service = exchange.Origin.Service;
-        var isRead = IsRead(exchange.Request);
+        var isRead = IsRead(exchange, profile);
         var origin = found.Workflow is null ? RequestOrigin.Client : RequestOrigin.Workflow;
-        var planned = Plan(new PlanRequest { Service = service, Scope = found.Scope, Origin = origin, Path = mayNameReplicant ? exchange.Path : default, IsRead = isRead }, found.IsInPath);
+        var path = mayNameReplicant ? exchange.ResourcePath : default;
+        var planned = Plan(
+            new PlanRequest { Service = service, Scope = found.Scope, Origin = origin, Path = path, IsRead = isRead }, found.IsInPath);
         if (!isRead && found.Scope is { } scope && planned.Plan is { } whereTo) planned = FitToOthers(exchange, profile, planned, whereTo, scope, isOfService: found.Workflow is not null);
         planned = SignedPlans.Fit(AsDivided(Narrowed(planned, exchange, profile), exchange, profile), exchange, profile, mesh);
         if (planned.Plan is null)
@@ -68,8 +74,8 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
             && (!mayReplicate || Composition.Spreads(all) || !AsksBeforeUpload(exchange, profile)))
         {
             // A list of what several sites have is theirs together; one resource is read at one of them, unless that may have only a part.
-            var isJoined = planned.Replicant is null && (profile.KindOf(exchange.Path) is ReadKind.List or ReadKind.Unknown || Composition.Spreads(all));
-            planned = planned with { Plan = isJoined ? new SpreadPlan(all.Replicas) : ReplicaSites.ForReading(all, planner.Site, mesh.Sites, mayNameReplicant ? planner.SitesInstead(service, exchange.Path) : []) };
+            var isJoined = planned.Replicant is null && (profile.KindOf(exchange.ResourcePath) is ReadKind.List or ReadKind.Unknown || Composition.Spreads(all));
+            planned = planned with { Plan = isJoined ? new SpreadPlan(all.Replicas) : ReplicaSites.ForReading(all, planner.Site, mesh.Sites, mayNameReplicant ? planner.SitesInstead(service, path) : []) };
         }
 
         counters.Planned(PlanCounters.FateOf(planned.Plan!));
@@ -102,8 +108,8 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
     /// <summary>Plans a request that another site sent here to be replicated, since it is none of the group, or has no replica.</summary>
     public Planned PlanForSite(Exchange exchange, string service, ServiceProfile profile, Scope? scope, bool isAlternative = false)
     {
-        var isRead = IsRead(exchange.Request);
-        var planned = Plan(new PlanRequest { Service = service, Scope = scope, Origin = RequestOrigin.Workflow, Path = exchange.Path, IsRead = isRead, IsAlternative = isAlternative });
+        var isRead = IsRead(exchange, profile);
+        var planned = Plan(new PlanRequest { Service = service, Scope = scope, Origin = RequestOrigin.Workflow, Path = exchange.ResourcePath, IsRead = isRead, IsAlternative = isAlternative });
         planned = AsDivided(Narrowed(planned, exchange, profile), exchange, profile);
         return isRead && AskedToApply(planned, exchange, profile) is { } whole ? planned with { Plan = whole } : planned;
     }

@@ -77,6 +77,16 @@ internal static class RequestProblems
         Members = [("operator", operators), ("plan", plan.ToString())],
     };
 
+    public static Problem ItemNotFoundInBody() => new()
+    {
+        Kind = "body-too-large",
+        Title = "The body is too large",
+        Status = 413,
+        Detail = $"the body says whether this request changes a resource, and its first {Bounds.BodyMemorySizeMax / 1024} KiB name none",
+        Stage = Stage.Plan,
+        RetrySafe = true,
+    };
+
     public static Problem NotKnownYet(string detail) => new()
     {
         Kind = "just-started",

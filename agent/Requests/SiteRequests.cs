@@ -50,6 +50,7 @@ internal sealed class SiteRequests(
 
         try
         {
+            if (profile.HasAbout && !AboutFinder.TryFind(exchange, profile) && !await AboutFinder.ReadAsync(exchange, profile)) return;
             if (!await replicants.IsKnownAsync(exchange, opening.Service)) return;
             var request = new PlannedRequest
             {
@@ -69,7 +70,7 @@ internal sealed class SiteRequests(
                 return;
             }
 
-            await TellReplicasAsync(exchange, opening.Service);
+            await TellReplicasAsync(exchange, opening.Service, profile);
             if (collaborations.Deletions is { } deletions && IsPartOfDeletion(request)) await deletions.RunAsync(request, _here);
             else await collaborations.RunAsync(request, _here);
         }
@@ -95,12 +96,13 @@ internal sealed class SiteRequests(
     }
 
     // Whoever reads at several sites is to know that theirs are one resource, and whoever changes one replica that the others stay as they are.
-    private async ValueTask TellReplicasAsync(Exchange exchange, string service)
+    private async ValueTask TellReplicasAsync(Exchange exchange, string service, ServiceProfile profile)
     {
-        var isRead = RequestPlanner.IsRead(exchange.Request);
-        if (!(isRead || exchange.Request.Method is HttpMethod.Put or HttpMethod.Patch or HttpMethod.Delete) || !replicants.Index.MayName(service, exchange.Path)) return;
+        var isRead = RequestPlanner.IsRead(exchange, profile);
+        var isChange = exchange.About is not null || exchange.Request.Method is HttpMethod.Put or HttpMethod.Patch or HttpMethod.Delete;
+        if (!(isRead || isChange) || !replicants.Index.MayName(service, exchange.ResourcePath)) return;
         await Scheduling.Yield();
-        if (replicants.Index.Find(service, exchange.Path) is not { } replicant) return;
+        if (replicants.Index.Find(service, exchange.ResourcePath) is not { } replicant) return;
         if (isRead) replicants.Tell(exchange, replicant);
         else if (replicant.Sites.Length > 1) exchange.ResponseEdits.Added.Add("Warning"u8, WarningHeader.Of(site, $"{replicant.MetaId} is at {string.Join(" & ", replicant.Sites)}, and this request is for {site} alone: name all of them in the scope, or the sites differ"));
     }

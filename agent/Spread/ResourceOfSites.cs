@@ -23,18 +23,21 @@ internal sealed class ResourceOfSites(string site, Places places, IReplicantInde
     public async ValueTask<bool> TryAsync(PlannedRequest request, SitesAsked sites, Func<ValueTask>? make = null)
     {
         var exchange = request.Exchange;
-        var path = exchange.Path.ToArray();
-        var isRead = RequestPlanner.IsRead(exchange.Request);
+        var path = exchange.ResourcePath.ToArray();
+        var isRead = RequestPlanner.IsRead(exchange, request.Profile);
         var match = request.Profile.Paths.Match(path);
         var isDivisible = match.Resource is { Divisible.IsEmpty: false };
         var division = DividedResources.DivisionOf(replicants, request.Service, path);
         var isWhole = exchange.Request.Method == HttpMethod.Get && (match.Kind == PathKind.Item || division is not null) && !exchange.Request.IsUpgrade;
+        isWhole &= exchange.About is null;
 
         var mayBeMade = make is not null && sites.Names.Length > 1 && RequestPlanner.MayCreate(exchange, match);
         var mayBeSeveral = isRead && match.Resource?.HoldsOthers == true;
 
         // The answer to a plain GET is that of the site which is chosen; else all are asked for the resource first.
         var target = isWhole ? exchange.Target.ToArray() : path[..^match.Action.Length];
+        if (!isWhole && ResourcePaths.ReadPathOf(request.Profile.Paths.Match(target)) is { } readAt)
+            target = Encoding.UTF8.GetBytes(readAt);
         var accepted = AcceptedTypes.Of(exchange.Request);
         var question = new Question(target) { Accept = !isWhole ? AcceptedTypes.Json : division is null ? accepted : AcceptedTypes.JsonOf(accepted) };
 

@@ -54,8 +54,8 @@ internal sealed class SpreadRequests(
         var known = mesh.Sites;
         if (RequestPlanner.IsTrialOfChange(exchange, request.Profile) && await _trials.TryAsync(request, known)) return;
         Plan[] alternatives = [.. (plan is FirstPlan first ? first.Alternatives : [plan]).Select(one => Composition.Chosen(one, known))];
-        var isRead = RequestPlanner.IsRead(exchange.Request);
-        var kind = request.Profile.KindOf(exchange.Path);
+        var isRead = RequestPlanner.IsRead(exchange, request.Profile);
+        var kind = request.Profile.KindOf(exchange.ResourcePath);
 
         // By convention a path does not tell whether it is a collection; what is put, patched or deleted is one resource.
         if (kind == ReadKind.Unknown && exchange.Request.Method is HttpMethod.Put or HttpMethod.Patch or HttpMethod.Delete) kind = ReadKind.One;

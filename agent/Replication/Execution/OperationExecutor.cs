@@ -24,7 +24,7 @@ internal sealed class OperationExecutor
         var outcomes = new OutcomeBuilder(context, instance.Ids, replicas, journal);
         var creates = new CreateLookup(context, instance, requests, replicas, variants);
         _resolver = new OutcomeResolver(context, instance.Ids, requests, replicas, creates, outcomes, journal);
-        var sender = new OperationSender(instance, requests, replicas, journal);
+        var sender = new OperationSender(context, instance, requests, replicas, journal);
         Attempts = new AttemptRunner(
             context,
             instance.Client,

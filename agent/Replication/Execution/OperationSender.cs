@@ -1,13 +1,15 @@
 using System.Text;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Http;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Execution;
 
 /// <summary>Sends a job's request once. A request that no read can verify is journalled first, and its response after.</summary>
-internal sealed class OperationSender(LocalInstance instance, RequestBuilder requests, JobReader replicas, Journal journal)
+internal sealed class OperationSender(
+    ReplicationContext context, LocalInstance instance, RequestBuilder requests, JobReader replicas, Journal journal)
 {
     /// <exception cref="IOException">The journal cannot be written, or the body cannot be had now. Nothing was sent.</exception>
     /// <exception cref="OperationCanceledException">The operation is not due any more. Nothing was sent.</exception>
@@ -37,6 +39,7 @@ internal sealed class OperationSender(LocalInstance instance, RequestBuilder req
         // A client that waits gets its own 401. Only work that goes on without the client may fall back to another credential.
         var mayFallBack = !job.Decides || job.View.IsTakenOver;
         var reply = await instance.Client.SendAsync(operation, mayFallBack, BuildAsync, cancellation);
+        reply = ReportedFailures.Judge(context, job, reply);
         if (!isJournalled) return reply;
         if (reply.Kind == ReplyKind.Unreachable)
             journal.Forget(operation.Id);

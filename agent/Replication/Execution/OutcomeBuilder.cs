@@ -36,7 +36,11 @@ internal sealed class OutcomeBuilder(ReplicationContext context, ReplicaIds ids,
     public ExecutionOutcome Done(ExecutionJob job, int status, string localId, BufferedResponse? response)
     {
         var (operation, key) = (job.Operation, job.View.Key);
-        if (operation.Kind != OperationKind.Create) return new(OutcomeKind.Done, new ServiceResult(status, "", ""), "", response);
+        if (operation.Kind != OperationKind.Create)
+        {
+            var newId = !ids.MayChangeId(operation) ? "" : response is null ? localId : ids.LocalIdIn(operation, response);
+            return new(OutcomeKind.Done, new ServiceResult(status, newId, ReportedFailures.In(context, operation, response)), "", response);
+        }
 
         var metaId = key.MetaId.Length > 0 ? ""
             : ReplicaAddress.Parse(localId).Id.Length > 0 ? ids.NewMetaId(key, operation.Resource, localId)

@@ -66,6 +66,8 @@ internal sealed class ReplicaIdentityCheck(ReplicationContext context, RequestBu
             return mayOverwrite ? new(CheckNameIsFreeAsync(attempt)) : new(IdentityCheckResult.Here);
         }
 
+        if (context.ResourceOf(operation) is { HasNoItems: true }) return new(IdentityCheckResult.Here);
+
         // The client itself has named a resource that no group knows. At its own site, that is an ordinary request.
         if (job.Replicant is null && job.Decides) return new(IdentityCheckResult.Here);
         if (!hasReplica) return new(new IdentityCheckResult(ReplicaPresence.Absent, HasNoReplica));

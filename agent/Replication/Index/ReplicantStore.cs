@@ -315,6 +315,17 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
         if (HasOtherId(record)) ReleasePath('I', record.Key, recordKey);
     }
 
+    /// <summary>Stores a record with another local id, under the <see cref="Gate"/>. Readers find it by its meta-id throughout.</summary>
+    public void Replace(ReplicantRecord former, ReplicantRecord record)
+    {
+        Write(record, updatesAliases: true);
+        var (recordKey, aliases) = (ReplicantRecord.TableKey(record.Group, record.Key), AliasesOf(record).ToArray());
+        foreach (var alias in AliasesOf(former))
+        {
+            if (!aliases.Any(kept => kept.AsSpan().SequenceEqual(alias))) Release(alias, recordKey);
+        }
+    }
+
     /// <summary>Stores a record alone, under the <see cref="Gate"/>. Its aliases may stay: each look-up checks for a replica.</summary>
     public void Update(ReplicantRecord record) => table.Put(ReplicantRecord.TableKey(record.Group, record.Key), record.Encode().Span);
 

@@ -254,6 +254,13 @@ internal sealed class ResourceIndex : IReplicantIndex
         GroupId group, OperationView create, string atSite, string localId, string identity = "", long? reportedAt = null) =>
         _updater.AddReplica(group, create, atSite, localId, identity, reportedAt);
 
+    /// <inheritdoc cref="RecordUpdater.ReplaceReplica"/>
+    public void ReplaceReplica(GroupId group, OperationView change, string atSite, string localId, long? reportedAt)
+    {
+        if (_profiles.For(change.Key.Service).Resources.GetValueOrDefault(change.Resource) is { ChangesId: true })
+            _updater.ReplaceReplica(group, change.Key, atSite, localId, reportedAt);
+    }
+
     /// <inheritdoc cref="RecordUpdater.Adopt"/>
     public void Adopt(GroupId group, ReplicantRecord record) => _updater.Adopt(group, record);
 

@@ -4,8 +4,10 @@ using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Ids;
+using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Agent.Translation.Text;
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Instance;
@@ -66,10 +68,16 @@ internal sealed class ReplicaIds(ReplicationContext context, IdTranslation trans
         return (key, key.Target(context.ProfileOf(create.Replicant).Paths.Match(path), path));
     }
 
+    /// <summary>Whether an operation is a change whose response has the id of the replica from then on.</summary>
+    public bool MayChangeId(Operation operation) =>
+        operation is { Kind: OperationKind.Update, Method: "POST" } && context.ResourceOf(operation) is { ChangesId: true };
+
     /// <summary>The local id in the response to a create. It is a guess where neither the profile nor <c>Location</c> gives it.</summary>
     /// <returns>Empty when the operation is no POST that creates. Any other create has its id in its path.</returns>
     public string LocalIdIn(Operation operation, BufferedResponse response)
     {
+        if (MayChangeId(operation) && response.Status < 400)
+            return JsonFields.Read(context.ResourceOf(operation)!.NewId!, response.Body.Span) is { } made && IsId(made) ? made : "";
         if (operation is not { Kind: OperationKind.Create, Method: "POST" } || response.Status >= 400) return "";
         if (context.ResourceOf(operation) is not { } resource) return "";
         var reader = new BodyIdReader(resource);
@@ -86,14 +94,17 @@ internal sealed class ReplicaIds(ReplicationContext context, IdTranslation trans
 
     /// <summary>
     /// A meta-id for a resource that has an id at one site. A UUID or a name serves as it is. A number that a service has counted up
-    /// would mean another resource at another site.
+    /// would mean another resource at another site. An id that a change may replace would stay with what the change leaves behind.
     /// </summary>
     public string NewMetaId(ReplicantKey key, string resource, string localId)
     {
         localId = ReplicaAddress.Parse(localId).Id;
-        if (context.ResourceOf(key, resource)?.IdChosenBy == IdChooser.Client || IdShape.Of(localId) != IdKind.Number) return localId;
+        var (kind, shape) = (context.ResourceOf(key, resource), IdShape.Of(localId));
+        if (kind is not { ChangesId: true } && (kind?.IdChosenBy == IdChooser.Client || shape != IdKind.Number)) return localId;
         Span<byte> bytes = stackalloc byte[16];
         random(bytes);
-        return IdShape.Make(IdKind.Number, bytes);
+        return IdShape.Make(shape == IdKind.Name ? IdKind.Uuid : shape, bytes);
     }
+
+    private static bool IsId(string text) => Encoding.UTF8.GetByteCount(text) <= Bounds.LocalIdSizeMax && !text.Any(char.IsControl);
 }

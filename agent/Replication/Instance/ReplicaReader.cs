@@ -1,6 +1,7 @@
 using System.Text;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Interception;
+using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Ids;
 using Cheops.Agent.Translation.Resources;
@@ -53,6 +54,7 @@ internal sealed class ReplicaReader(ReplicationContext context, InstanceClient c
         Func<ReadOnlyMemory<byte>, ValueTask>? receive = null)
     {
         target = WithLocalParents(onBehalfOf.Replicant, target);
+        target = ResourcePaths.ReadPathOf(context.ProfileOf(onBehalfOf.Replicant).Paths.Match(Encoding.UTF8.GetBytes(target))) ?? target;
         var address = HeaderLines.Pick(onBehalfOf.Headers, OperationHeaders.Address);
         var accept = options.HasFlag(ReadOptions.InBodyEncoding) && context.BinaryFormatOf(onBehalfOf) is { } format
             ? Encoding.ASCII.GetBytes($"Accept: {format.MediaType}, application/json\r\n")

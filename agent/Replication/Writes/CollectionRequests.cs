@@ -31,7 +31,7 @@ internal sealed class CollectionRequests(
     /// <inheritdoc/>
     public ValueTask RunAsync(PlannedRequest request, Plan plan) =>
         request.Exchange.Request.Method is HttpMethod.Delete or HttpMethod.Post or HttpMethod.Put or HttpMethod.Patch
-        && (MayConcernReplicants(request) || defaults.MayApply(request))
+        && request.Exchange.About is null && (MayConcernReplicants(request) || defaults.MayApply(request))
             ? InspectAsync(request, plan)
             : next.RunAsync(request, plan);
 

@@ -51,6 +51,7 @@ internal sealed class WritePipeline
             When(Always, capture),
             When(w => w.IsSiteLocal, new SiteLocalResource(site)),
             When(w => w.Source != SiteSource.Collection, new ResolveItemPath(context, instance)),
+            When(w => NamesItem(w) && w.Shape.Resource.RenamedBy is not null && w.Sites.Length > 1, new RefuseRenaming()),
             When(w => w.Shape.Resource.IsOfUser, new OtherUsersResource(context, instance.Reader)),
             When(
                 w => w.Source == SiteSource.Unresolved,
@@ -154,7 +155,7 @@ internal sealed class WritePipeline
     private static bool Always(WriteContext write) => true;
 
     private static bool NamesItem(WriteContext write) =>
-        write is { IsPlanned: true, Shape: { MetaId.Length: > 0, Resource.IsVerbatim: false } };
+        write is { IsPlanned: true, Shape: { MetaId.Length: > 0, Resource: { IsVerbatim: false, HasNoItems: false } } };
 
     private static bool IsDeletion(WriteContext write) => write.Operation.Kind == OperationKind.Delete;
 

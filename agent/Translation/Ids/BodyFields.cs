@@ -73,6 +73,7 @@ internal sealed class BodyFields
     private static IEnumerable<(ImmutableArray<string> Path, IdField Target)> PathsOf(ResourceProfile resource)
     {
         foreach (var id in IdsOf(resource)) yield return (id.Segments, IdField.Own);
+        if (resource.NewId is { } newId) yield return (newId.Segments, IdField.Own);
         foreach (var references in resource.References.GroupBy(static reference => reference.Field))
         {
             IdField? field = null;

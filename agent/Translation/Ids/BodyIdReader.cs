@@ -26,13 +26,14 @@ public sealed class BodyIdReader
     public BodyIdReader(ResourceProfile resource)
     {
         _resource = resource;
-        foreach (var field in Fields.Ids.Concat([resource.Id, Fields.IdPrefix]).OfType<FieldPath>()) _root.Reach(field.Segments);
+        foreach (var field in Fields.Ids.Concat([resource.Id, resource.NewId, Fields.IdPrefix]).OfType<FieldPath>())
+            _root.Reach(field.Segments);
         _cursor = new JsonCursor<Wanted>(new JsonTokenizer(), _root);
     }
 
     /// <summary>The id in the field that the profile names; null when it names none, or the field is absent.</summary>
     public string? ByProfile => _head is null
-        ? TextAt(_resource.Id)
+        ? TextAt(_resource.NewId) ?? TextAt(_resource.Id)
         : NonEmpty(_resource.Id is null || _resource.Id == _resource.Rules.BinaryFormat!.IdField ? _head.Id : "");
 
     /// <summary>The id in the first of the conventional fields that has one; null for none.</summary>

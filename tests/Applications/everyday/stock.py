@@ -33,6 +33,9 @@ from drf_spectacular.views import SpectacularAPIView  # noqa: E402
 from gunicorn.app.base import BaseApplication  # noqa: E402
 from rest_framework import routers, serializers, viewsets  # noqa: E402
 from rest_framework.authtoken.views import obtain_auth_token  # noqa: E402
+from rest_framework.decorators import action  # noqa: E402
+from rest_framework.request import Request  # noqa: E402
+from rest_framework.response import Response  # noqa: E402
 
 
 class Supplier(models.Model):
@@ -46,17 +49,28 @@ class Supplier(models.Model):
 class Product(models.Model):
     name = models.CharField(max_length=50)
     price = models.IntegerField(default=0)
+    colour = models.CharField(max_length=50, blank=True)
+    sold = models.IntegerField(default=0)
     supplier = models.ForeignKey(Supplier, null=True, on_delete=models.CASCADE)
 
     class Meta:
         app_label, ordering = "stock", ["id"]
 
 
+class Selling(viewsets.ModelViewSet):
+    @action(detail=True, methods=["post"])
+    def sell(self, request: Request, pk: str) -> Response:
+        product = self.get_object()
+        product.sold += 1
+        product.save()
+        return Response(self.get_serializer(product).data)
+
+
 router = routers.DefaultRouter()
-for model in (Supplier, Product):
+for model, base in ((Supplier, viewsets.ModelViewSet), (Product, Selling)):
     meta = type("Meta", (), {"model": model, "fields": "__all__"})
     form = type(model.__name__ + "Serializer", (serializers.ModelSerializer,), {"Meta": meta})
-    views = type(model.__name__ + "ViewSet", (viewsets.ModelViewSet,), {"queryset": model.objects.all(), "serializer_class": form})
+    views = type(model.__name__ + "ViewSet", (base,), {"queryset": model.objects.all(), "serializer_class": form})
     router.register(model.__name__.lower() + "s", views)
 urlpatterns = [path("api/", include(router.urls)), path("api/token/", obtain_auth_token), path("api/schema/", SpectacularAPIView.as_view())]
 

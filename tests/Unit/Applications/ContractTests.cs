@@ -217,6 +217,12 @@ public sealed class ContractTests
     {
         var problem = new Problem { Kind = "k", Title = "t", Status = 409, Detail = "d", Stage = Stage.Plan, RetrySafe = true };
         var body = Encoding.UTF8.GetString(format.Write(problem with { Site = "Site1", Members = [("target", "Site2")] }).Span);
+        if (body.StartsWith('"'))
+        {
+            Assert.Equal("t: d (Cheops at Site1: 409 k)", JsonSerializer.Deserialize<string>(body));
+            return;
+        }
+
         if (format.MediaType.EndsWith("xml", StringComparison.Ordinal))
             body = System.Xml.Linq.XElement.Parse(body).Element("Problem")!.Value;
         else

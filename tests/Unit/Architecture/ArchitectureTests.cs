@@ -39,7 +39,7 @@ public sealed class ArchitectureTests
 
         // The applications' own code, the composition, the command line, and Program.cs.
         "Applications/Rest", "Applications/Kubernetes", "Applications/OpenStack",
-        "Applications/Registry", "Applications/S3",
+        "Applications/Registry", "Applications/S3", "Applications/Gitea", "Applications/Alertmanager",
         "Hosting/Lifecycle", "Hosting", "Cli/Core", "Cli/Named", "Cli/Running", "Cli", Top,
     ];
 

@@ -9,7 +9,7 @@ public class BuiltInProfileTests
     [Fact]
     public void Are_correct_and_laid_out_in_short_lines()
     {
-        Assert.Equal(["kubernetes", "oci-registry", "openstack", "rest"], BuiltInProfiles.Names.ToArray());
+        Assert.Equal(["alertmanager", "gitea", "kubernetes", "oci-registry", "openstack", "rest"], BuiltInProfiles.Names.ToArray());
         foreach (var name in BuiltInProfiles.Names)
         {
             Assert.Equal(name, BuiltInProfiles.Find(name)?.Name);

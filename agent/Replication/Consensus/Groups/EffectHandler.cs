@@ -83,6 +83,10 @@ internal sealed class EffectHandler(
                 long? reportedAt = isOwnResult ? null : index;
                 parts.Index.AddReplica(founding.Id, created.Operation.View, created.Site, created.LocalId, identity, reportedAt);
                 break;
+            case ReplicaReplaced { Operation: var change, Site: var atSite, LocalId: var localId }:
+                var isFirstHand = atSite == parts.Site && dispatcher.HasExecuted(change.Id);
+                parts.Index.ReplaceReplica(founding.Id, change.View, atSite, localId, isFirstHand ? null : index);
+                break;
             case ReplicaLost { Operation: var operation, Site: var site }:
                 parts.Index.DropReplica(founding.Id, operation.Key, site, record => group.Now.ConcernsEarlier(operation, record.CreatedBy));
                 break;

@@ -38,6 +38,9 @@ public sealed record ReplicantCreated(OperationState Operation, string Site, str
 /// <param name="Identity">What distinguishes the replica from another resource of its name; empty when that is not known.</param>
 public sealed record ReplicaCreated(OperationState Operation, string Site, string LocalId, string Identity) : Effect;
 
+/// <summary>A site has applied a change, and reports the id that its replica has from now on.</summary>
+public sealed record ReplicaReplaced(OperationState Operation, string Site, string LocalId) : Effect;
+
 /// <summary>A site has no replica, so a resource of that name is the site's own.</summary>
 /// <param name="Operation">The operation that the site has skipped, or its deletion while a later create has the name.</param>
 /// <param name="Site">The site without a replica.</param>

@@ -119,6 +119,7 @@ internal sealed class OperationTransitions(
         operation.Set(site, SiteStep.Applied, result);
         if (operation.Kind == OperationKind.Create)
             effects.Add(new ReplicantCreated(operation, site, LocalIdOf(operation, result), result.Identity));
+        NoteNewId(operation, site, result, effects);
         effects.Add(new Decided(operation));
         AfterStep(operation, site, effects);
     }
@@ -166,7 +167,14 @@ internal sealed class OperationTransitions(
         var exists = step == SiteStep.Applied || (step == SiteStep.Failed && result.LocalId.Length > 0);
         if (operation.Kind == OperationKind.Create && exists)
             effects.Add(new ReplicaCreated(operation, site, LocalIdOf(operation, result), result.Identity));
+        if (step == SiteStep.Applied) NoteNewId(operation, site, result, effects);
         AfterStep(operation, site, effects);
+    }
+
+    private static void NoteNewId(OperationState operation, string site, ServiceResult result, List<Effect> effects)
+    {
+        if (operation.Kind == OperationKind.Update && result.LocalId.Length > 0)
+            effects.Add(new ReplicaReplaced(operation, site, result.LocalId));
     }
 
     // A site has no replica if it has refused or skipped the create, or if the replica has vanished without an operation. It reports

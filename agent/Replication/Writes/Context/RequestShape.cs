@@ -4,6 +4,7 @@ using Cheops.Agent.Calls;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Requests;
 using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Text;
 using Cheops.Proto.Http;
@@ -21,22 +22,28 @@ namespace Cheops.Agent.Replication.Writes.Context;
 /// <param name="IsIdempotent">Whether executing it twice has the effect of once.</param>
 internal sealed record RequestShape(ResourceProfile Resource, string Collection, string MetaId, OperationKind? Kind, bool IsIdempotent)
 {
+    // What is posted to a collection without items has this one id, so that all sites execute it in one order.
+    private const string WholeCollection = "all";
+
     /// <summary>Classifies a request, or says why it cannot be replicated.</summary>
     /// <param name="request">The request.</param>
     /// <param name="known">The replicant that its path names; null for none.</param>
     public static (RequestShape? Shape, Problem? Problem) Of(in PlannedRequest request, Replicant? known)
     {
         var head = request.Exchange.Request;
-        var path = request.Exchange.Path;
+        var path = request.Exchange.ResourcePath;
         var match = request.Profile.Paths.Match(path);
         var contentType = head.TryGet(KnownField.ContentType, out var type) ? head.Value(type) : default;
         var rule = OperationRules.Of(match, head.MethodBytes, contentType, out var refusal);
         var query = TargetParts.QueryOf(request.Exchange.Target);
         var isDryRun = !query.IsEmpty && match.Resource is { } kind && RequestMarks.AnyIn(kind, Encoding.ASCII.GetString(query));
         if (refusal is not null && !isDryRun) return NotReplicable(head, Encoding.ASCII.GetString(path), refusal);
-        if (rule is null || isDryRun) return (new RequestShape(match.Resource!, "", "", null, false), null);
+        if (rule is null || isDryRun || AboutFinder.OnlyReads(request.Exchange, request.Profile))
+            return (new RequestShape(match.Resource!, "", "", null, false), null);
 
         var text = Encoding.ASCII.GetString(path).TrimEnd('/');
+        if (match is { Kind: PathKind.Collection, Resource.HasNoItems: true })
+            return (new RequestShape(match.Resource, text, WholeCollection, OperationKind.Update, false), null);
         if (match.Kind == PathKind.Collection || (match.Kind == PathKind.Convention && head.Method == HttpMethod.Post))
             return (new RequestShape(match.Resource!, text, "", OperationKind.Create, false), null);
 
@@ -46,7 +53,7 @@ internal sealed record RequestShape(ResourceProfile Resource, string Collection,
         if ((known?.MetaId ?? DecodeId(item[(slash + 1)..])) is not { } id)
             return NotReplicable(head, item, "its id has bytes that are no UTF-8, or control characters; a replicant's id is text");
 
-        var operation = action.Length > 0 ? OperationKind.Update
+        var operation = action.Length > 0 || request.Exchange.About is not null ? OperationKind.Update
             : head.Method == HttpMethod.Delete ? OperationKind.Delete
             : known is null && MayCreateAtPath(head) ? OperationKind.Create
             : OperationKind.Update;

@@ -18,7 +18,7 @@ internal sealed class BlockedSiteRouting(ReplicationContext context, GroupRegist
     private string? FindDecider(WriteContext write)
     {
         var (request, self) = (write.Request, context.Site);
-        var record = (write.Plan.Replicant ?? index.Find(request.Service, request.Exchange.Path))?.Record;
+        var record = (write.Plan.Replicant ?? index.Find(request.Service, request.Exchange.ResourcePath))?.Record;
 
         // The path must mean the replicant at the other site too, which knows only its meta-id.
         if (record is null || record.LocalIds.GetValueOrDefault(self) != record.Key.MetaId) return null;

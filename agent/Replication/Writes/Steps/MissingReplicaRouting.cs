@@ -18,7 +18,7 @@ internal sealed class MissingReplicaRouting(
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
         var request = write.Request;
-        if (index.FindMissingHere(request.Service, request.Exchange.Path, write.Sites) is not { } record) return null;
+        if (index.FindMissingHere(request.Service, request.Exchange.ResourcePath, write.Sites) is not { } record) return null;
         var reader = operations.Read(Principal.ClientOf(request, [context.Site], credentials), record);
         return await own.ExistsAsync(reader) == false ? new WriteOutcome.Forward(context.Mesh.Sites.Nearest(record.LocalIds.Keys)) : null;
     }

@@ -1,0 +1,71 @@
+using System.Text;
+using System.Text.Json;
+using Cheops.Tests.System.Harness;
+
+namespace Cheops.Tests.System.Everyday.Conformance;
+
+/// <summary>An error that ends a step: its status, or 0 for a response that broke off.</summary>
+internal sealed class StepFailedException(int status) : Exception($"status {status}")
+{
+    public int Status { get; } = status;
+}
+
+/// <summary>Sends the requests of one step to one address with one scope, and keeps the responses.</summary>
+internal sealed class Caller(Uri address, string? scope, (string Name, string Value)[] credential)
+{
+    private const int RequestsMax = 200;
+    private static readonly HttpClient Http = Client.New(TimeSpan.FromSeconds(90));
+    private readonly List<string> _transcript = [];
+
+    public Uri Address => address;
+
+    public List<Answer> Responses { get; } = [];
+
+    public string Transcript => string.Join('\n', _transcript);
+
+    /// <summary>The target in a response's <c>Link</c> to the next page; null for none.</summary>
+    public static string? NextOf(Answer page) => page.Fields.GetValueOrDefault("Link", "").Split('<')
+        .Where(link => link.Contains("rel=\"next\"", StringComparison.Ordinal))
+        .Select(link => TargetOf(link[..link.IndexOf('>', StringComparison.Ordinal)])).FirstOrDefault();
+
+    /// <summary>A URL without its scheme and host.</summary>
+    public static string TargetOf(string url) => url[0] == '/' ? url : url[url.IndexOf('/', "https://".Length)..];
+
+    public Task<Answer> GetAsync(string target) => SendAsync("GET", target);
+
+    public Task<Answer> JsonAsync(string method, string target, object body) =>
+        SendAsync(method, target, JsonSerializer.Serialize(body), "application/json");
+
+    /// <exception cref="StepFailedException">The response is an error, or has broken off.</exception>
+    public async Task<Answer> SendAsync(
+        string method, string target, string? body = null, string? type = null, params (string Name, string Value)[] headers)
+    {
+        Assert.True(Responses.Count < RequestsMax, $"the pages do not end:\n{Transcript}");
+        using var request = new HttpRequestMessage(new HttpMethod(method), $"http://{address.Authority}{target}");
+
+        // Radicale closes each connection without saying so.
+        request.Headers.ConnectionClose = true;
+        if (scope is not null) request.Headers.Add("Scope", scope);
+        foreach (var (name, value) in credential.Concat(headers)) request.Headers.TryAddWithoutValidation(name, value);
+        if (body is not null) request.Content = new ByteArrayContent(Encoding.UTF8.GetBytes(body));
+        if (type is not null) request.Content!.Headers.Add("Content-Type", type);
+        _transcript.Add($"    {method} {target} {Shorten(body)}");
+        try
+        {
+            using var response = await Http.SendAsync(request);
+            var all = response.Headers.NonValidated.Concat(response.Content.Headers.NonValidated)
+                .ToDictionary(header => header.Key, header => header.Value.ToString(), StringComparer.OrdinalIgnoreCase);
+            var answer = new Answer((int)response.StatusCode, Encoding.UTF8.GetString(await response.Content.ReadAsByteArrayAsync()), all);
+            Responses.Add(answer);
+            _transcript.Add($"      {answer.Status} {all.GetValueOrDefault("Warning")} {Shorten(answer.Body)}");
+            return answer.Status < 300 ? answer : throw new StepFailedException(answer.Status);
+        }
+        catch (HttpRequestException e)
+        {
+            _transcript.Add($"      {e.Message}");
+            throw new StepFailedException(0);
+        }
+    }
+
+    private static string Shorten(string? text) => (text is { Length: > 400 } ? text[..400] : text ?? "").ReplaceLineEndings(" ");
+}

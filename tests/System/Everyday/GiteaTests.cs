@@ -1,0 +1,134 @@
+using System.Text.Json;
+using Cheops.Tests.System.Applications;
+using Cheops.Tests.System.Everyday.Conformance;
+using Cheops.Tests.System.Harness;
+
+namespace Cheops.Tests.System.Everyday;
+
+/// <summary>The profile <c>gitea</c>, with the real server and git.</summary>
+[Collection(WithGitea.Name)]
+[Trait("Needs", "everyday")]
+public sealed class GiteaTests(GiteaServers servers) : IAsyncLifetime
+{
+    private const string Both = "Site1 & Site2";
+
+    private readonly string _name = "t" + Guid.NewGuid().ToString("N")[..10];
+    private EverydaySites _sites = null!;
+
+    public async Task InitializeAsync() => _sites = await servers.SitesAsync("gitea", "gitea");
+
+    public async Task DisposeAsync() => await _sites.DisposeAsync();
+
+    [Fact]
+    public async Task IssuesOfAReplicatedRepositoryAreTheSameAtEachSiteWhateverTheirNumbers()
+    {
+        var repo = $"/repos/{_name}/shop";
+        await SendAsync(1, Both, "POST", "/orgs", new { username = _name });
+        await SendAsync(1, Both, "POST", $"/orgs/{_name}/repos", new { name = "shop" });
+        await HoldsAsync(repo, found => found.Text("name"), "shop");
+        await DirectAsync(2, "POST", $"{repo}/labels", new { name = "own", color = "#000000" });
+        await DirectAsync(2, "POST", $"{repo}/issues", new { title = "own" });
+        await DirectAsync(2, "POST", $"{repo}/issues/1/comments", new { body = "own" });
+
+        // No scope is needed below a replicated repository.
+        var label = (await SendAsync(1, null, "POST", $"{repo}/labels", new { name = "bug", color = "#ff0000" })).GetProperty("id");
+        var made = await SendAsync(1, null, "POST", $"{repo}/issues", new { title = "shared", labels = new[] { label } });
+        var issue = $"{repo}/issues/{made.Text("number")}";
+        var comment = (await SendAsync(1, null, "POST", $"{issue}/comments", new { body = "first" })).Text("id");
+        await HoldsAsync($"{repo}/issues/comments", all => Each(all, "body"), "first", "first own");
+        await SendAsync(2, null, "PATCH", $"{repo}/issues/comments/{comment}", new { body = "second" });
+        await SendAsync(2, null, "PATCH", issue, new { state = "closed" });
+        await HoldsAsync($"{repo}/issues/comments", all => Each(all, "body"), "second", "own second");
+        await HoldsAsync($"{repo}/issues?state=closed&labels=bug", all => Each(all, "title"), "shared");
+        Assert.Equal("own shared", Each(await SendAsync(1, "everywhere", "GET", $"{repo}/issues?state=all"), "title"));
+        (await _sites.Mesh[1].CheopsAsync("replicants", "check")).Succeeded();
+
+        await SendAsync(2, null, "DELETE", $"{issue}/labels/{label}");
+        await HoldsAsync($"{repo}/issues?state=all&labels=bug", all => Each(all, "title"), "");
+        await SendAsync(1, null, "DELETE", issue);
+        await HoldsAsync($"{repo}/issues?state=all", all => Each(all, "title"), "", "own");
+
+        var renamed = await _sites.SendAsync(1, null, "PATCH", $"/api/v1{repo}", """{"name": "store"}""");
+        Assert.Contains("would rename shop", renamed.Json.Text("message"), StringComparison.Ordinal);
+        await SendAsync(1, null, "PATCH", repo, new { name = "shop", description = "tea" });
+        await HoldsAsync(repo, found => found.Text("description"), "tea");
+        await SendAsync(2, null, "DELETE", repo);
+        await HoldsAsync($"/orgs/{_name}/repos", all => Each(all, "name"), "");
+    }
+
+    [Fact]
+    public async Task UsersAreReplicatedAndAPushReachesEachReplicaOrFails()
+    {
+        var ann = new { username = _name, email = $"{_name}@site.example", password = "long-secret" };
+        await SendAsync(1, Both, "POST", "/admin/users", ann);
+        await SendAsync(1, null, "PATCH", $"/admin/users/{_name}", new { login_name = _name, full_name = "Ann" });
+        await HoldsAsync($"/users/{_name}", user => user.Text("full_name"), "Ann");
+        Assert.Equal(_name, Each((await SendAsync(2, "everywhere", "GET", $"/users/search?q={_name}")).GetProperty("data"), "login"));
+        Assert.Equal(422, (await _sites.SendAsync(1, Both, "POST", "/api/v1/users/boss/tokens", """{"name": "a"}""")).Status);
+        await SendAsync(2, null, "DELETE", $"/admin/users/{_name}");
+        await HoldsAsync($"/users/search?q={_name}", found => Each(found.GetProperty("data"), "login"), "");
+
+        var branches = $"/repos/boss/{_name}/branches";
+        await SendAsync(1, Both, "POST", "/user/repos", new { name = _name });
+        await HoldsAsync($"/repos/boss/{_name}", found => found.Text("name"), _name);
+        Assert.Equal(_name, Each((await SendAsync(1, "everywhere", "GET", $"/repos/search?q={_name}")).GetProperty("data"), "name"));
+        await GitAsync("init", "--initial-branch=main", ".");
+        await CommitAndPushAsync("first", UrlOf(_sites.Agent(1), ""));
+        await HoldsAsync(branches, Messages, "first");
+        await GitAsync("clone", UrlOf(_sites.Agent(1), "/@everywhere"), "clone");
+        await GitAsync("-C", "clone", "fetch", UrlOf(_sites.Agent(1), "/@Site2"));
+
+        // Site2's branch has moved on past the agents, so its git refuses the next push in a response with the status 200.
+        await CommitAndPushAsync("aside", UrlOf(_sites.Direct(2), ""));
+        await CommitAndPushAsync("third", UrlOf(_sites.Agent(1), ""));
+        await Poll.UntilAsync("the push is failed at Site2", async () =>
+            (await _sites.Mesh[1].CheopsAsync("operations")).Output.Contains("failed", StringComparison.Ordinal));
+        await HoldsAsync(branches, Messages, "third", "aside");
+
+        var refused = await _sites.RunAsync("git", "ls-remote", UrlOf(_sites.Agent(1), "/@Site9"));
+        Assert.Matches("remote: .*Site9", refused.Error);
+
+        string UrlOf(Uri site, string scope) => $"http://boss:boss-secret@{site.Authority}{scope}/boss/{_name}.git";
+
+        static string Messages(JsonElement all) => all.ValueKind != JsonValueKind.Array ? ""
+            : string.Concat(all.EnumerateArray().Select(branch => branch.GetProperty("commit").Text("message").Trim()));
+    }
+
+    private static string Each(JsonElement list, string member) =>
+        string.Join(' ', list.EnumerateArray().Select(element => element.Text(member)).Order(StringComparer.Ordinal));
+
+    private static JsonElement Accepted(Answer response)
+    {
+        Assert.True(response.Status < 300, $"{response.Status} {response.Body}");
+        return response.Body.Length > 0 ? response.Json : default;
+    }
+
+    private async Task<JsonElement> SendAsync(int site, string? scope, string method, string path, object? body = null) =>
+        Accepted(await _sites.SendAsync(site, scope, method, $"/api/v1{path}", body is null ? null : JsonSerializer.Serialize(body)));
+
+    private async Task DirectAsync(int site, string method, string path, object body) =>
+        Accepted(await _sites.DirectAsync(site, method, $"/api/v1{path}", JsonSerializer.Serialize(body)));
+
+    private async Task GitAsync(params string[] arguments) =>
+        (await _sites.RunAsync(["git", "-c", "user.name=Boss", "-c", "user.email=boss@site.example", .. arguments])).Succeeded();
+
+    private async Task CommitAndPushAsync(string message, string url)
+    {
+        await GitAsync("commit", "--allow-empty", "--message", message);
+        await GitAsync("push", url, "main");
+    }
+
+    // What each site has at a path, past the agents.
+    private async Task HoldsAsync(string path, Func<JsonElement, string> print, string atSite1, string? atSite2 = null)
+    {
+        foreach (var (site, expected) in new[] { (1, atSite1), (2, atSite2 ?? atSite1) })
+        {
+            var found = "";
+            await Poll.UntilAsync(
+                $"Site{site} has '{expected}' at {path}",
+                async () => await _sites.DirectAsync(site, "GET", $"/api/v1{path}") is { Status: 200 } read
+                    && (found = print(read.Json)) == expected,
+                more: () => $"It has '{found}'.\n{_sites.Mesh.Logs()}");
+        }
+    }
+}
