@@ -41,7 +41,7 @@ internal sealed class HeadPreparation(Passages passages)
 
         // Whoever sends these would be believed: only what the agent itself has verified may say who the user is.
         if (request.Profile.FrontProxy is { } proxy) AddUser(proxy, edits, request.User, assertUser);
-        if (request.Workflow is not null) AddWorkflow(exchange.Request, edits, request.Fields);
+        if (request.Workflow is not null) AddWorkflow(exchange.Request, edits, request.Fields, request.Profile);
         if (request.Question is { } question) AddQuestion(edits, question, request.Profile);
     }
 
@@ -79,12 +79,18 @@ internal sealed class HeadPreparation(Passages passages)
         proxy.AddAttributes(edits.Added, user);
     }
 
-    private static void AddWorkflow(RequestHead head, HeadEdits edits, ImmutableArray<OutgoingField> fields)
+    private static void AddWorkflow(RequestHead head, HeadEdits edits, ImmutableArray<OutgoingField> fields, ServiceProfile profile)
     {
         foreach (var field in fields)
         {
             var name = Encoding.ASCII.GetBytes(field.Name);
-            if (head.TryGet(name, out _)) edits.RemovedNames.Add(name);
+            if (head.TryGet(name, out _))
+            {
+                // A signature may cover any header that the client has sent.
+                if (profile.Rules.Signatures?.IsSigned(head) == true) continue;
+                edits.RemovedNames.Add(name);
+            }
+
             edits.Added.Add(name, field.Value);
         }
     }

@@ -14,6 +14,9 @@ public enum PeerFeature
 
     /// <summary>Sends other sites the last known state of its resources.</summary>
     KnownResources,
+
+    /// <summary>Executes uploads, and writes of resources that are stored byte for byte.</summary>
+    Verbatim,
 }
 
 /// <summary>Agents announce one number, the newest version of log entries that they read. This table says what it implies.</summary>
@@ -24,6 +27,7 @@ public static class PeerFeatures
     {
         PeerFeature.ReplicaIdentity or PeerFeature.Adoption => 2,
         PeerFeature.Shares or PeerFeature.KnownResources => 3,
+        PeerFeature.Verbatim => 4,
         _ => throw new ArgumentOutOfRangeException(nameof(feature)),
     };
 

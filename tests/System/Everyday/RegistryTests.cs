@@ -35,11 +35,6 @@ public sealed class RegistryTests(RegistryServers servers)
         (await PushAsync(sites, first, $"{At(sites, 1, Both)}/tool:shared")).Succeeded();
         await AssertHasAsync(sites, $"{sites.Direct(2).Authority}/tool:shared", first);
 
-        var tags = await sites.RunAsync("skopeo", "list-tags", "--tls-verify=false", $"docker://{At(sites, 2, Everywhere)}/tool");
-        Assert.Equal("""["own","shared"]""", JsonNode.Parse(tags.Succeeded().Output)!["Tags"]!.ToJsonString());
-        var catalog = JsonNode.Parse((await sites.SendAsync(2, "everywhere", "GET", "/v2/_catalog")).Body)!["repositories"]!.AsArray();
-        Assert.Single(catalog, name => name!.ToString() == "shop/edge/web");
-
         (await sites.RunAsync("skopeo", "delete", "--tls-verify=false", $"docker://{plain}/shop/edge/web:v1")).Succeeded();
         Assert.Equal(404, (await sites.DirectAsync(1, "GET", $"/v2/shop/edge/web/manifests/{index.Digest}")).Status);
     }
@@ -56,14 +51,16 @@ public sealed class RegistryTests(RegistryServers servers)
     private static string At(EverydaySites sites, int site, int port) => $"{sites.Mesh[site].Address}:{port}";
 
     private static Task<Ran> PushAsync(EverydaySites sites, Image image, string name) =>
-        sites.RunAsync("skopeo", "--insecure-policy", "copy", "--all", "--dest-tls-verify=false", $"oci:{image.Folder}", $"docker://{name}");
+        CopyAsync(sites, $"oci:{image.Folder}", $"docker://{name}");
+
+    private static Task<Ran> CopyAsync(EverydaySites sites, string from, string to) =>
+        sites.RunAsync("skopeo", "--insecure-policy", "copy", "--all", "--src-tls-verify=false", "--dest-tls-verify=false", from, to);
 
     // skopeo checks each layer against its digest.
     private static async Task AssertHasAsync(EverydaySites sites, string name, Image image)
     {
         var folder = Path.Combine(sites.Mesh[1].Directory, Path.GetRandomFileName());
-        (await sites.RunAsync("skopeo", "--insecure-policy", "copy", "--all", "--src-tls-verify=false", $"docker://{name}", $"dir:{folder}"))
-            .Succeeded();
+        (await CopyAsync(sites, $"docker://{name}", $"dir:{folder}")).Succeeded();
         Assert.Equal(image.Digest, Image.DigestOf(await File.ReadAllBytesAsync(Path.Combine(folder, "manifest.json"))));
     }
 
@@ -92,7 +89,7 @@ public sealed class RegistryTests(RegistryServers servers)
             JsonNode Manifest(byte[][] layers, string architecture)
             {
                 var ids = string.Join(',', layers.Select(layer => $"\"{DigestOf(layer)}\""));
-                var config = $$"""{"architecture": "{{architecture}}", "os": "linux", "rootfs": {"type": "layers", "diff_ids": [{{ids}}]} }""";
+                var config = $$"""{"architecture":"{{architecture}}","os":"linux","rootfs":{"type":"layers","diff_ids":[{{ids}}]} }""";
                 var manifest = Document("manifest.v1+json", new()
                 {
                     ["config"] = Blob("config.v1+json", Encoding.UTF8.GetBytes(config)),

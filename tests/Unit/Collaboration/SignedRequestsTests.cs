@@ -29,6 +29,7 @@ public sealed class SignedRequestsTests
         Assert.Equal(status, answer.FirstLine.Split(' ')[1]);
         Assert.Equal(asked, string.Join(' ', names.Where(name => sites[name].Log.Count > 0)));
         Assert.All(names.SelectMany(name => sites[name].Log), one => Assert.Equal($"{method} {target} HTTP/1.1", one.Asked.FirstLine));
+        Assert.All(names.SelectMany(name => sites[name].Log), one => Assert.Equal(scope, one.Asked.Field("Scope")));
     }
 
     private static Task ReplicateAsync(SimulatedSites sites)

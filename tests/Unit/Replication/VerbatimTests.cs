@@ -151,6 +151,14 @@ public sealed class VerbatimTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_site_of_an_earlier_release_is_upgraded_first()
+    {
+        await StartAsync();
+        _sites.Old.Add("Site2");
+        Assert.Contains("upgrade-first", (await PushAsync("Site1", Both, "latest", "layer")).Content, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Lost_responses_change_nothing()
     {
         await StartAsync();

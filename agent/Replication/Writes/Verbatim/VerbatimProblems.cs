@@ -1,3 +1,4 @@
+using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Json;
@@ -29,6 +30,12 @@ internal static class VerbatimProblems
             Members = [("operation", operation.Id.ToString()), ("refusedAt", site)],
         };
     }
+
+    /// <summary>The error for a group with an agent that would leave uploads out; null for any other group.</summary>
+    public static Problem? UpgradeFirst(ISiteGroup group) =>
+        group.MembersLacking(PeerFeature.Verbatim).Intersect(group.Sites).ToArray() is { Length: > 0 } old
+            ? ReplicationProblems.UpgradeFirst($"{string.Join(" and ", old)} would not get what is uploaded: upgrade it first")
+            : null;
 
     public static Problem NotDescribed(string reason) => WithAdvice(ReplicationProblems.NotReplicable(reason));
 

@@ -32,6 +32,7 @@ internal sealed class VerbatimWrites(VerbatimParts parts, IWriteStep openGroup, 
         }
 
         await openGroup.RunAsync(write);
+        if (VerbatimProblems.UpgradeFirst(write.Group) is { } old) return old;
         if (await write.Policy.AdmitAsync(write) is { } refusal) return refusal;
         if (!isUploaded && await ProtectOwnResourcesAsync(write) is { } conflict) return conflict;
         var delivery = new ContentDelivery(parts, write);
