@@ -559,6 +559,24 @@ public static class Bounds
     /// <summary>What is held of the parts of one joined list while their sites wait for their turn.</summary>
     public const int ListAheadSizeMax = 4 * 1024 * 1024;
 
+    /// <summary>What is held of a joined page before its head is sent: a failure up to there is an error response.</summary>
+    public const int ListHeldSizeMax = 1024 * 1024;
+
+    /// <summary>Most further pages that one site is asked for to make one joined page.</summary>
+    public const int ListFollowsMax = 1000;
+
+    /// <summary>Most elements of a list with replicants that is read whole for each page, so that its total is exact.</summary>
+    public const int ListCountedMax = 1000;
+
+    /// <summary>Most pages of such a list.</summary>
+    public const int ListCountedPagesMax = 32;
+
+    /// <summary>Most ids of elements that are remembered while one joined page is made.</summary>
+    public const int ListIdsKeptMax = 32_768;
+
+    /// <summary>Largest joined list of names, which is held whole; each name counts 128 bytes more.</summary>
+    public const int NameListSizeMax = 32 * 1024 * 1024;
+
     /// <summary>What an answer may have beside the elements of its list.</summary>
     public const int ListFrameSizeMax = 256 * 1024;
 

@@ -28,6 +28,12 @@ internal sealed class Places(
     /// <summary>The field in which another site's agent gets <see cref="PlannedRequest.Chosen"/>.</summary>
     public static ReadOnlySpan<byte> ChosenField => "cheops-chosen"u8;
 
+    /// <summary>The field by which a list's elements are asked to tell their sites, and by which a response says that they do.</summary>
+    public static ReadOnlySpan<byte> SharedField => "cheops-shared"u8;
+
+    /// <summary>The value of <see cref="SharedField"/> where elements are wrapped with marks, which earlier releases do not know.</summary>
+    public static ReadOnlySpan<byte> SharedAsMarks => "marks"u8;
+
     /// <summary>Sees what the instances here answer clients; null for nobody.</summary>
     public ISeesAnswers? Sees { get; init; }
 
@@ -141,6 +147,7 @@ internal sealed class Places(
         // There it is the request as the client sent it.
         var call = BeginWithAgent(request, channel);
         _preparation.Prepare(request, call.Edits, assertUser: false, isRead: false);
+        if (request.Question is { Shared: true }) call.Edits.Added.Add(SharedField, SharedAsMarks);
         if (request.Chosen is { } chosen) call.Edits.Added.Add(ChosenField, chosen.ToString());
         Conclude(call, await call.SendAsync(request.OpenBody()), request.Service);
         if (call.HasAnswer) Lending.AnsweredThere(request, there, call.Outcome.Status);

@@ -7,6 +7,9 @@ namespace Cheops.Agent.Planning;
 /// <summary>Tells which requests name a replicant, by meta-id or by a local id.</summary>
 public interface IReplicantIndex
 {
+    /// <summary>Whether there may be any replicant; false is certain. Never blocks.</summary>
+    bool Any => true;
+
     /// <summary>
     /// Whether a path may name a replicant; false is certain. Asked once for every request that comes from a client or a
     /// workflow: answers in well under a microsecond, allocates nothing and never blocks.
@@ -58,6 +61,9 @@ public sealed class EmptyReplicantIndex : IReplicantIndex
     private EmptyReplicantIndex()
     {
     }
+
+    /// <inheritdoc/>
+    public bool Any => false;
 
     /// <inheritdoc/>
     public bool MayName(string service, ReadOnlySpan<byte> path) => false;

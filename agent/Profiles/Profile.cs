@@ -62,6 +62,9 @@ public sealed record ServiceProfile
     /// <summary>Where it tells its version; null when it is not known.</summary>
     public VersionSource? Version { get; init; }
 
+    /// <summary>Where it lists the versions of its API; null when that is not known.</summary>
+    public DiscoveryProfile? Discovery { get; init; }
+
     /// <summary>How it answers with lists.</summary>
     public ListProfile Lists { get; init; } = ListProfile.Conventions;
 

@@ -123,6 +123,7 @@ public sealed class ProfileReader
             OwnUsers = document.Has("ownUsers") ? document.Texts("ownUsers") : defaults.OwnUsers,
             OfSite = document.Has("ofSite") ? document.Each("ofSite", static text => text.Length > 1 ? text : null, "a user, or how users begin, with a * at the end") : defaults.OfSite,
             Version = ReadVersion(document) ?? defaults.Version,
+            Discovery = DiscoveryProfile.Read(document) ?? defaults.Discovery,
             Lists = ListReader.Read(document, defaults.Lists, _applications) with { Ids = defaults.Rules.Fields.Ids },
             SiteField = document.Each("siteField", FieldPath.Parse, ResourceReader.AField).FirstOrDefault() ?? defaults.SiteField,
             Governs = document.Has("governs") ? document.Each("governs", SitePath.Parse, "a path such as /apis/{group}, or /apis/example.org/* with all below it") : defaults.Governs,

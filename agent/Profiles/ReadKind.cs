@@ -23,7 +23,7 @@ public static class Reading
     /// <param name="path">The path, without its query.</param>
     public static ReadKind KindOf(this ServiceProfile service, ReadOnlySpan<byte> path)
     {
-        if (path.Length <= 1) return ReadKind.OfEverySite;
+        if (path.Length <= 1 || service.IsDiscovery(path)) return ReadKind.OfEverySite;
         foreach (var one in service.OfEverySite)
         {
             if (one.Has(path)) return ReadKind.OfEverySite;
@@ -43,6 +43,18 @@ public static class Reading
             PathKind.Item or PathKind.Action => ReadKind.One,
             _ => ReadKind.Unknown,
         };
+    }
+
+    /// <summary>Whether a path is that of a document which lists the versions of the API.</summary>
+    public static bool IsDiscovery(this ServiceProfile service, ReadOnlySpan<byte> path)
+    {
+        if (service.Discovery is not { } discovery) return false;
+        foreach (var one in discovery.Paths)
+        {
+            if (one.Has(path)) return true;
+        }
+
+        return path.Length <= 1;
     }
 
     /// <summary>

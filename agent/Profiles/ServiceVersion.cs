@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json;
 using Cheops.Agent.Translation.Json;
@@ -8,6 +9,30 @@ namespace Cheops.Agent.Profiles;
 /// <param name="Path">The path to ask with GET.</param>
 /// <param name="Field">The field of the answer; with <c>[]</c>, the highest of several counts.</param>
 public sealed record VersionSource(string Path, FieldPath Field);
+
+/// <summary>The documents in which a service lists the versions of its API.</summary>
+/// <param name="Paths">Their paths, besides <c>/</c>.</param>
+/// <param name="Versions">The members, at any depth, that are lists of versions.</param>
+/// <param name="Names">The fields that name an element of a list; the first that it has counts.</param>
+/// <param name="Highest">The members with the highest version of a range.</param>
+/// <param name="Lowest">The members with the lowest version of a range.</param>
+/// <param name="Preferred">The member beside a list of versions that repeats the preferred one; empty for none.</param>
+public sealed record DiscoveryProfile(
+    ImmutableArray<SitePath> Paths, ImmutableArray<string> Versions, ImmutableArray<FieldPath> Names, ImmutableArray<string> Highest,
+    ImmutableArray<string> Lowest, string Preferred)
+{
+    /// <summary>Reads a service's member <c>discovery</c>; null when it has none.</summary>
+    internal static DiscoveryProfile? Read(ProfileObject service)
+    {
+        if (service.Object("discovery") is not { } document) return null;
+        var read = new DiscoveryProfile(
+            document.Each("paths", SitePath.Parse, "a path such as /apis/{group}"), document.Texts("versions"),
+            document.Each("names", FieldPath.Parse, ResourceReader.AField), document.Texts("highest"), document.Texts("lowest"),
+            document.Text("preferred") ?? "");
+        document.Done();
+        return read;
+    }
+}
 
 /// <summary>Versions as sites compare them.</summary>
 public static class ServiceVersion
@@ -33,6 +58,10 @@ public static class ServiceVersion
 
     /// <summary>Major and minor of a version as software writes it: <c>1.27</c> of <c>v1.27.3+k3s1</c>; empty when it is none.</summary>
     public static string MajorMinor(string text) => Print(Parse(text));
+
+    /// <summary>Compares two versions by major and minor; 0 when one of them is no version.</summary>
+    public static int Compare(string one, string other) =>
+        Parse(one) is { Major: >= 0 } first && Parse(other) is { Major: >= 0 } second ? first.CompareTo(second) : 0;
 
     private static void Collect(JsonElement element, ReadOnlySpan<string> path, ref (int Major, int Minor) highest)
     {

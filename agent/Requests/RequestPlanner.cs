@@ -39,7 +39,13 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
     private readonly Companions _companions = new(planner);
 
     /// <summary>Whether a request's method only reads.</summary>
-    public static bool IsRead(RequestHead head) => head.Method is HttpMethod.Get or HttpMethod.Head or HttpMethod.Options or HttpMethod.Trace;
+    public static bool IsRead(RequestHead head) =>
+        head.Method is HttpMethod.Get or HttpMethod.Head or HttpMethod.Options or HttpMethod.Trace || IsQuery(head);
+
+    /// <summary>Whether a request's method reads what its body selects, as those of WebDAV do.</summary>
+    public static bool IsQuery(RequestHead head) => head.MethodBytes is var method
+        && (method.SequenceEqual("PROPFIND"u8) || method.SequenceEqual("REPORT"u8) || method.SequenceEqual("SEARCH"u8)
+            || method.SequenceEqual("QUERY"u8));
 
     /// <summary>Whether a request only reads, by its method or by what the profile says of its path.</summary>
     public static bool IsRead(Exchange exchange, ServiceProfile profile) =>
@@ -70,11 +76,17 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
         {
             planned = planned with { Plan = whole };
         }
+        else if (planned is { Replicant: not null, Asked: AllPlan replicas } && IsQuery(exchange.Request))
+        {
+            // What is in a replicant need not be the same at its sites.
+            planned = planned with { Plan = new SpreadPlan(replicas.Replicas) };
+        }
         else if (isRead && planned.Plan is AllPlan all
             && (!mayReplicate || Composition.Spreads(all) || !AsksBeforeUpload(exchange, profile)))
         {
             // A list of what several sites have is theirs together; one resource is read at one of them, unless that may have only a part.
-            var isJoined = planned.Replicant is null && (profile.KindOf(exchange.ResourcePath) is ReadKind.List or ReadKind.Unknown || Composition.Spreads(all));
+            var isJoined = planned.Replicant is null && (profile.KindOf(exchange.ResourcePath) is ReadKind.List or ReadKind.Unknown
+                || profile.IsDiscovery(exchange.Path) || Composition.Spreads(all));
             planned = planned with { Plan = isJoined ? new SpreadPlan(all.Replicas) : ReplicaSites.ForReading(all, planner.Site, mesh.Sites, mayNameReplicant ? planner.SitesInstead(service, path) : []) };
         }
 

@@ -3,36 +3,26 @@ using System.Globalization;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
+using Cheops.Agent.Spread.Fetching;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Spread;
-
-/// <summary>What came of asking one site.</summary>
-/// <param name="Site">The site.</param>
-/// <param name="Call">The call; its answer waits to be read.</param>
-/// <param name="IsLate">Whether its answer was not awaited any longer.</param>
-internal sealed record AskedSite(string Site, Call Call, bool IsLate = false)
-{
-    /// <summary>Whether the site has what was asked for.</summary>
-    public bool Has => !IsLate && Call is { HasAnswer: true, Outcome: { Kind: AttemptKind.Answered, Status: >= 200 and < 300 } };
-
-    /// <summary>Whether the site says that it has none.</summary>
-    public bool HasNone => !IsLate && Call is { HasAnswer: true, Outcome: { Kind: AttemptKind.Answered, Status: 404 or 410 } };
-
-    /// <summary>Whether nobody knows what the site has.</summary>
-    public bool IsMissing => !Has && !HasNone;
-}
 
 /// <summary>Sites that are asked the same at once. Whoever asked releases them.</summary>
 internal sealed class AskedSites(ImmutableArray<AskedSite> sites, ImmutableArray<SiteStatus> known)
 {
     private const int ToldMax = 8;
 
+    private bool _isReleased;
+
     /// <summary>All of them, in the order in which they were named.</summary>
     public ImmutableArray<AskedSite> All => sites;
 
     /// <summary>Those of which nobody knows what they have.</summary>
     public IEnumerable<AskedSite> Missing => sites.Where(site => site.IsMissing);
+
+    /// <summary>A site that asks the client to slow down; null for none. The client gets its response, and asks again.</summary>
+    public AskedSite? Throttling => Nearest(static site => site.Status == 429);
 
     /// <summary>
     /// Asks all at once, and waits for the heads of their answers: for all, or for <see cref="Bounds.ListHeadsTimeMaxMs"/> and the first. When none has
@@ -88,6 +78,12 @@ internal sealed class AskedSites(ImmutableArray<AskedSite> sites, ImmutableArray
         .ThenBy(site => StatusOf(site.Site)?.RoundTrip ?? TimeSpan.MaxValue)
         .ThenBy(site => site.Site, StringComparer.Ordinal).FirstOrDefault();
 
+    /// <summary>
+    /// The site whose response says why none has what was asked for. One that refuses the user may have it, so that comes before a 404.
+    /// </summary>
+    public AskedSite WhyNone() => Throttling ?? Nearest(static site => site.Status == 403) ?? Nearest(static site => site.HasNone)
+        ?? Nearest(static site => site.Call.HasAnswer) ?? sites[0];
+
     /// <summary>Answers the client as this site's own service does, where without a scope that decides and has no list.</summary>
     /// <param name="here">This site.</param>
     /// <param name="of">The sites that are asked.</param>
@@ -100,9 +96,12 @@ internal sealed class AskedSites(ImmutableArray<AskedSite> sites, ImmutableArray
         return true;
     }
 
-    /// <summary>Lets go of all answers but one.</summary>
+    /// <summary>Lets go of all answers but one, which is then the caller's. A second call does nothing.</summary>
     public void Release(AskedSite? but = null)
     {
+        // A call must not be touched after its release: another request may have its connection by then.
+        if (_isReleased) return;
+        _isReleased = true;
         foreach (var site in sites.Where(site => site != but)) site.Call.Release();
     }
 

@@ -2,6 +2,7 @@ using System.Text;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Bodies;
 using Cheops.Agent.Planning;
+using Cheops.Agent.Spread.Fetching;
 using Cheops.Agent.Spread.Merging;
 using Cheops.Proto.Http;
 using Cheops.Store.Bodies;

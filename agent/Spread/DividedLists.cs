@@ -1,6 +1,5 @@
 using System.Text;
 using Cheops.Agent.Calls;
-using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
@@ -34,8 +33,8 @@ internal sealed class DividedLists(string site, Places places, IMesh mesh, IRepl
     private static bool IsOfDivisible(in PlannedRequest request)
     {
         var (exchange, profile) = (request.Exchange, request.Profile);
-        if (exchange.Request.IsUpgrade || !AcceptedTypes.Of(exchange.Request).Contains("json", StringComparison.OrdinalIgnoreCase)) return false;
-        return profile.Paths.Match(exchange.Path).Kind == PathKind.Collection && WholeElements.MayBeDivided(request);
+        if (exchange.Request.IsUpgrade || !AcceptedTypes.MayBeJson(exchange.Request)) return false;
+        return profile.KindOf(exchange.Path) == ReadKind.List && WholeElements.MayBeDivided(request);
     }
 
     private async ValueTask AnswerAsync(PlannedRequest request, Plan plan)
@@ -68,10 +67,11 @@ internal sealed class DividedLists(string site, Places places, IMesh mesh, IRepl
 
             var shared = new SharedElements(replicants, request, () => [site]);
             await using var whole = WholeElements.For(places, request, mesh.Sites, replicants, shared);
-            var list = OneList.Open(request, site, asked.Call, null, whole);
+            var survey = await OneList.SurveyAsync(request, site, asked.Call);
+            var list = OneList.Open(request, survey, null, whole);
             await list.Body.BeginAsync();
             foreach (var warning in whole?.Warnings(site) ?? []) exchange.ResponseEdits.Added.Add("Warning"u8, warning);
-            await exchange.RespondAsync(200, new FieldLines().AddEncoded(BufferedResponse.HeadersOf(asked.Call.Answer).Span), list.Body);
+            await exchange.RespondAsync(200, new FieldLines().AddEncoded(survey.Body.Headers.Span), list.Body);
         }
         catch (IOException) when (!exchange.AnswerStarted)
         {

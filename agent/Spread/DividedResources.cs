@@ -1,7 +1,12 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Bodies;
+using Cheops.Agent.Interception;
 using Cheops.Agent.Planning;
+using Cheops.Agent.Spread.Fetching;
+using Cheops.Agent.Spread.Merging;
+using Cheops.Agent.Translation.Ids;
 using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Shares;
 using Cheops.Proto;
@@ -32,7 +37,7 @@ internal static class DividedResources
     {
         try
         {
-            var answer = await chosen.Call.KeepAnswerAsync(Limits);
+            var answer = await KeepAsync(chosen.Call);
             await request.Exchange.RespondAsync(answer with { Body = await SumAsync(request, request.Exchange.Path.ToArray(), answer.Body, asked, chosen.Site, division, replicants) });
         }
         catch (IOException e)
@@ -53,15 +58,24 @@ internal static class DividedResources
     /// <param name="site">The one site.</param>
     /// <param name="division">Who has which share.</param>
     /// <param name="replicants">Knows what is under way.</param>
-    public static async Task<ReadOnlyMemory<byte>> SumAsync(PlannedRequest request, byte[] path, ReadOnlyMemory<byte> own, AskedSites asked, string site, Division division, IReplicantIndex replicants)
+    /// <param name="columns">The columns of <paramref name="own"/>, if that is a row of a table.</param>
+    public static async Task<ReadOnlyMemory<byte>> SumAsync(
+        PlannedRequest request, byte[] path, ReadOnlyMemory<byte> own, AskedSites asked, string site, Division division,
+        IReplicantIndex replicants, TableColumns? columns = null)
     {
         var (resource, lists) = (request.Profile.Paths.Match(path).Resource, request.Profile.Lists);
-        if (resource is null || JsonTree.TryParse(own.Span) is not { } sum) return own;
+        if (resource is null || JsonTree.TryParse(own.Span) is not { } shown) return own;
+        if (lists.Table is { } table) columns ??= new TableColumns(table, own.ToArray());
+
+        // An element of a list lacks the member that wraps a single resource.
+        var sum = BodyFields.WrapperOf(resource) is { } wrapper && shown is JsonObject element && element[wrapper] is not JsonObject
+            ? new JsonObject { [wrapper] = shown } : shown;
         foreach (var other in division.Whole(site, name => asked.All.Any(one => one.Site == name && !one.IsMissing && !one.HasNone)).Where(one => one != site).ToArray())
         {
             var answer = asked.All.FirstOrDefault(one => one.Site == other && !one.IsMissing);
             if (answer is { HasNone: true }) continue;
             var found = answer is null ? null : await ReadAsync(answer.Call);
+            if (found is not null) columns?.FitRows(found);
             if (found is not null) Sums.Add(sum, found, resource, lists.Table);
             else Sums.AddMissing(sum, division, other, resource, lists.Table);
             if (found is not null || division.Totals.Any(total => division.ShareOf(other, total.Name) > 0))
@@ -70,14 +84,23 @@ internal static class DividedResources
 
         if (replicants.IsUnderWay(request.Service, path)) resource.Rules.Status?.HoldUnfinished(sum);
 
-        return Encoding.UTF8.GetBytes(sum.ToJsonString());
+        return Encoding.UTF8.GetBytes(shown.ToJsonString());
+    }
+
+    private static async Task<BufferedResponse> KeepAsync(Call call)
+    {
+        var answer = await call.KeepAnswerAsync(Limits);
+        if (!GzipBody.IsGzip(answer.Header("Content-Encoding"))) return answer;
+        var headers =
+            HeaderLines.Where(answer.Headers.Span, static name => !name.Equals("Content-Encoding", StringComparison.OrdinalIgnoreCase));
+        return answer with { Headers = headers, Body = await new GzipBody(new MemoryBody(answer.Body)).ReadAllAsync(Limits.SizeMax) };
     }
 
     private static async Task<JsonNode?> ReadAsync(Call call)
     {
         try
         {
-            return JsonTree.TryParse((await call.KeepAnswerAsync(Limits)).Body.Span);
+            return JsonTree.TryParse((await KeepAsync(call)).Body.Span);
         }
         catch (IOException)
         {

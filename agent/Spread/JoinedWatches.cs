@@ -4,6 +4,7 @@ using Cheops.Agent.Applications;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
+using Cheops.Agent.Spread.Fetching;
 using Cheops.Agent.Spread.Watching;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Proto.Scopes;

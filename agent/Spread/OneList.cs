@@ -1,6 +1,7 @@
 using Cheops.Agent.Calls;
 using Cheops.Agent.Spread.Fetching;
 using Cheops.Agent.Spread.Merging;
+using Cheops.Proto;
 
 namespace Cheops.Agent.Spread;
 
@@ -9,22 +10,30 @@ namespace Cheops.Agent.Spread;
 /// <param name="Body">The list.</param>
 internal sealed record OneList(ListMerger Merger, MergedBody Body)
 {
-    /// <summary>Opens the answer to a call.</summary>
+    /// <summary>Looks at the beginning of the response to a call.</summary>
+    /// <exception cref="IOException">It broke off.</exception>
+    public static Task<ListSurvey> SurveyAsync(in PlannedRequest request, string site, Call call) => ListSurvey.OfAsync(
+        new ListPlace(site), HeldBody.Of(call), request.Profile.Lists, request.Profile.Paths.Match(request.Exchange.Path).Resource,
+        new ListSigns(request.Profile, request.Exchange.Path), Bounds.ListFrameSizeMax);
+
+    /// <summary>Opens a response. Reading it throws an <see cref="IOException"/> if it is no list.</summary>
     /// <param name="request">The request.</param>
-    /// <param name="site">The site that has answered.</param>
-    /// <param name="call">The call.</param>
+    /// <param name="survey">The response.</param>
     /// <param name="sitesOf">Says what each element is to tell of its sites; null to tell nothing.</param>
     /// <param name="whole">Gives elements as they are shown; null to show them as they are.</param>
-    public static OneList Open(in PlannedRequest request, string site, Call call, SitesOfAsync? sitesOf, WholeElements? whole = null)
+    /// <param name="isMarked">Whether elements are wrapped with what they tell (<see cref="ReplicaMarks"/>).</param>
+    public static OneList Open(
+        in PlannedRequest request, ListSurvey survey, SitesOfAsync? sitesOf, WholeElements? whole = null, bool isMarked = false)
     {
-        var lists = request.Profile.Lists with { Next = null, Sort = null, OfOneSite = [], Counts = [], Events = null };
+        var lists = survey.Fit(request.Profile.Lists) with { Next = null, Sort = null, OfOneSite = [], Counts = [], Events = null };
         if (lists.Table is { } table) lists = lists with { Table = table with { SiteColumn = "" } };
         var merger = new ListMerger(
-            [new SiteList(new ListPlace(site), new TimedBody(call), lists, request.Profile.Paths.Match(request.Exchange.Path).Resource, mayBeCut: false)],
+            [new SiteList(survey.Place, survey.Body, lists, request.Profile.Paths.Match(request.Exchange.Path).Resource, mayBeCut: false)],
             new MergeRules
             {
                 Lists = lists,
                 SiteField = sitesOf is null ? null : request.Profile.SiteField,
+                IsMarked = isMarked,
                 Query = new ListQuery("/", lists),
                 Follow = _ => throw new IOException("the list has ended"),
                 SitesOf = sitesOf ?? (static list => new(list.Site)),

@@ -4,6 +4,7 @@ using System.Text;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Spread.Fetching;
 using Cheops.Agent.Spread.Merging;
 using Cheops.Proto;
 using Cheops.Proto.Scopes;
@@ -69,7 +70,7 @@ internal sealed class PlacesShown(string site, Places places, IReplicantIndex re
         try
         {
             bool? isInside = null;
-            if (asked.Has) await OneList.Open(request, site, asked.Call, SeeAsync).Body.BeginAsync();
+            if (asked.Has) await OneList.Open(request, await OneList.SurveyAsync(request, site, asked.Call), SeeAsync).Body.BeginAsync();
             if (isInside is { } told && _outside.Count < Bounds.KindsToldMax) _outside[key] = !told;
             return isInside != false;
 

@@ -20,10 +20,11 @@ internal sealed class ResourceOfSites(string site, Places places, IReplicantInde
     /// <param name="request">The request.</param>
     /// <param name="sites">The sites.</param>
     /// <param name="make">Answers a request that makes the resource, where none has it; null to have the first site answer.</param>
-    public async ValueTask<bool> TryAsync(PlannedRequest request, SitesAsked sites, Func<ValueTask>? make = null)
+    /// <param name="parent">The path of the resource below which the request acts, where no profile says so; null for none.</param>
+    public async ValueTask<bool> TryAsync(PlannedRequest request, SitesAsked sites, Func<ValueTask>? make = null, byte[]? parent = null)
     {
         var exchange = request.Exchange;
-        var path = exchange.ResourcePath.ToArray();
+        var path = parent ?? exchange.ResourcePath.ToArray();
         var isRead = RequestPlanner.IsRead(exchange, request.Profile);
         var match = request.Profile.Paths.Match(path);
         var isDivisible = match.Resource is { Divisible.IsEmpty: false };
@@ -31,7 +32,7 @@ internal sealed class ResourceOfSites(string site, Places places, IReplicantInde
         var isWhole = exchange.Request.Method == HttpMethod.Get && (match.Kind == PathKind.Item || division is not null) && !exchange.Request.IsUpgrade;
         isWhole &= exchange.About is null;
 
-        var mayBeMade = make is not null && sites.Names.Length > 1 && RequestPlanner.MayCreate(exchange, match);
+        var mayBeMade = make is not null && (parent is not null || (sites.Names.Length > 1 && RequestPlanner.MayCreate(exchange, match)));
         var mayBeSeveral = isRead && match.Resource?.HoldsOthers == true;
 
         // The answer to a plain GET is that of the site which is chosen; else all are asked for the resource first.
@@ -63,7 +64,16 @@ internal sealed class ResourceOfSites(string site, Places places, IReplicantInde
                 return true;
             }
 
-            exchange.ResponseEdits.Added.Add("Warning"u8, WarningHeader.Of(chosen.Site, $"this is {chosen.Site}'s; there is another one of that name at {others}"));
+            exchange.ResponseEdits.Added.Add("Warning"u8, AnotherAt(chosen.Site, others));
+        }
+
+        if (chosen is null && asked.WhyNone() is { Status: 403 or 429 } refusing)
+        {
+            asked.Release(but: refusing);
+            exchange.ResponseEdits.Added.Add("Warning"u8,
+                WarningHeader.Of(site, $"this is {refusing.Site}'s response; the resource may be there"));
+            await refusing.Call.AnswerClientAsync();
+            return true;
         }
 
         if (chosen is null && asked.Missing.Any())
@@ -87,7 +97,7 @@ internal sealed class ResourceOfSites(string site, Places places, IReplicantInde
             return true;
         }
 
-        chosen ??= isRead ? asked.Nearest(one => one.HasNone) ?? asked.Nearest(one => one.Call.HasAnswer) ?? asked.All[0] : asked.All[0];
+        chosen ??= isRead ? asked.WhyNone() : asked.All[0];
 
         if (division is not null && isWhole && chosen.Has && division.Sites.Contains(chosen.Site))
         {
@@ -116,6 +126,10 @@ internal sealed class ResourceOfSites(string site, Places places, IReplicantInde
         // Of a group that this site is none of, another member's agent tells.
         return string.Join(", ", others.Except(MembersIn(chosen.Call.Answer)));
     }
+
+    /// <summary>The warning that other sites have another resource at the same path.</summary>
+    public static string AnotherAt(string chosen, string others) =>
+        WarningHeader.Of(chosen, $"this is {chosen}'s; there is another one of that name at {others}");
 
     /// <summary>The sites of the replicant that an answer of its site has; none for something else.</summary>
     public static string[] MembersIn(ResponseHead answer) =>

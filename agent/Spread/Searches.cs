@@ -1,6 +1,7 @@
 using Cheops.Agent.Calls;
-using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Spread.Fetching;
+using Cheops.Agent.Spread.Merging;
 using Cheops.Proto.Http;
 
 namespace Cheops.Agent.Spread;
@@ -29,15 +30,15 @@ internal sealed class Searches(Places places)
                 return true;
             }
 
-            var list = OneList.Open(request, site.Site, site.Call, sitesOf: null);
-            await list.Body.BeginAsync();
-            if (list.Merger.IsEmpty) return false;
-            await exchange.RespondAsync(200, new FieldLines().AddEncoded(BufferedResponse.HeadersOf(site.Call.Answer).Span), list.Body);
+            // What cannot be read, such as XML, may have what is looked for.
+            var survey = await OneList.SurveyAsync(request, site.Site, site.Call);
+            if (survey is { Verdict: ListVerdict.Empty } or { Verdict: ListVerdict.List, Count: 0 }) return false;
+            await exchange.RespondAsync(site.Status, new FieldLines().AddEncoded(survey.Body.Headers.Span), survey.Body);
             return true;
         }
         catch (IOException) when (!exchange.AnswerStarted)
         {
-            // What cannot be read as a list finds nothing.
+            // A site that breaks off has found nothing.
             return false;
         }
         finally

@@ -3,6 +3,7 @@ using System.Text;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Spread.Fetching;
 using Cheops.Agent.Spread.Merging;
 using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Text;
@@ -23,17 +24,22 @@ internal sealed class SharedElements(
     private readonly byte[] _path = request.Exchange.Path.ToArray();
 
     /// <summary>The sites of the element that comes next; null when it is left out, since another site shows it.</summary>
-    public async ValueTask<string?> SitesOfAsync(IListed list)
+    public async ValueTask<string?> SitesOfAsync(IListed list) =>
+        !await IsSeenAsync(list) ? null : await ReplicasOfAsync(list) is { } replicas ? SitesOf(list, replicas.Sites) : list.Site;
+
+    /// <summary>What this site's agent says of one of its elements to an agent that joins lists.</summary>
+    public async ValueTask<string?> MarkOfAsync(IListed list) => ReplicaMarks.Write(await ReplicasOfAsync(list));
+
+    /// <summary>The replicas of an element, as its site's agent or this one knows them; null for a site's own resource.</summary>
+    public async ValueTask<Replicas?> ReplicasOfAsync(IListed list)
     {
-        if (!await IsSeenAsync(list)) return null;
-        if (_telling.Contains(list.Site))
-        {
-            var told = list.Value(request.Profile.SiteField!.Segments, out _) ?? "";
-            return told.Contains(',', StringComparison.Ordinal) ? SitesOf(list, told.Split(',')) : list.Site;
-        }
+        if (ToldOf(list) is { } told) return told;
+        if (await FindAsync(list) is not { } replicant) return null;
 
         // A site that has still to make its replica shows none.
-        return await FindAsync(list) is { } replicant ? SitesOf(list, replicant.Record is { LocalIds.IsEmpty: false } record ? [.. record.LocalIds.Keys] : replicant.Sites) : list.Site;
+        var ids = replicant.Record is { LocalIds.IsEmpty: false } record ? record.LocalIds : null;
+        var sites = ids is null ? replicant.Sites : [.. ids.Keys];
+        return new Replicas(replicant.MetaId, sites, [.. sites.Select(site => ids is null ? replicant.MetaId : IdOf(ids[site]))]);
     }
 
     /// <summary>Whether the element belongs to what is listed at all, where only a part of what other sites have does.</summary>
@@ -45,25 +51,61 @@ internal sealed class SharedElements(
 
     /// <summary>The path of the element that comes next, and how it is divided between sites; null when it is not, or its site has told the whole.</summary>
     public async ValueTask<Tuple<byte[], Division>?> DividedAsync(IListed list) =>
-        !_telling.Contains(list.Site) && DividedResources.DivisionOf(await FindAsync(list)) is { } division ? Tuple.Create(PathOf(list)!, division) : null;
+        ToldOf(list) is null && await FindAsync(list) is { } replicant && DividedResources.DivisionOf(replicant) is { } division
+        && PathOf(list, replicant.MetaId) is { } path ? Tuple.Create(path, division) : null;
+
+    private static string IdOf(string localId) => ReplicaAddress.Parse(localId).Id;
+
+    // A number that a service has chosen means a replica only at the site where the replica has it. A site whose agent calls an element
+    // its own may have lost its table, but then it has not put the meta-id in either.
+    private static bool IsReplica(Replicant replicant, IListed list, string id) =>
+        replicant.Record?.LocalIds.GetValueOrDefault(list.Site) is { } local
+            ? IdOf(local) == id || (replicant.MetaId == id && (list.Mark is null || IdShape.IsUnique(id)))
+            : replicant.MetaId == id;
+
+    private Replicas? ToldOf(IListed list)
+    {
+        if (list.Mark is { } mark) return ReplicaMarks.Read(mark);
+        if (!_telling.Contains(list.Site) || request.Profile.SiteField is not { } field || list.Id() is not { } id) return null;
+        return list.Value(field.Segments, out _)?.Split(',') is { Length: > 1 } sites
+            ? new(id, [.. sites], [.. sites.Select(_ => id)]) : null;
+    }
 
     private async ValueTask<Replicant?> FindAsync(IListed list)
     {
-        if (replicants is EmptyReplicantIndex || PathOf(list) is not { } item || !replicants.MayName(request.Service, item)) return null;
+        if (!replicants.Any) return null;
+        var (id, isConvention) = (list.Id(), IsByConvention());
+        if (id is not null && await FindAsync(list, id, PathOf(list, id)) is { } replicant) return replicant;
+        if (!isConvention) return null;
+
+        // Without a profile, a path may have the element's name. And a list may stand beside its elements, as '/db/_all_docs' does, which
+        // only an id that is no service's number can show.
+        if (id is null || id.All(char.IsAsciiDigit))
+            return list.Value(["name"], out _) is { Length: > 0 } name ? await FindAsync(list, name, PathOf(list, name)) : null;
+        var parent = _path.AsSpan().TrimEnd((byte)'/').LastIndexOf((byte)'/');
+        return parent > 0 ? await FindAsync(list, id, [.. _path[..(parent + 1)], .. Encode(id)]) : null;
+    }
+
+    private async ValueTask<Replicant?> FindAsync(IListed list, string id, byte[]? item)
+    {
+        if (item is null || !replicants.MayName(request.Service, item)) return null;
 
         // The index may read the disk: not on a thread that serves sockets.
         await Scheduling.Yield();
-        return replicants.Find(request.Service, item);
+        return replicants.Find(request.Service, item) is { } replicant && IsReplica(replicant, list, id) ? replicant : null;
     }
+
+    private bool IsByConvention() => request.Profile.Paths.Match(_path).Kind is PathKind.None or PathKind.Convention;
 
     // The first of its sites that is in the list shows it.
     private string? SitesOf(IListed list, IReadOnlyCollection<string> sites) =>
         !sites.Contains(list.Site) ? list.Site : shown().FirstOrDefault(sites.Contains, list.Site) == list.Site ? string.Join(',', sites.Order(StringComparer.Ordinal)) : null;
 
     /// <summary>The path that an element has as a resource of its own; null when that is not known.</summary>
-    public byte[]? PathOf(IListed list)
+    public byte[]? PathOf(IListed list) => list.Id() is { } id ? PathOf(list, id) : null;
+
+    private byte[]? PathOf(IListed list, string id)
     {
-        if (list.Id() is not { } id) return null;
         var profile = request.Profile;
         var match = profile.Paths.Match(_path);
         var resource = match.Resource;
@@ -82,12 +124,20 @@ internal sealed class SharedElements(
             var inPath = match.Variable(name);
             var value = name == "id" ? Encode(id)
                 : !inPath.IsEmpty ? inPath.ToArray()
-                : resource.NaturalKey.FirstOrDefault(field => field.Segments[^1] == name) is { } field && list.Value(field.Segments, out _) is { } found ? Encode(found) : null;
+                : ValueOf(name, resource, list) is { } found ? Encode(found) : null;
             if (value is null) return null;
             values[i] = value;
         }
 
         return values;
+    }
+
+    // A variable that the list's path lacks is a field of the natural key, or what a create takes it from: 'owner.login' for {owner}.
+    private static string? ValueOf(string variable, ResourceProfile resource, IListed list)
+    {
+        if (resource.NaturalKey.FirstOrDefault(field => field.Segments[^1] == variable) is { } key) return list.Value(key.Segments, out _);
+        if (resource.Variables.GetValueOrDefault(variable) is not { } source) return null;
+        return list.Value(source.Read.Length == 0 ? source.Field.Segments : [variable, .. source.Field.Segments], out _);
     }
 
     private static byte[] Expand(PathTemplate item, byte[][] values)
@@ -100,6 +150,7 @@ internal sealed class SharedElements(
             path.AddRange(segment == PathTemplate.VariableSegment ? values[next++] : Encoding.ASCII.GetBytes(segment));
         }
 
+        if (item.Text.EndsWith('/')) path.Add((byte)'/');
         return [.. path];
     }
 

@@ -1,27 +1,24 @@
-using System.Text;
 using Cheops.Agent.Calls;
-using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
+using Cheops.Agent.Spread.Fetching;
+using Cheops.Agent.Spread.Merging;
 using Cheops.Proto.Http;
 
 namespace Cheops.Agent.Spread;
 
 /// <summary>
-/// Answers another site's agent, which joins lists, with the one of this site: each element tells, where else a joined list does, at which sites it
-/// is. Only members of a group know that.
+/// Answers another site's agent, which joins lists, with the one of this site: each element tells at which sites it is
+/// (<see cref="ReplicaMarks"/>). Only members of a group know that. Agents of earlier releases get it in the profile's <c>siteField</c>.
 /// </summary>
 internal sealed class SharedLists(string site, Places places, IMesh mesh, IReplicantIndex replicants)
 {
-    /// <summary>The field of the answer that says so: what stands in the elements else is anybody's.</summary>
-    public const string FieldName = "Cheops-Shared";
-
     /// <summary>Answers the request.</summary>
     public async ValueTask RunAsync(PlannedRequest request)
     {
         var exchange = request.Exchange;
         var asked = new AskedSite(site, await places.TryAsync(request, site));
-        if (!asked.Has || replicants is EmptyReplicantIndex)
+        if (!asked.Has || !replicants.Any || asked.Status != 200)
         {
             await asked.Call.AnswerClientAsync();
             return;
@@ -29,16 +26,24 @@ internal sealed class SharedLists(string site, Places places, IMesh mesh, IRepli
 
         try
         {
+            var survey = await OneList.SurveyAsync(request, site, asked.Call);
+            var fields = new FieldLines().AddEncoded(survey.Body.Headers.Span);
+            if (survey.Verdict != ListVerdict.List)
+            {
+                await exchange.RespondAsync(200, fields, survey.Body);
+                return;
+            }
+
             var shared = new SharedElements(replicants, request, () => [site]);
             await using var whole = WholeElements.For(places, request, mesh.Sites, replicants, shared);
-            var list = OneList.Open(request, site, asked.Call, shared.SitesOfAsync, whole);
+            var isMarked = ReplicaMarks.AreIn(exchange.Request);
+            var list = OneList.Open(request, survey, isMarked ? shared.MarkOfAsync : shared.SitesOfAsync, whole, isMarked);
             await list.Body.BeginAsync();
-            var fields = new FieldLines().AddEncoded(BufferedResponse.HeadersOf(asked.Call.Answer).Span).Add(Encoding.ASCII.GetBytes(FieldName), "?1");
-            await exchange.RespondAsync(200, fields, list.Body);
+            await exchange.RespondAsync(200, fields.Add(Places.SharedField, isMarked ? Places.SharedAsMarks : "?1"u8), list.Body);
         }
         catch (IOException) when (!exchange.AnswerStarted)
         {
-            // No list: then as it is.
+            // The agent that asks finds the same fault, and says what it is.
             asked.Call.Release();
             var plain = await places.TryAsync(request, site);
             await plain.AnswerClientAsync();

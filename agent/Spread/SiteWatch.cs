@@ -118,7 +118,7 @@ internal sealed class SiteWatch(string site, SiteVersion? from, WatchQuestions q
                 Release();
                 await AskAsync(questions.After(list.Place.From));
                 if (!new AskedSite(site, _call!).Has) return Came.Failure;
-                list.Follow(new TimedBody(_call!));
+                await list.FollowAsync(_ => new(new TimedBody(_call!)));
             }
             else
             {

@@ -1,3 +1,4 @@
+using Cheops.Agent.Spread.Merging;
 using Cheops.Proto;
 using Cheops.Proto.Problems;
 
@@ -89,6 +90,23 @@ internal static class SpreadProblems
         Detail = $"what the request goes on after is not what a list of several sites was ended with, at most {Bounds.ListContinuationSizeMax} bytes; begin anew",
         Stage = Stage.Parse,
         RetrySafe = true,
+    };
+
+    public static Problem NotJoined(string detail) => new()
+    {
+        Kind = "not-joined",
+        Title = "The sites' lists cannot be joined",
+        Status = 422,
+        Detail = detail,
+        Stage = Stage.Respond,
+        RetrySafe = true,
+    };
+
+    public static Problem OfList(IOException failure) => failure switch
+    {
+        NotJoinedException => NotJoined(failure.Message),
+        PageRefusedException { Status: 429 } => Broken(failure.Message) with { Status = 429 },
+        _ => Broken(failure.Message),
     };
 
     public static Problem Broken(string detail) => new()

@@ -5,6 +5,7 @@ using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Requests;
+using Cheops.Agent.Spread.Merging;
 using Cheops.Store.Bodies;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
@@ -29,6 +30,8 @@ internal sealed class SpreadRequests(
     private readonly JoinedLists _lists = new(site, places, replicants);
     private readonly JoinedWatches _watches = new(site, places, mesh, replicants);
     private readonly Searches _searches = new(places);
+    private readonly UnjoinedReads _unjoined = new(site, places, bodies);
+    private readonly VersionsOfSites _versions = new(places);
     private readonly SharedLists _shared = new(site, places, mesh, replicants);
     private readonly CollectionDeletions _deletions = new(site, places, bodies);
     private readonly NewResources _new = new(site, replicated, makeAtFirst);
@@ -67,6 +70,8 @@ internal sealed class SpreadRequests(
             return;
         }
 
+        var parent = !isRead && kind == ReadKind.Unknown ? ParentOf(exchange.Path) : null;
+        if (parent is not null) kind = ReadKind.One;
         if (!isRead && !isDeletion && kind != ReadKind.One && request.Profile.Paths.Match(exchange.Path).Resource?.Visibility != Visibility.None)
         {
             exchange.ResponseEdits.Added.Add("Cheops-Plan"u8, string.Join(", ", Composition.SitesOf(Composition.Undivided(alternatives[0]))));
@@ -95,10 +100,23 @@ internal sealed class SpreadRequests(
                 : isWatch ? await _watches.TryAsync(request, sites)
                 : isList && sites.Names.Length == 1 && !request.Profile.NamesSeveral(exchange.Target) ? await _searches.TryAsync(request, sites)
                 : isList ? await _lists.TryAsync(request, sites)
-                : kind == ReadKind.One ? await _resources.TryAsync(request, sites, () => _new.RunAsync(request, alternatives[0]))
-                : await TryOwnAsync(request, sites);
+                : kind == ReadKind.One ? await _resources.TryAsync(request, sites, () => _new.RunAsync(request, alternatives[0]), parent)
+                : kind != ReadKind.OfEverySite ? await _unjoined.TryAsync(request, sites)
+                : (IsDiscovery(request, sites) && await _versions.TryAsync(request, sites)) || await TryOwnAsync(request, sites);
             if (isAnswered || exchange.ClientGone) return;
         }
+    }
+
+    private static bool IsDiscovery(in PlannedRequest request, SitesAsked sites) =>
+        sites.Names.Length > 1 && request.Exchange.Request.Method == HttpMethod.Get && request.Profile.IsDiscovery(request.Exchange.Path);
+
+    // An action or a part below an id belongs where that resource is, as in POST /products/31/sell.
+    private static byte[]? ParentOf(ReadOnlySpan<byte> path)
+    {
+        var segments = Encoding.ASCII.GetString(path).TrimEnd('/').Split('/');
+        return segments is [_, _, .., var id, _] && ListSigns.IsId(id)
+            ? Encoding.ASCII.GetBytes(string.Join('/', segments[..^1]) + (path.EndsWith("/"u8) ? "/" : ""))
+            : null;
     }
 
     private async ValueTask<bool> TryOwnAsync(PlannedRequest request, SitesAsked sites)

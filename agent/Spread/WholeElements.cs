@@ -61,7 +61,7 @@ internal sealed class WholeElements : IAsyncDisposable
     public async ValueTask<Task<ReadOnlyMemory<byte>>?> AskAsync(IListed of, ReadOnlyMemory<byte> element)
     {
         if (await _shared.DividedAsync(of) is not var (path, division)) return null;
-        var whole = SumAsync(path, division, of.Site, element.ToArray());
+        var whole = SumAsync(path, division, of.Site, element.ToArray(), (of as SiteList)?.Columns);
         lock (_asking)
         {
             _asking.RemoveAll(static one => one.IsCompleted);
@@ -90,7 +90,7 @@ internal sealed class WholeElements : IAsyncDisposable
     /// <summary>Awaits whoever was asked in vain, since the client went away: until then the request is in use.</summary>
     public async ValueTask DisposeAsync() => await Task.WhenAll(_asking);
 
-    private async Task<ReadOnlyMemory<byte>> SumAsync(byte[] path, Division division, string site, byte[] element)
+    private async Task<ReadOnlyMemory<byte>> SumAsync(byte[] path, Division division, string site, byte[] element, TableColumns? columns)
     {
         string[] others;
         lock (_asking) others = [.. division.Sites.Where(one => one != site && _silentUntilMs.GetValueOrDefault(one) <= NowMs)];
@@ -107,7 +107,7 @@ internal sealed class WholeElements : IAsyncDisposable
                 }
             }
 
-            return await DividedResources.SumAsync(_request, path, element, asked, site, division, _replicants);
+            return await DividedResources.SumAsync(_request, path, element, asked, site, division, _replicants, columns);
         }
         finally
         {

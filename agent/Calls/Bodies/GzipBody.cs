@@ -9,8 +9,9 @@ namespace Cheops.Agent.Calls.Bodies;
 [SuppressMessage("Design", "CA1001", Justification = "The decoder is disposed of at the end or a failure; a reader may stop before.")]
 internal sealed class GzipBody(BodySource body) : BodySource
 {
-    private readonly GZipStream _decoder = new(new Encoded(body), CompressionMode.Decompress);
+    private readonly Encoded _encoded = new();
     private readonly byte[] _buffer = new byte[16 * 1024];
+    private GZipStream? _decoder;
     private bool _ended;
 
     /// <inheritdoc/>
@@ -30,10 +31,14 @@ internal sealed class GzipBody(BodySource body) : BodySource
     public override async ValueTask<ReadOnlyMemory<byte>> ReadAsync()
     {
         if (_ended) return default;
+        _decoder ??= new GZipStream(_encoded, CompressionMode.Decompress);
         var read = 0;
         try
         {
-            read = await _decoder.ReadAsync(_buffer);
+            // The decoder reads synchronously what has arrived: its own awaits would leave the caller's scheduler.
+            while ((read = Decode(_decoder)) == 0 && !(_encoded.Piece = await body.ReadAsync()).IsEmpty)
+            {
+            }
         }
         catch (InvalidDataException e)
         {
@@ -44,19 +49,15 @@ internal sealed class GzipBody(BodySource body) : BodySource
             if (read == 0) await _decoder.DisposeAsync();
         }
 
-        if (read > 0) return _buffer.AsMemory(0, read);
-        _ended = true;
-        while (!body.IsComplete && !(await body.ReadAsync()).IsEmpty)
-        {
-            // Bytes after the compressed data say nothing, and must not stay on the connection.
-        }
-
-        return default;
+        _ended = read == 0;
+        return _buffer.AsMemory(0, read);
     }
 
-    private sealed class Encoded(BodySource body) : Stream
+    private int Decode(GZipStream decoder) => decoder.Read(_buffer);
+
+    private sealed class Encoded : Stream
     {
-        private ReadOnlyMemory<byte> _piece;
+        public ReadOnlyMemory<byte> Piece { get; set; }
 
         public override bool CanRead => true;
 
@@ -68,16 +69,13 @@ internal sealed class GzipBody(BodySource body) : BodySource
 
         public override long Position { get => throw new NotSupportedException(); set => throw new NotSupportedException(); }
 
-        public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
+        public override int Read(byte[] buffer, int offset, int count)
         {
-            if (_piece.IsEmpty) _piece = await body.ReadAsync();
-            var count = Math.Min(_piece.Length, buffer.Length);
-            _piece[..count].CopyTo(buffer);
-            _piece = _piece[count..];
+            count = Math.Min(Piece.Length, count);
+            Piece.Span[..count].CopyTo(buffer.AsSpan(offset));
+            Piece = Piece[count..];
             return count;
         }
-
-        public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 
         public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
 

@@ -10,7 +10,18 @@ internal static class AcceptedTypes
     public const string Json = "application/json";
 
     /// <summary>The client's <c>Accept</c> header; any type when it is absent.</summary>
-    public static string Of(RequestHead head) => head.TryGet("accept"u8, out var line) ? Encoding.ASCII.GetString(head.Value(line)) : "*/*";
+    public static string Of(RequestHead head)
+    {
+        // Some clients send one line for each type.
+        string? types = null;
+        foreach (ref readonly var line in head.Fields)
+        {
+            if (Ascii.EqualsIgnoreCase(head.Name(line), "accept"u8))
+                types = (types is null ? "" : $"{types},") + Encoding.ASCII.GetString(head.Value(line));
+        }
+
+        return types ?? "*/*";
+    }
 
     /// <summary>Whether the client accepts JSON.</summary>
     public static bool MayBeJson(RequestHead head) => Of(head) is var types

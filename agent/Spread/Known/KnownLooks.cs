@@ -3,6 +3,7 @@ using Cheops.Agent.Calls;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Requests;
+using Cheops.Agent.Spread.Fetching;
 using Cheops.Agent.Support;
 using Cheops.Proto;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;

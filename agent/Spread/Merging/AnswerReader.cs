@@ -37,6 +37,9 @@ public sealed class AnswerReader(ImmutableArray<string> names)
     /// <summary>Whether the whole answer was read.</summary>
     public bool IsWhole { get; private set; }
 
+    /// <summary>Whether an object or array has begun and not ended.</summary>
+    public bool IsOpen => _tokens.Depth > 0;
+
     /// <summary>Why the answer cannot be read on; null when it can.</summary>
     public string? Mistake { get; private set; }
 

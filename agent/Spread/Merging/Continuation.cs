@@ -44,6 +44,12 @@ public static class Continuation
         return bytes.Length > Bounds.ListContinuationSizeMax ? null : Prefix + Base64Url.EncodeToString(bytes.GetBuffer().AsSpan(0, (int)bytes.Length));
     }
 
+    /// <summary>Writes a continuation.</summary>
+    /// <exception cref="IOException">It would be too long.</exception>
+    public static string WriteOrRefuse(IReadOnlyList<ListPlace> places) => Write(places)
+        ?? throw new NotJoinedException(
+            "the list goes on at more sites than a continuation can name; ask for fewer sites, or for larger pages");
+
     /// <summary>Reads a continuation.</summary>
     /// <returns>False when it is none that an agent has written.</returns>
     public static bool TryRead(string word, out ImmutableArray<ListPlace> places)

@@ -5,7 +5,6 @@ using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Unicode;
-using Cheops.Agent.Applications;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Translation.Json;
 
@@ -16,8 +15,8 @@ namespace Cheops.Agent.Spread.Merging;
 /// comes after the elements, since members have no order.
 /// </summary>
 /// <param name="lists">What is known of the service's lists.</param>
-/// <param name="followsUrls">Whether answers may tell by a URL what comes next, though nothing is known of it (<see cref="NextUrl"/>).</param>
-public sealed class FrameWriter(ListProfile lists, bool followsUrls)
+/// <param name="isByConvention">Whether a <see cref="JoinedPage"/> says what the frame has of its page.</param>
+internal sealed class FrameWriter(ListProfile lists, bool isByConvention)
 {
     private static readonly JsonDocumentOptions Deep = new() { MaxDepth = Proto.Bounds.JsonDepthMax };
     private static readonly JsonWriterOptions Writing = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true };
@@ -26,14 +25,12 @@ public sealed class FrameWriter(ListProfile lists, bool followsUrls)
     private string _name = "";
     private bool _isBare;
 
-    // What becomes of a field: another value, as JSON, or nothing.
-    private readonly record struct Edit(ImmutableArray<string> Path, string? Json);
-
     /// <summary>Writes all up to the first element.</summary>
     /// <param name="frame">The answer without its elements, as far as it was read (<see cref="AnswerReader.Frame"/>).</param>
     /// <param name="name">The member with the elements; empty when the answer is the list itself.</param>
+    /// <param name="columns">The columns of a table; null for other lists.</param>
     /// <param name="output">Gets it.</param>
-    public void Begin(byte[] frame, string name, IBufferWriter<byte> output)
+    public void Begin(byte[] frame, string name, TableColumns? columns, IBufferWriter<byte> output)
     {
         (_name, _isBare) = (name, name.Length == 0);
         if (_isBare)
@@ -47,7 +44,8 @@ public sealed class FrameWriter(ListProfile lists, bool followsUrls)
         foreach (var member in document.RootElement.EnumerateObject().Where(member => member.Name != name && !IsLate(member.Name) && _written.Add(member.Name)))
         {
             WriteName(member.Name, output);
-            if (lists.Table is { SiteColumn.Length: > 0 } table && name == table.Rows && member.Name == table.Columns && member.Value.ValueKind == JsonValueKind.Array) WriteColumns(member.Value, table, output);
+            if (columns is not null && lists.Table is { SiteColumn.Length: > 0 } table && member.Name == table.Columns)
+                output.Write(Encoding.UTF8.GetBytes($"[{string.Join(',', columns.Descriptions.Append(table.SiteColumn))}]"));
             else output.Write(Encoding.UTF8.GetBytes(member.Value.GetRawText()));
             output.Write(","u8);
         }
@@ -57,27 +55,16 @@ public sealed class FrameWriter(ListProfile lists, bool followsUrls)
     }
 
     /// <summary>Writes all after the last element.</summary>
-    /// <param name="frames">The answers without their elements, of each site; the first is the one that was begun with.</param>
-    /// <param name="continuation">What the list goes on with; null when this is its last page.</param>
-    /// <param name="url">The URL of the page after this one.</param>
-    /// <param name="version">The version that stands for those of all sites; empty for none.</param>
+    /// <param name="frame">The answer that was begun with, without its elements.</param>
+    /// <param name="edits">What is said instead of what that answer says.</param>
     /// <param name="output">Gets it.</param>
-    /// <param name="next">Where the URL stands, if that is not known of the service; null for nowhere.</param>
-    public void End(IReadOnlyList<byte[]> frames, string? continuation, string url, string version, IBufferWriter<byte> output, ImmutableArray<string>? next = null)
+    public void End(byte[] frame, List<FrameEdit> edits, IBufferWriter<byte> output)
     {
         output.Write("]"u8);
         if (_isBare) return;
-        using var document = Parse(frames[0]);
-        var edits = Edits(frames, continuation, url, version);
-        if (next is { } place)
-        {
-            // Where there is an object around it, another site may have none.
-            var isInside = place[^1] == "href";
-            if (isInside) place = place[..^1];
-            edits.AddRange(NextUrl.OfOneSite(place).Select(path => new Edit(path, null)));
-            edits.Add(new Edit(place, continuation is null ? "null" : isInside ? $$"""{"href":{{TextOf(url)}}}""" : TextOf(url)));
-        }
-
+        using var document = Parse(frame);
+        edits.AddRange(lists.OfOneSite.Where(field => !edits.Exists(edit => edit.Path.SequenceEqual(field.Segments)))
+            .Select(static field => new FrameEdit(field.Segments, null)).ToArray());
         foreach (var member in document.RootElement.EnumerateObject().Where(member => member.Name != _name && _written.Add(member.Name)))
             WriteLate(member.Name, member.Value, edits, output);
         foreach (var name in edits.Where(edit => edit.Json is not null).Select(edit => edit.Path[0]).Where(_written.Add))
@@ -99,44 +86,47 @@ public sealed class FrameWriter(ListProfile lists, bool followsUrls)
             ? "" : null;
     }
 
-    private static JsonDocument Parse(byte[] frame) =>
+    /// <summary>Parses a frame.</summary>
+    /// <exception cref="IOException">It is not UTF-8.</exception>
+    public static JsonDocument Parse(byte[] frame) =>
         Utf8.IsValid(frame) ? JsonDocument.Parse(frame, Deep) : throw new IOException("a site's answer is not UTF-8");
 
     private bool IsLate(string name) =>
-        (followsUrls && NextUrl.MayBeIn(name)) || lists.OfOneSite.Concat(lists.Counts).Any(field => field.Segments[0] == name)
+        (isByConvention && JoinedPage.MayEdit(name)) || lists.OfOneSite.Concat(lists.Counts).Any(field => field.Segments[0] == name)
         || (lists.Next is { } next && name == (next.Field?.Segments[0] ?? _name + next.Links));
 
-    private List<Edit> Edits(IReadOnlyList<byte[]> frames, string? continuation, string url, string version)
+    /// <summary>What the frame says of a page that continues as the profile says.</summary>
+    /// <param name="frames">The answers without their elements, of each site.</param>
+    /// <param name="dropped">The number of elements that were left out because they are shown once.</param>
+    /// <param name="continuation">What the list goes on with; null when this is its last page.</param>
+    /// <param name="url">The URL of the page after this one.</param>
+    /// <param name="version">The version that stands for those of all sites; empty for none.</param>
+    public List<FrameEdit> Edits(byte[][] frames, int dropped, string? continuation, string url, string version)
     {
-        var edits = lists.OfOneSite.Select(field => new Edit(field.Segments, null)).ToList();
-        if (version.Length > 0 && lists.Events?.VersionField is { } versionField)
-        {
-            edits.RemoveAll(edit => edit.Path.SequenceEqual(versionField));
-            edits.Add(new Edit(versionField, TextOf(version)));
-        }
-
-        edits.AddRange(lists.Counts.Select(field => new Edit(field.Segments, Sum(frames, field))));
-        if (lists.Next is { Field: { } field } next) edits.Add(new Edit(field.Segments, continuation is null ? null : TextOf(next.IsMarker ? url : continuation)));
-        else if (lists.Next is { } links) edits.Add(new Edit([_name + links.Links], continuation is null ? null : $$"""[{"rel":"next","href":{{TextOf(url)}}}]"""));
+        var edits = lists.Counts.Select(
+            field => new FrameEdit(field.Segments, (Sum(frames, field.Segments) - dropped)?.ToString(CultureInfo.InvariantCulture)))
+                .ToList();
+        if (version.Length > 0 && lists.Events?.VersionField is { } versionField) edits.Add(new FrameEdit(versionField, TextOf(version)));
+        if (lists.Next is { Field: { } field } next)
+            edits.Add(new FrameEdit(field.Segments, continuation is null ? null : TextOf(next.IsMarker ? url : continuation)));
+        else if (lists.Next is { } links)
+            edits.Add(new FrameEdit(
+                [_name + links.Links], continuation is null ? null : $$"""[{"rel":"next","href":{{TextOf(url)}}}]"""));
         return edits;
     }
 
-    private static string? Sum(IReadOnlyList<byte[]> frames, FieldPath field)
+    /// <summary>The sum of a number in all frames; null when one lacks it.</summary>
+    public static long? Sum(byte[][] frames, ImmutableArray<string> path)
     {
-        var sum = 0L;
-        foreach (var frame in frames)
-        {
-            if (!long.TryParse(ElementFields.Read(frame, field.Segments.AsSpan(), out _), NumberStyles.None, CultureInfo.InvariantCulture, out var count)) return null;
-            sum += count;
-        }
-
-        return sum.ToString(CultureInfo.InvariantCulture);
+        long? sum = 0;
+        foreach (var frame in frames) sum += ElementFields.NumberAt(frame, path.AsSpan());
+        return sum;
     }
 
-    private static void WriteLate(string name, JsonElement value, List<Edit> edits, IBufferWriter<byte> output)
+    private static void WriteLate(string name, JsonElement value, List<FrameEdit> edits, IBufferWriter<byte> output)
     {
         var own = edits.Where(edit => edit.Path[0] == name).ToList();
-        if (own.Find(edit => edit.Path.Length == 1) is { Path.IsDefault: false } whole && whole.Json is null) return;
+        if (own.Find(edit => edit.Path.Length == 1) is { Json: null }) return;
         output.Write(","u8);
         WriteName(name, output);
         using var json = new Utf8JsonWriter(output, Writing);
@@ -144,9 +134,9 @@ public sealed class FrameWriter(ListProfile lists, bool followsUrls)
     }
 
     // Writes a value with the edits that reach into it; 'depth' names of their paths have led here.
-    private static void WriteValue(Utf8JsonWriter json, JsonElement value, List<Edit> edits, int depth)
+    private static void WriteValue(Utf8JsonWriter json, JsonElement value, List<FrameEdit> edits, int depth)
     {
-        if (edits.Find(edit => edit.Path.Length == depth).Json is { } other)
+        if (edits.Find(edit => edit.Path.Length == depth)?.Json is { } other)
         {
             json.WriteRawValue(other);
             return;
@@ -179,29 +169,22 @@ public sealed class FrameWriter(ListProfile lists, bool followsUrls)
         json.WriteEndObject();
     }
 
-    private static void WriteColumns(JsonElement columns, ListTable table, IBufferWriter<byte> output)
-    {
-        output.Write("["u8);
-        foreach (var column in columns.EnumerateArray())
-        {
-            output.Write(Encoding.UTF8.GetBytes(column.GetRawText()));
-            output.Write(","u8);
-        }
-
-        output.Write(Encoding.UTF8.GetBytes(table.SiteColumn));
-        output.Write("]"u8);
-    }
-
     private static void WriteName(string name, IBufferWriter<byte> output)
     {
         JsonText.Write(Encoding.UTF8.GetBytes(name), output);
         output.Write(":"u8);
     }
 
-    private static string TextOf(string text)
+    /// <summary>A text as a JSON string.</summary>
+    public static string TextOf(string text)
     {
         var output = new ArrayBufferWriter<byte>(text.Length + 2);
         JsonText.Write(Encoding.UTF8.GetBytes(text), output);
         return Encoding.UTF8.GetString(output.WrittenSpan);
     }
 }
+
+/// <summary>What becomes of a field of a frame.</summary>
+/// <param name="Path">The field.</param>
+/// <param name="Json">Its value; null to leave it out.</param>
+internal sealed record FrameEdit(ImmutableArray<string> Path, string? Json);

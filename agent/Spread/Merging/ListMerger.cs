@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Spread.Fetching;
 using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Proto;
@@ -31,8 +32,17 @@ internal sealed record MergeRules
     /// <summary>What the request asks for.</summary>
     public required ListQuery Query { get; init; }
 
-    /// <summary>Whether all is shown that the sites answer with, and their answers may tell by a URL what comes next.</summary>
-    public bool FollowsUrls { get; init; }
+    /// <summary>Whether elements are wrapped with what <see cref="SitesOf"/> says (<see cref="ReplicaMarks"/>).</summary>
+    public bool IsMarked { get; init; }
+
+    /// <summary>The page, where no profile says how lists continue and the sites' own pages are followed; else null.</summary>
+    public JoinedPage? Page { get; init; }
+
+    /// <summary>The number of elements that are passed over before the page.</summary>
+    public long Skip { get; init; }
+
+    /// <summary>The order in which a continuation names sites (<see cref="ListPage.Ranked"/>).</summary>
+    public string[] Ranked { get; init; } = [];
 
     /// <summary>The most elements of the page; null for all that the sites answer with.</summary>
     public int? Limit { get; init; }
@@ -65,22 +75,31 @@ internal sealed record MergeRules
 /// <remarks>
 /// Where the order is known, the element that comes first of all sites' next; else one site after the other. The page ends when it has as many
 /// elements as were asked for, or when a site that has more is at the end of its own page and its next element may be due. A page without any element
-/// does not end while a site has more: clients would take it for the last.
+/// does not end while a site has more: clients would take it for the last. A <see cref="JoinedPage"/> is always filled, because clients
+/// that count rely on its size.
 /// </remarks>
 internal sealed class ListMerger(ImmutableArray<SiteList> lists, MergeRules rules)
 {
-    private readonly FrameWriter _frame = new(rules.Lists, rules.FollowsUrls);
+    private readonly FrameWriter _frame = new(rules.Lists, rules.Page is not null);
     private string _marker = rules.Marker;
     private readonly Queue<HeldElement> _held = [];
     private int _heldSize;
     private string _sites = "";
     private ReadOnlyMemory<byte> _element;
-    private bool _isRow;
+    private TableColumns? _ownColumns;
     private int _count;
+    private long _skipped;
+    private int _dropped;
     private bool _isBegun;
+    private bool _isEnded;
+    private bool _hasMore;
+    private ListPlace[] _places = [];
+    private Queue<NamedElement>? _names;
+    private string _lastName = "";
+    private TableColumns? _columns;
 
     // One that waits for what others have of it, or for one before it that does.
-    private sealed record HeldElement(Task<ReadOnlyMemory<byte>> Whole, string Sites, bool IsRow, int Size);
+    private sealed record HeldElement(Task<ReadOnlyMemory<byte>> Whole, string Sites, TableColumns? Columns, int Size);
 
     /// <summary>Whether a client names an element after which to go on, and no site has it.</summary>
     public bool LacksMarker => _marker.Length > 0;
@@ -93,7 +112,7 @@ internal sealed class ListMerger(ImmutableArray<SiteList> lists, MergeRules rule
     /// <exception cref="IOException">A site's answer broke off.</exception>
     public async ValueTask<bool> MoveNextAsync()
     {
-        if (rules.Whole is not { } begin) return await FindAsync() is not null;
+        if (rules.Whole is not { } begin || rules.Page is { IsOfNames: true }) return await FindAsync() is not null;
 
         // While others are asked for their shares of one element, those after it are looked at, and asked for, too. Before the first is written, as many as
         // there is room for: then it is known who does not answer.
@@ -102,45 +121,98 @@ internal sealed class ListMerger(ImmutableArray<SiteList> lists, MergeRules rule
             if (await FindAsync() is not { } next) break;
             var whole = await begin(next, _element);
             var size = _element.Length + (whole is null ? 0 : Bounds.SummedAheadShare);
-            _held.Enqueue(new HeldElement(whole ?? Task.FromResult<ReadOnlyMemory<byte>>(_element.ToArray()), _sites, _isRow, size));
+            _held.Enqueue(new HeldElement(whole ?? Task.FromResult<ReadOnlyMemory<byte>>(_element.ToArray()), _sites, _ownColumns, size));
             _heldSize += size;
         }
 
         if (!_isBegun) await Task.WhenAll(_held.Select(static one => one.Whole));
         if (!_held.TryDequeue(out var first)) return false;
         _heldSize -= first.Size;
-        (_element, _sites, _isRow) = (await first.Whole, first.Sites, first.IsRow);
+        (_element, _sites, _ownColumns) = (await first.Whole, first.Sites, first.Columns);
         return true;
     }
 
     // Its bytes are there until the next one is looked for.
     private async ValueTask<SiteList?> FindAsync()
     {
-        while (_count < (rules.Limit ?? int.MaxValue) && await ChooseAsync() is { } next)
+        if (_isEnded) return null;
+        while (_count < (rules.Limit ?? int.MaxValue)
+            && (rules.Page is { IsOfNames: true } ? await NextNameAsync() : await NextAsync()) is { } next)
         {
-            if (_marker.Length > 0)
-            {
-                if (next.Id() == _marker) _marker = "";
-                next.Shown();
-            }
-            else if (await rules.SitesOf(next) is { } sites)
-            {
-                (_element, _sites, _isRow) = (next.Element, sites, next.IsTable);
-                next.Shown();
-                _count++;
-                return next;
-            }
-            else
-            {
-                next.Shown();
-            }
+            if (_skipped++ < rules.Skip) continue;
+            _count++;
+            return next;
         }
+
+        await FinishAsync();
+        return null;
+    }
+
+    // The next element of the joined list, in the page or not.
+    private async ValueTask<SiteList?> NextAsync()
+    {
+        while (await ChooseAsync() is { } next)
+        {
+            var sites = await rules.SitesOf(next);
+            var isBeforeMarker = _marker.Length > 0;
+            if (isBeforeMarker && next.Id() == _marker) _marker = "";
+            next.Shown();
+            if (sites is null) _dropped++;
+            if (sites is null || isBeforeMarker) continue;
+            (_element, _sites, _ownColumns) = (next.Element, sites, next.Columns);
+            return next;
+        }
+
+        return null;
+    }
+
+    private async ValueTask<SiteList?> NextNameAsync()
+    {
+        if (_names is null)
+        {
+            var all = new NameList(rules.Lists.After.Length > 0 ? rules.Query.After : null);
+            while (await NextAsync() is { } next)
+            {
+                if (!all.Add(next, _sites)) _dropped++;
+            }
+
+            _names = all.InOrder();
+        }
+
+        if (!_names.TryDequeue(out var name)) return null;
+        (_element, _sites, _lastName) = (name.Element, name.Sites, name.Name);
+        return lists[0];
+    }
+
+    private async ValueTask FinishAsync()
+    {
+        _isEnded = true;
 
         // Whether anything is left is known only by looking.
         foreach (var list in lists) await list.PeekAsync();
-        await lists[0].DrainAsync();
-        return null;
+        _hasMore = _names is null ? rules.Others.Length > 0 || lists.Any(IsLeft) : _names.Count > 0;
+        _places = [.. rules.Done.Concat(lists.Select(static list => list.Place)).Concat(rules.Others).OrderBy(place => RankOf(place.Site))];
+        if (rules.Page is { ReadsAll: true, IsOfNames: false }) await CountRestAsync();
+
+        // Totals and links may stand after the elements.
+        foreach (var list in rules.Page is null && rules.Lists.Counts.IsEmpty ? lists[..1] : lists) await list.DrainAsync();
     }
+
+    private async ValueTask CountRestAsync()
+    {
+        try
+        {
+            var rest = 0;
+            while (await NextAsync() is not null) rest++;
+            _hasMore = rest > 0;
+        }
+        catch (PageRefusedException)
+        {
+            // The page itself is whole. Its total may count a replicant more than once.
+        }
+    }
+
+    private int RankOf(string site) => Array.IndexOf(rules.Ranked, site) is >= 0 and var rank ? rank : int.MaxValue;
 
     /// <summary>Writes the element that was found.</summary>
     public void Write(IBufferWriter<byte> output)
@@ -151,21 +223,28 @@ internal sealed class ListMerger(ImmutableArray<SiteList> lists, MergeRules rule
     }
 
     /// <summary>Writes the end of the page.</summary>
-    /// <param name="urlOf">Gives the URL of the page after this one.</param>
+    /// <param name="urlOf">
+    /// Gives the URL of the next page: for its continuation, or for the target that a <see cref="JoinedPage"/> has.
+    /// </param>
     /// <param name="output">Gets it.</param>
     /// <exception cref="IOException">What would have to be said of where the list goes on is too long.</exception>
     public void End(Func<string, string> urlOf, IBufferWriter<byte> output)
     {
         if (!_isBegun) Begin(output);
-        string? continuation = null;
-        byte[][] frames = [.. lists.Select(list => list.Reader.Frame)];
-        var next = rules.FollowsUrls ? NextUrl.PlaceIn(frames) : null;
-        var places = rules.Done.Concat(lists.Select((list, i) => next is { } at ? NextUrl.After(list.Site, frames[i], at) : list.Place)).Concat(rules.Others).ToArray();
-        if (next is null ? rules.Lists.Next is not null && (rules.Others.Length > 0 || lists.Any(IsLeft)) : places.Any(place => !place.IsDone))
-            continuation = Continuation.Write(rules.Lists.Events is null ? [.. places.Where(place => place.HasBegun)] : places)
-                ?? throw new IOException(
-                    "the list goes on at more sites than a continuation can name; ask for fewer sites, or for larger pages");
-        _frame.End(frames, continuation, continuation is null ? "" : urlOf(continuation), VersionOf(places), output, next);
+        if (rules.Page is { } page)
+        {
+            page.End(lists, _hasMore ? _places : [], _count, _dropped, _lastName);
+            _frame.End(lists[0].Frame, page.Edits(urlOf), output);
+            return;
+        }
+
+        // In a sorted list, a site of which nothing was shown yet may still be the one that shows a replicant.
+        var continuation = rules.Lists.Next is null || !_hasMore ? null
+            : (rules.Lists.Events is not null || !rules.Query.Sort.IsEmpty ? Continuation.Write(_places) : null)
+            ?? Continuation.WriteOrRefuse(rules.Lists.Events is null ? [.. _places.Where(static place => place.HasBegun)] : _places);
+        var url = continuation is null ? "" : urlOf(continuation);
+        var edits = _frame.Edits([.. lists.Select(static list => list.Frame)], _dropped, continuation, url, VersionOf(_places));
+        _frame.End(lists[0].Frame, edits, output);
     }
 
     // Where one of them has none that is a number, the list has none either.
@@ -187,18 +266,26 @@ internal sealed class ListMerger(ImmutableArray<SiteList> lists, MergeRules rule
     private void Begin(IBufferWriter<byte> output)
     {
         _isBegun = true;
-        _frame.Begin(lists[0].Reader.Frame, lists[0].Reader.Name, output);
+        if (lists[0].IsTable) _columns = new TableColumns(rules.Lists.Table!, lists.Select(static list => list.Frame));
+        _frame.Begin(lists[0].Frame, lists[0].Name, _columns, output);
     }
 
     private void WriteMarked(IBufferWriter<byte> output)
     {
+        if (_ownColumns is not null && _columns is not null) _element = _columns.Fit(_element, _ownColumns);
+        if (rules.IsMarked)
+        {
+            ReplicaMarks.Wrap(_element.Span, _sites, output);
+            return;
+        }
+
         if (rules.SiteField is not { } field)
         {
             output.Write(_element.Span);
             return;
         }
 
-        if (!_isRow)
+        if (_ownColumns is null)
         {
             ElementMark.Write(_element.Span, field.Segments.AsSpan(), _sites, output);
             return;
@@ -213,29 +300,36 @@ internal sealed class ListMerger(ImmutableArray<SiteList> lists, MergeRules rule
 
     private async ValueTask<SiteList?> ChooseAsync()
     {
-        SiteList? first = null;
-        foreach (var list in lists)
+        while (true)
         {
-            await list.PeekAsync();
-            while (list is { HasElement: false, Place.IsDone: false })
+            SiteList? first = null;
+            foreach (var list in lists)
             {
-                if (_count > 0) return null;
-                list.Follow(await rules.Follow(list.Place));
                 await list.PeekAsync();
+                while (list is { HasElement: false, Place.IsDone: false, Pages: not { IsDoubtful: true } })
+                {
+                    if (_count > 0 && rules.Page is null) return null;
+                    await list.FollowAsync(rules.Follow);
+                }
+
+                if (!list.HasElement) continue;
+                if (list.Name != lists[0].Name) throw new IOException($"{list.Site} answers in another form than {lists[0].Site}");
+                if (first is null || ComesBefore(list, first)) first = list;
+
+                // The columns of all sites are needed before the first row is written.
+                if (rules.Query.Sort.IsEmpty && rules.Page is not { IsById: true } && (_count > 0 || !list.IsTable)) break;
             }
 
-            if (!list.HasElement) continue;
-            if (list.Reader.Name != lists[0].Reader.Name) throw new IOException($"{list.Site} answers in another form than {lists[0].Site}");
-            if (rules.Query.Sort.IsEmpty) return list;
-            if (first is null || ComesBefore(list, first)) first = list;
+            if (first is not null || !lists.Any(IsLeft)) return first;
+            foreach (var list in lists.Where(IsLeft)) await list.FollowAsync(rules.Follow);
         }
-
-        return first;
     }
 
     // Where one of them lacks what is sorted by, the order is not known: the earlier site's comes first.
     private bool ComesBefore(SiteList list, SiteList other)
     {
+        if (rules.Page is { IsById: true } && list.Id() is { } id && other.Id() is { } otherId)
+            return rules.Query.IsDescending ? string.CompareOrdinal(id, otherId) > 0 : string.CompareOrdinal(id, otherId) < 0;
         foreach (var key in rules.Query.Sort)
         {
             if (list.Value(key.Field, out var isNumber) is not { } value || other.Value(key.Field, out var isOtherNumber) is not { } otherValue) return false;

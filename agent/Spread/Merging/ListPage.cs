@@ -9,6 +9,12 @@ namespace Cheops.Agent.Spread.Merging;
 /// <param name="Others">The places of those that a later page asks.</param>
 public sealed record ListPage(ImmutableArray<ListPlace> Asked, ImmutableArray<ListPlace> Done, ImmutableArray<ListPlace> Others)
 {
+    /// <summary>All sites, in the order in which they show what they share: first those of the earlier pages, in their order.</summary>
+    public ImmutableArray<string> Ranked { get; private init; } = [];
+
+    /// <summary>The place of a site that is asked.</summary>
+    public ListPlace PlaceOf(string site) => Asked.First(place => place.Site == site);
+
     /// <summary>Plans a page.</summary>
     /// <param name="sites">The sites of the scope.</param>
     /// <param name="places">Where the page before ended; sites that are none of the scope are not asked, whatever it says.</param>
@@ -27,10 +33,9 @@ public sealed record ListPage(ImmutableArray<ListPlace> Asked, ImmutableArray<Li
         // One site after the other: until the one that was begun has ended, the answers of those behind it would mostly be thrown away.
         // Clients that go on by a marker take a page without elements for the last, which could come of that.
         var begun = left.RemoveAll(place => !place.HasBegun);
-        if (lists.Next is { IsMarker: false } && query.Sort.IsEmpty && !begun.IsEmpty) return new ListPage(begun, done, left.RemoveAll(place => place.HasBegun));
-
-        // All that the sites answer with is shown where links alone tell how a list goes on.
-        if (lists.Next is null && query.Limit is { } limit && limit < left.Length) return new ListPage(left[..limit], done, left[limit..]);
-        return new ListPage(left, done, []);
+        var page = lists.Next is { IsMarker: false } && query.Sort.IsEmpty && !begun.IsEmpty
+            ? new ListPage(begun, done, left.RemoveAll(place => place.HasBegun))
+            : new ListPage(left, done, []);
+        return page with { Ranked = [.. places.Concat(all).Select(place => place.Site).Distinct()] };
     }
 }

@@ -10,7 +10,10 @@ public sealed record ListPlace(string Site)
     /// <summary>How many elements after that were shown already.</summary>
     public int Skipped { get; init; }
 
-    /// <summary>What orders the last element that was shown, by which the ones before it are known though others come and go; empty when it is not known.</summary>
+    /// <summary>
+    /// What orders the last element that was shown, by which the ones before it are known though others come and go; empty when it is not
+    /// known. With markers, the id of an element that was shown: a service whose next page begins with it ignores markers.
+    /// </summary>
     public string After { get; init; } = "";
 
     /// <summary>The version that the site's list had when the first page was made, which holds for all pages; empty where lists have none.</summary>

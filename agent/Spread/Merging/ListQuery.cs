@@ -16,10 +16,14 @@ public sealed record SortKey(ImmutableArray<string> Field, bool Falls);
 /// <summary>What a request for a list asks for, and what each site is asked for it.</summary>
 public sealed class ListQuery
 {
+    private static readonly string[] Markers = ["marker", "after", "after_id", "since_id", "starting_after"];
+
     private readonly ListProfile _lists;
     private readonly string _path;
     private readonly ImmutableArray<(string Name, string Text)> _others;
-    private readonly string _limitName;
+    private string _limitName;
+    private readonly bool _isContinued;
+    private int _firstPage;
 
     /// <summary>Reads a target.</summary>
     /// <param name="target">The target, without a scope's prefix.</param>
@@ -43,6 +47,21 @@ public sealed class ListQuery
                 if (limit > 0) continue;
             }
 
+            if (Position is null && (lists.Offset.Contains(name) || lists.Page.Contains(name)) && NumberOf(value) is { } position)
+            {
+                (PositionName, Position) = (name, (int)Math.Min(position, int.MaxValue - 1));
+                continue;
+            }
+
+            if (lists.After.Length > 0 && name == lists.After)
+            {
+                After = value;
+                continue;
+            }
+
+            if (lists.Next is null && Markers.Contains(name) && NumberOf(value) > 0) Marker = name;
+            IsDescending |= value != "false"
+                && $"{name}={value}".Split('=', ':', ',', ' ').Any(static word => word is "desc" or "descending");
             if (lists.Next?.Parameter == name || (lists.Next is null && name == ContinuationName))
             {
                 From = value;
@@ -58,13 +77,69 @@ public sealed class ListQuery
         _others = others.DrainToImmutable();
         Version = lists.Events?.VersionIn(decoded) ?? RequestedVersion.None;
         Sort = lists.Sort is null ? [] : KeysOf(lists.Sort, sorting);
+        if (Position is null && lists.NamesPosition) PositionName = lists.Offset.Concat(lists.Page).First();
+        IsByPage = lists.Page.Contains(PositionName);
+        Start = _firstPage = IsByPage ? lists.FirstPage ?? 1 : 0;
+        Skip = IsByPage ? 0 : Position ?? 0;
+
+        // A list in the order of names is read whole, in pages as large as the service makes them.
+        PageSize = Limit;
+        if (lists.After.Length > 0) Limit = null;
+        if (lists.Next is not null || From.Split('.') is not [var places, var skip, var total, var madeFor]) return;
+
+        // A client that has changed the number in a link means that number.
+        _isContinued = Position is null || madeFor == Text(Position);
+        (From, Total) = _isContinued ? (places, NumberOf(total)) : ("", null);
+        if (_isContinued) Skip = Math.Min(NumberOf(skip) ?? 0, int.MaxValue);
     }
 
     /// <summary>The parameter that has the continuation where the service has none of its own.</summary>
     public const string ContinuationName = "cheops-continue";
 
     /// <summary>The most elements of a page; null when the request does not say.</summary>
-    public int? Limit { get; }
+    public int? Limit { get; private set; }
+
+    /// <summary>The limit that the client has sent, also where it is not passed on.</summary>
+    public int? PageSize { get; }
+
+    /// <summary>The parameter with an offset or a page number; empty when none is known.</summary>
+    public string PositionName { get; } = "";
+
+    /// <summary>Whether that parameter has a page number.</summary>
+    public bool IsByPage { get; }
+
+    /// <summary>The offset or page number in the request; null for none.</summary>
+    public int? Position { get; }
+
+    /// <summary>The offset or page number that sites are asked for first.</summary>
+    public int Start { get; private set; }
+
+    /// <summary>Whether <see cref="Start"/> was found out by asking the sites.</summary>
+    public bool IsCorrected { get; private set; }
+
+    /// <summary>The number of elements that are passed over, besides those of <see cref="PagesBefore"/>.</summary>
+    public long Skip { get; }
+
+    /// <summary>The number of whole pages that are passed over.</summary>
+    public int PagesBefore => IsByPage && !_isContinued ? Math.Max(0, (Position ?? 0) - _firstPage) : 0;
+
+    /// <summary>Whether the request continues at each site where a page has ended.</summary>
+    public bool HasPlaces => From.Length > 0;
+
+    /// <summary>Whether the request has no continuation.</summary>
+    public bool IsFirstPage => !_isContinued && !HasPlaces;
+
+    /// <summary>The number of elements on all pages, as the first page has stated it; null when that is not known.</summary>
+    public long? Total { get; }
+
+    /// <summary>The name after which the page begins (<see cref="ListProfile.After"/>); empty for none.</summary>
+    public string After { get; } = "";
+
+    /// <summary>The parameter by which the request continues after a numeric id, though no profile has it; null for none.</summary>
+    public string? Marker { get; }
+
+    /// <summary>Whether the request asks for a descending order.</summary>
+    public bool IsDescending { get; }
 
     /// <summary>What the request goes on after: a continuation, or what the application itself would understand; empty for the beginning.</summary>
     public string From { get; } = "";
@@ -85,12 +160,66 @@ public sealed class ListQuery
     public string TargetFor(string from, int? limit, string version = "")
     {
         // Where links alone tell how a list goes on, all of the next query stands in them.
-        if (_lists.Next is null && from.Length > 0) return $"{_path}?{from}";
+        if (_lists.Next is null) return TargetWith(from.Length > 0 ? from : QueryAt(Position is null ? null : Start, limit));
         var parameters = _others.Select(one => one.Text);
         if (limit is { } most) parameters = parameters.Append(string.Create(CultureInfo.InvariantCulture, $"{_limitName}={most}"));
         if (from.Length > 0) parameters = parameters.Append($"{_lists.Next!.Parameter}={Encode(from)}");
         else if (version.Length > 0 && _lists.Events is { } format) parameters = parameters.Append(format.ExactQuery(version));
         return Join(_path, parameters);
+    }
+
+    /// <summary>The request's path with a query.</summary>
+    public string TargetWith(string query) => query.Length == 0 ? _path : $"{_path}?{query}";
+
+    /// <summary>The request's query with another position and limit; each is null for none.</summary>
+    public string QueryAt(int? position, int? limit) => QueryAt(PositionName, position, limit);
+
+    /// <summary>
+    /// The same request, where sites are asked for <paramref name="start"/> first, and pages count from <paramref name="first"/>.
+    /// </summary>
+    public ListQuery StartingAt(int start, int first)
+    {
+        var other = (ListQuery)MemberwiseClone();
+        (other.Start, other._firstPage, other.IsCorrected) = (start, first, true);
+        return other;
+    }
+
+    /// <summary>The same request with a limit.</summary>
+    public ListQuery WithLimit(string name, int limit)
+    {
+        var other = (ListQuery)MemberwiseClone();
+        (other._limitName, other.Limit) = (name, limit);
+        return other;
+    }
+
+    /// <summary>Whether the places of a client's continuation may be sent to sites. Where links lead on, each is a whole query.</summary>
+    public bool Accepts(ImmutableArray<ListPlace> places) =>
+        _lists.Next is not null || places.All(static place => place.From.All(static c => c > ' ' && c != 127));
+
+    /// <summary>The target of the page that begins after a name.</summary>
+    public string TargetAfterName(string name) => TargetWith($"{QueryAt(null, PageSize)}&{_lists.After}={Encode(name)}".TrimStart('&'));
+
+    /// <summary>
+    /// The target of the next page where no profile has <c>next</c>. Beside the continuation it has the next offset or page number, since
+    /// some clients take only that from a link.
+    /// </summary>
+    /// <param name="places">A continuation with the sites' places; empty for the beginning of their lists.</param>
+    /// <param name="skip">The number of elements that are passed over after these places.</param>
+    /// <param name="total">The number of elements on all pages; null when it is not known.</param>
+    /// <param name="count">The number of elements in this page.</param>
+    /// <param name="sample">The query of a site's link to its next page; empty for none.</param>
+    public string TargetAfterPage(string places, long skip, long? total, int count, string sample)
+    {
+        var (name, position) = (PositionName, (long?)(Position ?? Start) + (IsByPage ? 1 : count));
+        if (Position is null)
+        {
+            var own = new ListQuery($"?{sample}", _lists);
+            if (own.Position is not null) (name, position) = (own.PositionName, own.IsByPage ? own.Position : count);
+            if (name.Length == 0 || !IsFirstPage) position = null;
+        }
+
+        var word = $"{places}.{Text(skip)}.{Text(total)}.{Text(position)}";
+        return TargetWith($"{QueryAt(name, position, PageSize)}&{ContinuationName}={word}".TrimStart('&'));
     }
 
     /// <summary>The target of the page after this one.</summary>
@@ -99,6 +228,18 @@ public sealed class ListQuery
         var parameters = _others.Select(one => one.Text);
         if (Limit is { } most) parameters = parameters.Append(string.Create(CultureInfo.InvariantCulture, $"{_limitName}={most}"));
         return Join(_path, parameters.Append($"{_lists.Next?.Parameter ?? ContinuationName}={Encode(continuation)}"));
+    }
+
+    private static long? NumberOf(string text) =>
+        long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
+
+    private static string Text(long? number) => number?.ToString(CultureInfo.InvariantCulture) ?? "";
+
+    private string QueryAt(string name, long? position, int? limit)
+    {
+        var parameters = _others.Select(static one => one.Text);
+        if (limit is not null) parameters = parameters.Append($"{Encode(_limitName)}={Text(limit)}");
+        return string.Join('&', position is null ? parameters : parameters.Append($"{Encode(name)}={Text(position)}"));
     }
 
     private static string Join(string path, IEnumerable<string> parameters) => string.Join('&', parameters) is { Length: > 0 } query ? $"{path}?{query}" : path;

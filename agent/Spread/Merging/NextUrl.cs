@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using Cheops.Agent.Spread.Fetching;
 using Cheops.Agent.Translation.Json;
 
 namespace Cheops.Agent.Spread.Merging;
@@ -12,6 +13,8 @@ public static class NextUrl
         ["next"], ["next", "href"], ["links", "next"], ["links", "next", "href"], ["_links", "next", "href"], ["paging", "next"], ["meta", "next"], ["next_page_url"],
         ["next_page"], ["nextPage"], ["nextPageToken"], ["next_page_token"], ["nextToken"], ["next_token"], ["nextCursor"], ["next_cursor"], ["next_marker"],
     ];
+
+    private static readonly string[][] Flags = [["has_more"], ["hasMore"], ["has_next"], ["hasNext"]];
 
     // What stands beside it leads to pages of one site alone.
     private static readonly ImmutableArray<string> Beside = ["previous", "prev", "first", "last", "self"];
@@ -34,16 +37,34 @@ public static class NextUrl
         return null;
     }
 
-    /// <summary>Where a site's list goes on after its answer, all of which is shown.</summary>
-    /// <exception cref="IOException">It tells by something else than a URL with a query.</exception>
-    public static ListPlace After(string site, byte[] frame, ImmutableArray<string> place)
+    /// <summary>What a response says of its next page.</summary>
+    internal static NextOfPage Of(byte[] frame, HeldBody? body)
     {
-        if (ValueAt(frame, place) is not { } url) return new ListPlace(site) { IsDone = true };
-        var question = url.IndexOf('?', StringComparison.Ordinal);
-        return question >= 0
-            ? new ListPlace(site) { From = url[(question + 1)..].Split('#')[0] }
-            : throw new IOException($"{site} has more than this page, and tells by '{string.Join('.', place)}' how to go on, which is no URL: let a profile say how its lists go on ('lists')");
+        var link = LinkField.NextUrl(body is null ? "" : string.Join(',', body.AllOf("Link")));
+        var place = PlaceIn([frame]) ?? [];
+        var value = place.IsEmpty ? null : ValueAt(frame, place);
+        var more = Flags.Select(flag => ElementFields.Read(frame, flag, out _)).FirstOrDefault(static flag => flag is not null);
+        if ((LinkField.QueryOf(value) ?? LinkField.QueryOf(link)) is { } query)
+        {
+            if (LinkField.QueryOf(value) is null) place = [];
+            return new NextOfPage { Query = query, Place = place, HasLinks = true, IsPath = link is ['/', ..] };
+        }
+
+        return new NextOfPage
+        {
+            Word = value is not null ? string.Join('.', place) : link is not null ? "Link" : more == "true" ? "has_more" : "",
+            IsLast = !place.IsEmpty || more == "false",
+            HasLinks = value is null && !place.IsEmpty && !IsForWords(place),
+        };
     }
+
+    /// <summary>Whether a place commonly has a token or a number, and not a URL.</summary>
+    public static bool IsForWords(ImmutableArray<string> place) => place[^1] is not ("next" or "href" or "next_page_url");
+
+    /// <summary>The refusal of a list that continues by <paramref name="word"/>, which is no URL with a query.</summary>
+    internal static NotJoinedException Unknown(string site, string word) => new(
+        $"{site}'s list continues by '{word}', which is no URL with a query. Name one site in the scope, or let a profile say how lists "
+        + "continue: 'next', 'page' or 'offset' in 'lists'");
 
     /// <summary>The fields of an answer that lead to other pages of one site, where the next one stands at a place.</summary>
     public static IEnumerable<ImmutableArray<string>> OfOneSite(ImmutableArray<string> place) => Beside.Select(name => place[..^1].Add(name));
@@ -62,4 +83,29 @@ public static class NextUrl
 
         return true;
     }
+}
+
+/// <summary>What a response says of its next page.</summary>
+internal sealed record NextOfPage
+{
+    /// <summary>The query of the next page's URL; null for none.</summary>
+    public string? Query { get; init; }
+
+    /// <summary>The member with that URL; empty for a <c>Link</c> header.</summary>
+    public ImmutableArray<string> Place { get; init; } = [];
+
+    /// <summary>Whether the URL in the <c>Link</c> header is a path alone.</summary>
+    public bool IsPath { get; init; }
+
+    /// <summary>The member that announces a next page in another way than by a URL with a query; empty for none.</summary>
+    public string Word { get; init; } = "";
+
+    /// <summary>Whether it has a member that would announce a next page.</summary>
+    public bool IsLast { get; init; }
+
+    /// <summary>Whether the service gives a URL whenever there is a next page.</summary>
+    public bool HasLinks { get; init; }
+
+    /// <summary>Whether it announces a next page.</summary>
+    public bool HasMore => Query is not null || Word.Length > 0;
 }

@@ -266,6 +266,9 @@ internal sealed class SimulatedSites : IAsyncDisposable
         /// <summary>Composes the handler of its requests from its replication as that is now.</summary>
         public void ComposeHandler() => _handler = RequestComposition.Compose(_parts with { Replication = Replication });
 
+        /// <summary>From now on its requests are handled as if it had no table of replicants.</summary>
+        public void Forget() => _handler = RequestComposition.Compose(_parts);
+
         public string Name { get; }
 
         /// <summary>What each service answers; null breaks the connection off.</summary>

@@ -129,10 +129,17 @@ public sealed class SpreadRequestsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_site_that_breaks_off_breaks_all_off()
+    public async Task A_site_that_breaks_off_makes_the_list_an_error()
     {
         // It promises more than it sends.
         _sites["Site2"].Services["kube"] = _ => Task.FromResult<string?>("HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nTransfer-Encoding: chunked\r\n\r\n12\r\n{\"items\":[{\"a\":1},\r\n0\r\n\r\n");
+        var answer = await AskAsync("Site1 % Site2", Pods);
+        Assert.Equal(502, Status(answer));
+        Assert.Contains("what Site2 answers ends too early", answer.Body, StringComparison.Ordinal);
+
+        // Past what is held back, the response breaks off.
+        var many = string.Join(',', Enumerable.Repeat($$"""{"a":"{{new string('a', 100_000)}}"}""", 30));
+        Says("Site2", "kube", 200, $$"""{"items":[{{many}},""");
         Assert.Equal("", (await AskAsync("Site1 % Site2", Pods)).Head);
     }
 
@@ -282,7 +289,9 @@ public sealed class SpreadRequestsTests : IAsyncLifetime
     {
         foreach (var name in Names) Says(name, "items", 200, $$"""{"items":["{{name}}"],"nextPageToken":"{{(name == "Site2" ? "x" : "")}}"}""");
         Assert.Equal("""{"items":["Site1","Site3"],"nextPageToken":null}""", (await AskAsync("Site1 % Site3", "/v1/items", service: "items")).Content);
-        Assert.Equal("", (await AskAsync("Site1 % Site2", "/v1/items", service: "items")).Head);
+        var refused = await AskAsync("Site1 % Site2", "/v1/items", service: "items");
+        Assert.Equal(422, Status(refused));
+        Assert.Contains("nextPageToken", refused.Body, StringComparison.Ordinal);
     }
 
     [Fact]

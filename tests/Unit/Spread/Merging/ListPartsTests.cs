@@ -1,6 +1,8 @@
 using System.Buffers;
+using System.IO.Compression;
 using System.Text;
 using System.Text.Json.Nodes;
+using Cheops.Agent.Calls.Bodies;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Spread.Merging;
@@ -52,6 +54,19 @@ public class ListPartsTests
             var merged = JsonNode.Parse(await MergeAsync(ListProfile.Conventions, null, "/v1/orders", seed, answers))!;
             Assert.Equal(sites.SelectMany(elements => elements).Select(one => JsonNode.Parse(one)?.ToJsonString()), (isNamed ? merged["orders"] : merged)!.AsArray().Select(one => one?.ToJsonString()));
         });
+
+    [Theory]
+    [InlineData(3)]
+    [InlineData(4)]
+    public async Task A_compressed_body_is_decoded_from_any_pieces(int seed)
+    {
+        var text = string.Join(',', Enumerable.Range(0, seed == 3 ? 500 : 50_000));
+        using var packed = new MemoryStream();
+        await using (var gzip = new GZipStream(packed, CompressionLevel.Fastest, leaveOpen: true))
+            await gzip.WriteAsync(Encoding.ASCII.GetBytes(text));
+        var decoded = await new GzipBody(new PiecewiseBody(packed.ToArray(), seed)).ReadAllAsync(int.MaxValue);
+        Assert.Equal(text, Encoding.ASCII.GetString(decoded.Span));
+    }
 
     [Fact]
     public async Task Counts_are_added_up()

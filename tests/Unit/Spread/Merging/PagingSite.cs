@@ -73,11 +73,16 @@ internal sealed class PagingSite(string name, bool isKubernetes, IEnumerable<Thi
 }
 
 /// <summary>A text as a body that comes in pieces, some of them at once and some later.</summary>
-internal sealed class PiecewiseBody(string text, int seed) : BodySource
+internal sealed class PiecewiseBody(byte[] bytes, int seed) : BodySource
 {
-    private readonly byte[] _bytes = Encoding.UTF8.GetBytes(text);
+    private readonly byte[] _bytes = bytes;
     private readonly Random _chance = new(seed);
     private int _at;
+
+    public PiecewiseBody(string text, int seed)
+        : this(Encoding.UTF8.GetBytes(text), seed)
+    {
+    }
 
     public override BodyFraming Framing => BodyFraming.Chunked;
 

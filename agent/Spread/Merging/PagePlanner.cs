@@ -1,0 +1,129 @@
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Translation.Json;
+using Cheops.Proto;
+
+namespace Cheops.Agent.Spread.Merging;
+
+/// <summary>Asks a site for a page that only shows how its service pages; null when it has no such list.</summary>
+/// <exception cref="IOException">The site did not respond.</exception>
+internal delegate ValueTask<ListSurvey?> ProbeAsync(string site, string query);
+
+/// <summary>
+/// Finds out how a service pages whose profile has no <c>next</c>, and plans a <see cref="JoinedPage"/>. What the sites' first pages do not
+/// show is not guessed: one site is asked once more.
+/// </summary>
+/// <param name="query">What the client asks for.</param>
+/// <param name="lists">What is known of the service's lists.</param>
+/// <param name="surveys">The sites' responses that are lists.</param>
+/// <param name="probe">Asks a site.</param>
+internal sealed class PagePlanner(ListQuery query, ListProfile lists, ListSurvey[] surveys, ProbeAsync probe)
+{
+    private readonly NextOfPage[] _next = [.. surveys.Select(static survey => NextUrl.Of(survey.Frame, survey.Body))];
+
+    /// <summary>The query by which the sites have to be asked again; null when their responses will do.</summary>
+    /// <param name="answering">The sites that have responded, with a list or with 404.</param>
+    /// <exception cref="IOException">A site did not respond, or the page cannot be found.</exception>
+    public async ValueTask<ListQuery?> CorrectionAsync(IEnumerable<string> answering)
+    {
+        if (query is not { IsByPage: true, Position: { } page, HasPlaces: false, IsCorrected: false }) return null;
+
+        // Page 1 is the second page where a request without a number gives another one.
+        var first = lists.FirstPage ?? 1;
+        foreach (var site in lists.FirstPage is null ? answering : [])
+        {
+            if (await probe(site, query.QueryAt(null, query.Limit)) is not { First: { } element }) continue;
+            if (element != surveys.FirstOrDefault(survey => survey.Place.Site == site)?.First) first = 0;
+            break;
+        }
+
+        if (query.Limit is not null || SizeOfSites() is not null || EchoedLimit(out _) is not null
+            || _next.Any(static next => next.HasLinks))
+            return first == query.Start ? null : query.StartingAt(first, first);
+
+        // No page size is known. The request without a number has shown the first pages of all sites, so page N is their pages N.
+        return page == query.Start && first == query.Start ? null : query.StartingAt(page, page);
+    }
+
+    /// <summary>Plans the page.</summary>
+    /// <param name="mayShare">Whether any of the sites may have replicas.</param>
+    /// <exception cref="IOException">A site did not respond, or the lists cannot be joined.</exception>
+    public async ValueTask<JoinedPage> PlanAsync(bool mayShare)
+    {
+        if (query.Marker is { } marker && surveys.Length > 1 && surveys.Any(static survey => survey.HasNumbers))
+            throw new NotJoinedException(
+                $"'{marker}' has a number that is another element's at each site; use the list's links, offsets or pages");
+
+        var largest = surveys.MaxBy(static survey => survey.Count)!;
+        var (limit, seen) = (largest.Count > query.Limit ? null : query.Limit, _next.ToList());
+        if (limit is not null && largest.Count > 1 && !seen.Exists(static next => next.Query is not null) && !query.HasPlaces
+            && (surveys.Sum(static survey => survey.Count) > limit || query.Position is not null || query.Skip > 0)
+            && await probe(largest.Place.Site, query.QueryAt(query.Position is null ? null : query.Start, 1)) is { } small)
+        {
+            // A page of one shows whether the service knows the limit, and how it would name a next page.
+            if (small.Count > 1) limit = null;
+            seen.Add(NextUrl.Of(small.Frame, small.Body));
+        }
+
+        if (query.PositionName.Length == 0 && seen.FindIndex(static next => next.Word.Length > 0) is >= 0 and var unknown)
+            throw NextUrl.Unknown((surveys.ElementAtOrDefault(unknown) ?? largest).Place.Site, seen[unknown].Word);
+
+        var hasLinks = query.HasPlaces || seen.Exists(static next => next.HasLinks);
+        var ofSites = query;
+        if (limit is null && !hasLinks && EchoedLimit(out var name) is { } echoed) ofSites = query.WithLimit(name, (limit = echoed).Value);
+        var size = limit ?? SizeOfSites() ?? (hasLinks ? null : await SecretSizeAsync(largest));
+        if (size is null && query.PagesBefore > 0 && !surveys.All(static survey => survey.IsWhole))
+            throw new NotJoinedException($"the sites' pages are too large to be counted; name a size, such as '{lists.Limit[0]}=100'");
+
+        var isOfNames = lists.After.Length > 0
+            || (!query.HasPlaces && largest.Count > 0 && surveys.All(static survey => survey is { HasOnlyNames: true, IsWhole: true }));
+        return new JoinedPage(query, lists)
+        {
+            OfSites = ofSites,
+            Size = lists.After.Length > 0 ? query.PageSize : size,
+            Skip = query.Skip + (query.PagesBefore * (long)(size ?? int.MaxValue)),
+            HasLinks = hasLinks,
+            UrlPlace = seen.Find(static next => next.Query is not null && !next.Place.IsEmpty)?.Place ?? [],
+            SampleQuery = seen.Find(static next => next.Query is not null)?.Query ?? "",
+            LinksArePaths = seen.Exists(static next => next.IsPath),
+            IsOfNames = isOfNames,
+            ReadsAll = isOfNames || (mayShare && !query.HasPlaces && IsSmall(size)),
+            IsById = limit is not null && !hasLinks && lists.Sort is null && !surveys.Any(static survey => survey.HasNumbers),
+        };
+    }
+
+    // A page after which there is another one is full.
+    private int? SizeOfSites() => surveys.Where((survey, i) => survey is { IsWhole: true, Count: > 0 } && _next[i].HasMore)
+        .Select(static survey => (int?)survey.Count).Max();
+
+    private int? EchoedLimit(out string name)
+    {
+        name = "";
+        foreach (var survey in surveys.Where(static survey => survey is { IsWhole: true, Count: > 0 }))
+        {
+            if (PageNumbers.NumberIn(survey.Frame, lists.Limit, out name) == survey.Count) return survey.Count;
+        }
+
+        return null;
+    }
+
+    // A client that sends offsets without a limit may rely on the size of the service's pages.
+    private async ValueTask<int?> SecretSizeAsync(ListSurvey largest) =>
+        query is { IsByPage: false, Position: not null } && largest is { IsWhole: true, Count: > 0 }
+        && !(PageNumbers.TotalOf(largest.Frame, largest.Body) <= largest.Count)
+        && await probe(largest.Place.Site, query.QueryAt(largest.Count, null)) is { First: { } next } && next != largest.First
+            ? largest.Count : null;
+
+    // Only reading everything shows how many replicas the sites' totals count twice.
+    private bool IsSmall(int? size)
+    {
+        var total = 0L;
+        foreach (var survey in surveys)
+        {
+            var stated = lists.Counts.Select(field => ElementFields.NumberAt(survey.Frame, field.Segments.AsSpan())).Max();
+            if ((PageNumbers.TotalIn(survey.Body) ?? stated) is not { } own) return false;
+            total += own;
+        }
+
+        return total <= Bounds.ListCountedMax && total <= (long)(size ?? int.MaxValue) * Bounds.ListCountedPagesMax;
+    }
+}

@@ -1,0 +1,60 @@
+using System.Text;
+using Cheops.Agent.Spread.Merging;
+using Cheops.Proto;
+
+namespace Cheops.Agent.Spread;
+
+/// <summary>
+/// Shows each replicant of one page of a joined list once. A replica is left out when another one was shown, or when an earlier site has
+/// one and is not read whole for this page. So a replica that the earlier site's list lacks is still shown. One site that knows the
+/// replicant is enough, because it names the ids of all replicas.
+/// </summary>
+/// <param name="shared">Knows which elements are replicas.</param>
+/// <param name="ranked">The sites whose elements are in the list; of several that have a replicant, the first shows it.</param>
+/// <param name="lists">The lists that are read for this page.</param>
+/// <param name="mayShare">Whether any of the sites may have replicas.</param>
+internal sealed class ShownOnce(SharedElements shared, string[] ranked, IReadOnlyList<SiteList> lists, bool mayShare)
+{
+    private readonly HashSet<string> _seen = new(StringComparer.Ordinal);
+
+    /// <summary>The sites of the element that comes next; null when it is left out.</summary>
+    public async ValueTask<string?> SitesOfAsync(IListed list)
+    {
+        if (!await shared.IsSeenAsync(list)) return null;
+        if (!mayShare) return list.Site;
+
+        // An id means something only below its parent.
+        var item = Encoding.ASCII.GetString(shared.PathOf(list) ?? []).TrimEnd('/');
+        var parent = item[..(item.LastIndexOf('/') + 1)];
+        if (await shared.ReplicasOfAsync(list) is not { } replicas || !replicas.Sites.Contains(list.Site))
+        {
+            if (list.Id() is not { } id) return list.Site;
+            if (_seen.Contains(Key("covered", list.Site, id))) return null;
+            Note(Key("shown", list.Site, id));
+            return list.Site;
+        }
+
+        foreach (var (at, site) in replicas.Sites.Index())
+        {
+            if (site == list.Site) continue;
+            if (_seen.Contains(Key("shown", site, replicas.Ids[at])) || _seen.Contains(Key("replicant", site, replicas.MetaId)))
+                return null;
+            if (Array.IndexOf(ranked, site) is >= 0 and var rank && rank < Array.IndexOf(ranked, list.Site) && !WasSeenWhole(site))
+                return null;
+        }
+
+        Note(Key("replicant", list.Site, replicas.MetaId));
+        foreach (var (at, site) in replicas.Sites.Index()) Note(Key(site == list.Site ? "shown" : "covered", site, replicas.Ids[at]));
+        return string.Join(',', replicas.Sites.Order(StringComparer.Ordinal));
+
+        string Key(string what, string site, string id) => $"{what} {site} {parent} {id}";
+    }
+
+    private void Note(string key)
+    {
+        if (_seen.Count < Bounds.ListIdsKeptMax) _seen.Add(key);
+    }
+
+    private bool WasSeenWhole(string site) =>
+        _seen.Count < Bounds.ListIdsKeptMax && lists.Any(list => list.Site == site && list.IsReadWhole);
+}

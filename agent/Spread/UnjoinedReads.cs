@@ -1,0 +1,134 @@
+using System.Text;
+using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Bodies;
+using Cheops.Agent.Interception;
+using Cheops.Agent.Requests;
+using Cheops.Agent.Spread.Fetching;
+using Cheops.Agent.Spread.Merging;
+using Cheops.Proto;
+using Cheops.Proto.Http;
+using Cheops.Proto.Problems;
+using Cheops.Store.Bodies;
+
+namespace Cheops.Agent.Spread;
+
+/// <summary>
+/// Reads of several sites whose responses are not joined. One resource is the nearest site's. What may be a list is given only if it is
+/// all that the sites have: one site's part is never shown as the whole.
+/// </summary>
+/// <param name="site">This site.</param>
+/// <param name="places">Where sites are asked.</param>
+/// <param name="bodies">Keeps a request's body for several sites.</param>
+internal sealed class UnjoinedReads(string site, Places places, IBodyStore bodies)
+{
+    private static readonly CallLimits Limits = new(Bounds.SummedAnswerSizeMax, Bounds.ListPieceTimeMaxMs);
+
+    /// <summary>Whether a read with a method other than GET may list resources, as WebDAV's do.</summary>
+    public static bool MayList(RequestHead head) =>
+        RequestPlanner.IsQuery(head)
+            && !(head.TryGet("depth"u8, out var depth) && head.Value(depth).SequenceEqual("0"u8) && IsOfProperties(head));
+
+    /// <summary>
+    /// Why the responses to a GET, of which not all are lists, cannot be given as the nearest site's; null when they can.
+    /// </summary>
+    public static Problem? Refusal(ListSurvey[] surveys, ListSurvey nearest)
+    {
+        var (list, other) = (Find(ListVerdict.List), Find(ListVerdict.One));
+        if (list is not null && other is not null)
+            return SpreadProblems.Broken($"{list.Place.Site} has a list, and {other.Place.Site} something else");
+        if ((Find(ListVerdict.Unclear) is not { } unclear) || surveys.All(survey => survey == nearest || survey.IsSameAs(nearest)))
+            return null;
+        var advice = unclear.Name.Length == 0 ? "" : $", or give a profile the path as a 'collection' with \"lists\": {{\"elements\": "
+            + $"\"{unclear.Name}\"}}, or as an 'item'";
+        return SpreadProblems.NotJoined(
+            $"the sites' responses differ, and {unclear.Place.Site}'s cannot be joined: {unclear.Why}. "
+            + $"Name one site in the scope{advice}");
+
+        ListSurvey? Find(ListVerdict verdict) => surveys.FirstOrDefault(survey => survey.Verdict == verdict);
+    }
+
+    /// <summary>
+    /// Sends the request itself to one site after the other, nearest first, unless none has it and there are alternatives.
+    /// </summary>
+    /// <param name="request">The request.</param>
+    /// <param name="sites">The sites.</param>
+    public async ValueTask<bool> TryAsync(PlannedRequest request, SitesAsked sites)
+    {
+        var exchange = request.Exchange;
+        await using var body = exchange.Request.Framing == BodyFraming.None ? null : new ReplayableBody(exchange.Body, bodies);
+        var mayList = MayList(exchange.Request);
+        var tried = new List<AskedSite>();
+        foreach (var name in sites.NearestFirst())
+        {
+            tried.Add(new AskedSite(name, await places.TryAsync(request with { Kept = body }, name)));
+            if (exchange.ClientGone || body?.NotKept is not null || (tried[^1].Has && !mayList)) break;
+        }
+
+        var asked = new AskedSites([.. tried], sites.Known);
+        asked.AddTo(sites.Trail);
+        var have = tried.FindAll(static one => one.Has);
+        if (exchange.ClientGone || (have.Count == 0 && !sites.IsLast))
+        {
+            asked.Release();
+            return exchange.ClientGone;
+        }
+
+        exchange.ResponseEdits.Clear();
+        exchange.ResponseEdits.Added.Add("Cheops-Plan"u8, sites.Trail.ToString());
+        var chosen = mayList || have.Count == 0 ? asked.Throttling : null;
+        var isPart = chosen is null && mayList && have.Count > 0;
+        if (isPart && (tried.Count < sites.Names.Length || (asked.Missing.Any() && PartialLists.AreRefused(exchange.Request))))
+        {
+            var problem = SpreadProblems.NotWhole(body?.NotKept?.Message ?? asked.WhoIsMissing(), sites.Trail.ToString());
+            asked.Release();
+            await exchange.RespondAsync(problem);
+            return true;
+        }
+
+        foreach (var warning in isPart || have.Count == 0 ? asked.Warnings(site, "search") : [])
+            exchange.ResponseEdits.Added.Add("Warning"u8, warning);
+        if (isPart && have.Count > 1)
+        {
+            await CompareAsync(exchange, asked, have);
+            return true;
+        }
+
+        chosen ??= have.FirstOrDefault() ?? asked.WhyNone();
+        asked.Release(but: chosen);
+        await chosen.Call.AnswerClientAsync();
+        return true;
+    }
+
+    private static bool IsOfProperties(RequestHead head) => head.MethodBytes.SequenceEqual("PROPFIND"u8);
+
+    private static async ValueTask CompareAsync(Exchange exchange, AskedSites asked, List<AskedSite> have)
+    {
+        var method = Encoding.ASCII.GetString(exchange.Request.MethodBytes);
+        var problem = SpreadProblems.NotJoined(
+            $"{string.Join(" and ", have.Select(static one => one.Site))} respond to this {method} differently, and only "
+            + "the JSON of a GET is joined. Name one site in the scope");
+        BufferedResponse? first = null;
+        var (areSame, areSingle) = (true, IsOfProperties(exchange.Request));
+        try
+        {
+            foreach (var one in have)
+            {
+                var body = HeldBody.Of(one.Call);
+                await body.FillAsync(Limits.SizeMax);
+                first ??= new BufferedResponse(one.Call.Answer.Status, body.Headers, body.Held);
+                areSame &= body.HasEnded && body.Held.Span.SequenceEqual(first.Body.Span);
+
+                // WebDAV has one element 'response' for each resource, the one that was asked for among them.
+                areSingle &= body.HasEnded && body.Held.Span.Count("response>"u8) is 1 or 2 && body.Held.Span.Count("href>"u8) > 0;
+            }
+        }
+        catch (IOException e)
+        {
+            (problem, areSame, areSingle) = (SpreadProblems.Broken(e.Message), false, false);
+        }
+
+        asked.Release();
+        if (areSame || areSingle) await exchange.RespondAsync(first!);
+        else await exchange.RespondAsync(problem);
+    }
+}

@@ -1,0 +1,62 @@
+using System.Text;
+using Cheops.Agent.Calls;
+using Cheops.Agent.Interception;
+using Cheops.Agent.Spread.Fetching;
+using Cheops.Agent.Spread.Merging;
+using Cheops.Agent.Translation.Json;
+using Cheops.Proto;
+
+namespace Cheops.Agent.Spread;
+
+/// <summary>
+/// Version discovery for several sites: the nearest site's document, without the versions that another site lacks. A client would else
+/// choose a version at which that site has nothing.
+/// </summary>
+internal sealed class VersionsOfSites(Places places)
+{
+    private static readonly CallLimits Limits = new(Bounds.SummedAnswerSizeMax, Bounds.ListHeadsTimeMaxMs);
+
+    /// <summary>Answers the request; false when the nearest site has no such document, and the client is still to be answered.</summary>
+    public async ValueTask<bool> TryAsync(PlannedRequest request, SitesAsked sites)
+    {
+        var (exchange, nearest) = (request.Exchange, sites.NearestFirst().First());
+        var versions = new CommonVersions(request.Profile.Discovery!);
+        var question = new Question(exchange.Target.ToArray()) { Accept = AcceptedTypes.JsonOf(AcceptedTypes.Of(exchange.Request)) };
+        if (await ReadAsync(new AskedSite(nearest, await places.AskAsync(request, nearest, question))) is not { } own
+            || JsonTree.TryParse(own.Body.Span) is not { } document || !versions.IsIn(document)) return false;
+
+        // A site that is away is missing from the lists that follow, too, and they say so.
+        var asked = await AskedSites.AskAsync(places, request, sites.Names.Remove(nearest), sites.Known, _ => question, mayBeNone: true);
+        var isChanged = false;
+        foreach (var other in asked.All)
+        {
+            if (await ReadAsync(other) is { } theirs) isChanged |= versions.Narrow(document, JsonTree.TryParse(theirs.Body.Span));
+        }
+
+        await exchange.RespondAsync(!isChanged ? own : own with
+        {
+            Headers = HeaderLines.Where(own.Headers.Span, static name => !name.Equals("ETag", StringComparison.OrdinalIgnoreCase)),
+            Body = Encoding.UTF8.GetBytes(document.ToJsonString()),
+        });
+        return true;
+    }
+
+    // Releases the call. Some services list their versions with the status 300.
+    private static async ValueTask<BufferedResponse?> ReadAsync(AskedSite asked)
+    {
+        if (asked.Status is not (200 or 300))
+        {
+            asked.Call.Release();
+            return null;
+        }
+
+        try
+        {
+            return await asked.Call.KeepAnswerAsync(Limits);
+        }
+        catch (IOException)
+        {
+            return null;
+        }
+    }
+}
