@@ -297,7 +297,8 @@ internal sealed class SimulatedSites : IAsyncDisposable
             {
                 lock (Log) Log.Add((service, asked));
                 if (await Services[service](asked) is not { } answer) return;
-                await channel.Output.WriteAsync(Encoding.UTF8.GetBytes(answer));
+                var isBinary = answer.Contains("Content-Encoding: gzip\r\n", StringComparison.Ordinal);
+                await channel.Output.WriteAsync((isBinary ? Encoding.Latin1 : Encoding.UTF8).GetBytes(answer));
             }
         }
 
