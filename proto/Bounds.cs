@@ -716,6 +716,15 @@ public static class Bounds
     /// <summary>Most replicants that are compared because a sample differs.</summary>
     public const int ComparedMax = 2_000;
 
+    /// <summary>Largest representation that is copied or compared with another site's.</summary>
+    public const int ComparedSizeMax = 32 * 1024 * 1024;
+
+    /// <summary>How long another site may take to compare for an operator's command, or to compare what is larger than an entry.</summary>
+    public const int SlowProbeTimeMaxMs = 20_000;
+
+    /// <summary>How often a repair sends a change again that has met a newer version of the replica.</summary>
+    public const int RepairConflictsMax = 3;
+
     /// <summary>Most replicants whose last changes, or last probes, a site remembers.</summary>
     public const int RecentChangesMax = 4096;
 

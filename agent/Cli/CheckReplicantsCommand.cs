@@ -15,11 +15,11 @@ internal static class CheckReplicantsCommand
     public static readonly Command Command = new()
     {
         Name = "replicants check",
-        Summary = "compare the sites' replicas with those of this site, and change nothing",
+        Summary = "compare the sites' replicas with those of this site, and change none",
         Details = """
             Lists what is not as it should be: differs (with the fields), missing, unconfirmed, behind, or unknown. What controllers
             such as an autoscaler have set is no difference. 'cheops replicants repair' brings the others to what this site has.
-            Exit code 1 when there is anything to list.
+            A replicant whose replicas are gone at all sites is forgotten. Exit code 1 when there is anything to list.
             """,
         Positionals = [new("REPLICANT", "its path, or its meta-id (default: all)") { IsOptional = true }],
         Options = [Service, Limit, CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
@@ -52,6 +52,8 @@ internal static class CheckReplicantsCommand
         else
         {
             if (wrong.Length > 0) await invocation.Out.WriteAsync(TextTable.Format(["REPLICANT", "SITE", "STATE", "DETAIL"], wrong));
+            if (told.RootElement.TryGetProperty("forgotten", out var forgotten))
+                await invocation.Out.WriteLineAsync($"{forgotten.GetArrayLength()} forgotten, since no site has a replica any more");
             await invocation.Out.WriteLineAsync(
                 $"{all.Length} checked, {(wrong.Length == 0 ? "all as they should be" : $"{wrong.Select(row => row[0]).Distinct().Count()} not as they should be")}{(told.RootElement.GetProperty("more").GetBoolean() ? "; there are more: --limit" : "")}");
         }

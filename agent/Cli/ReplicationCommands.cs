@@ -102,21 +102,31 @@ internal static class ReplicationCommands
         Details = """
             Its operations wait meanwhile. The new replica is made from what this site's service answers, with the data below it. What is
             equal there already becomes the replica; what is different is left alone, unless you say --replace.
+            Exit code 0 only when the new replica equals this one. If a copy takes long, repeat the command to wait for it.
             """,
         Positionals = [new("PATH", "its path at this site; of a replicant also its meta-id"), new("SITE", "the site; of an ordinary resource several") { IsRepeated = true }],
         Options = [Replace, Service, CommonOptions.Api, CommonOptions.EnvFile],
         Examples = ["cheops replicants add-site /api/v1/namespaces/default/pods/web Site3", "cheops replicants add-site /v2/images/8a5f… Site2 Site3"],
-        Run = invocation => RunMoveAsync(invocation, $"add={Uri.EscapeDataString(string.Join(',', invocation.Positionals[1..]))}{(invocation.Has(Replace) ? "&taken=replace" : "")}"),
+        Run = invocation => RunMoveAsync(
+            invocation,
+            $"add={Uri.EscapeDataString(string.Join(',', invocation.Positionals[1..]))}&wait=1"
+                + (invocation.Has(Replace) ? "&taken=replace" : ""),
+            static body => Format(body, static root => root.GetProperty("moved").GetBoolean() ? Text(root, "problem") : "") == "-"),
     };
+
+    private static readonly Option Recreate = new("--recreate", "", "delete a replica that cannot be changed in place, and copy it anew");
 
     /// <summary><c>cheops replicants repair</c>.</summary>
     public static readonly Command Repair = new()
     {
         Name = "replicants repair",
         Summary = "bring the other sites' replicas to what this site has",
-        Details = "A site that has lost its replica gets a new one; one that was changed there alone is changed back.",
+        Details = """
+            A site that has lost its replica gets a new one; one that was changed there alone is changed back. Run it at a site whose
+            replica is right. Exit code 0 only when all sites were reached, and have what this site has.
+            """,
         Positionals = [Replicant],
-        Options = [Service, CommonOptions.Api, CommonOptions.EnvFile],
+        Options = [Recreate, Service, CommonOptions.Api, CommonOptions.EnvFile],
         Examples = ["cheops replicants repair /api/v1/namespaces/default/configmaps/web"],
         Run = RunRepairAsync,
     };
@@ -177,13 +187,16 @@ internal static class ReplicationCommands
     private static string RepairedText(JsonElement seen) => (Text(seen, "was"), Text(seen, "detail")) switch
     {
         ("same", _) => "was as it should be",
-        ("missing", _) => "had none, and gets one",
+        ("missing", _) => "had none, and has one now",
         ("different", var fields) => $"was different ({fields}), and is changed",
         (_, var why) => $"is not known: {why}",
     };
 
-    private static Task<int> RunMoveAsync(Invocation invocation, string query) => ChangeAsync(
-        invocation, $"{PathOf(invocation)}/sites?{query}{(invocation.Value(Service) is { } given ? $"&service={Uri.EscapeDataString(given)}" : "")}", static body => Format(body, MovedText));
+    private static Task<int> RunMoveAsync(Invocation invocation, string query, Func<string, bool>? isDone = null) => ChangeAsync(
+        invocation,
+        $"{PathOf(invocation)}/sites?{query}{(invocation.Value(Service) is { } given ? $"&service={Uri.EscapeDataString(given)}" : "")}",
+        static body => Format(body, MovedText),
+        isDone);
 
     private static string PathOf(Invocation invocation) => $"{ReplicationPaths.Replicants}/{Uri.EscapeDataString(invocation.Positionals[0])}";
 
@@ -238,6 +251,7 @@ internal static class ReplicationCommands
         var values = new List<string>();
         if (invocation.Value(Service) is { } service) values.Add($"service={Uri.EscapeDataString(service)}");
         if (invocation.Value(Limit) is { } limit) values.Add($"limit={Uri.EscapeDataString(limit)}");
+        if (invocation.Has(Recreate)) values.Add("stuck=recreate");
         if (invocation.Has(Everything)) values.Add("all=1");
         if (invocation.Value(AtSite) is { } site) values.Add($"site={Uri.EscapeDataString(site)}");
         if (invocation.Value(LocalId) is { } localId) values.Add($"localId={Uri.EscapeDataString(localId)}");
@@ -285,13 +299,14 @@ internal static class ReplicationCommands
         }
     }
 
-    private static async Task<int> ChangeAsync(Invocation invocation, string target, Func<string, string>? tell)
+    private static async Task<int> ChangeAsync(
+        Invocation invocation, string target, Func<string, string>? tell, Func<string, bool>? isDone = null)
     {
         if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
         var reply = await client.PostAsync(target, Bounds.OperationWaitMaxMs + Bounds.ApiTimeMaxMs);
         if (reply.Status is not (200 or 202)) return Fail(invocation, reply);
         await invocation.Out.WriteAsync(tell is null ? reply.Body : tell(reply.Body));
-        return ExitCode.Ok;
+        return isDone?.Invoke(reply.Body) == false ? ExitCode.Failed : ExitCode.Ok;
     }
 
     private static async Task<int> RunLeadAsync(Invocation invocation)
@@ -394,7 +409,7 @@ internal static class ReplicationCommands
         var word = $"{site}={Text(step, "step")}";
         if (step.TryGetProperty("waits", out var waits)) return $"{word} ({waits.GetString()})";
         if (!step.TryGetProperty("answer", out var answer) || answer.GetString() is not { Length: > 0 } text) return word;
-        var said = ResponseText.MessageIn(text).ReplaceLineEndings(" ");
+        var said = string.Concat(ResponseText.MessageIn(text).Select(c => char.IsControl(c) || c == '\uFFFD' ? ' ' : c));
         return $"{word} ({Number(step, "status")}: {(said.Length > AnswerLengthMax ? said[..AnswerLengthMax] + "…" : said)})";
     }
 }

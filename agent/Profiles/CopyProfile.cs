@@ -15,6 +15,9 @@ public sealed record CopyProfile
     /// <summary>Values that no request can give a copy.</summary>
     public ImmutableArray<FieldValue> RefusedWith { get; init; } = [];
 
+    /// <summary>Whether one stands for data that no copy has, so that a repair must not delete it to create it anew.</summary>
+    public bool HoldsData { get; init; }
+
     /// <summary>The fields that a create takes, and that are compared; empty for all that do not belong to a site.</summary>
     public ImmutableArray<FieldPath> Fields { get; init; } = [];
 

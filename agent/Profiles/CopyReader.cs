@@ -8,7 +8,8 @@ namespace Cheops.Agent.Profiles;
 /// <remarks>
 /// <code>
 /// copy    = { "refused"?: text, "refusedWith"?: [field=value], "fields"?: [field], "compares"?: [field], "headers"?: { name: text },
-///             "user"?: field, "parts"?: { name: part }, "states"?: { field=value: { "enter": [request], "leave": [request] } } }
+///             "holdsData"?: flag, "user"?: field,
+///             "parts"?: { name: part }, "states"?: { field=value: { "enter": [request], "leave": [request] } } }
 /// part    = { "read"?: target, "when"?: field=value, "elements"?: field, "fields": [name], "resource"?: name,
 ///             "add"?: [request], "remove"?: [request] }
 /// request = "METHOD target" | { "send": "METHOD target", "body"?: any, "unless"?: name=value }
@@ -28,6 +29,7 @@ internal static class CopyReader
         {
             Refused = document.Text("refused") ?? "",
             RefusedWith = document.Each("refusedWith", FieldValue.Parse, AValue),
+            HoldsData = document.Flag("holdsData"),
             Fields = document.Each("fields", NamedField, ANamedField),
             Compares = document.Each("compares", NamedField, ANamedField),
             Headers = ReadHeaders(document.Object("headers")),

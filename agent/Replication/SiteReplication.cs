@@ -121,9 +121,11 @@ internal sealed class SiteReplication : IAsyncDisposable
         var finder = new ReplicantFinder(context, new ReplicantSearch(parts.Site, parts.Profiles, parts.Table, Index));
         var confirmation = new ReplicaConfirmation(context, Index, instance);
         Status = new ReplicationStatus(parts.Site, groups, administration, Index, checks, conflicts, _locator);
+        var (outcomes, gone) = (new RepairOutcomes(context, Index, reconciler), new GoneReplicants(groups, Index, checks));
         Api = new ReplicationApi(
             parts.Site,
-            new ReplicantCommands(context, groups, Protocol, finder, Status, checks, reconciler, confirmation, divider),
+            new ReplicantCommands(context, groups, Protocol, finder, Status, checks, reconciler, outcomes, gone, confirmation, divider),
+            new SiteCommands(context, groups, Protocol, finder, Index, checks, reconciler, outcomes),
             new OperationCommands(context, administration, Status),
             new GroupCommands(context, groups, administration, Status, parts.RemoveFromMesh));
 

@@ -7,8 +7,8 @@ using HttpMethod = Cheops.Proto.Http.HttpMethod;
 namespace Cheops.Agent.Replication.Admin;
 
 /// <summary>Routes the API's requests about replication, and turns exceptions into its errors.</summary>
-internal sealed class ReplicationApi(string site, ReplicantCommands replicants, OperationCommands operations, GroupCommands groups)
-    : IApiSection
+internal sealed class ReplicationApi(
+    string site, ReplicantCommands replicants, SiteCommands sites, OperationCommands operations, GroupCommands groups) : IApiSection
 {
     /// <inheritdoc/>
     public ImmutableArray<string> Paths => ReplicationPaths.All;
@@ -36,7 +36,7 @@ internal sealed class ReplicationApi(string site, ReplicantCommands replicants, 
                 (["operations", var id, "skip"], _) => await operations.ResolveAsync(id, Resolve.Skip, request),
                 (["operations", var id, "done"], _) => await operations.ResolveAsync(id, Resolve.Done, request),
                 (["replicants", "check"], _) => await replicants.CheckAsync(request),
-                (["replicants", var name, "sites"], _) => await replicants.ChangeSitesAsync(Uri.UnescapeDataString(name), request),
+                (["replicants", var name, "sites"], _) => await sites.ChangeAsync(Uri.UnescapeDataString(name), request),
                 (["replicants", var name, "repair"], _) => await replicants.RepairAsync(Uri.UnescapeDataString(name), request),
                 (["replicants", var name, "divide"], _) => await replicants.DivideAsync(Uri.UnescapeDataString(name), request),
                 (["replicants", var name, "confirm"], _) => await replicants.ConfirmAsync(Uri.UnescapeDataString(name), request),
@@ -58,9 +58,23 @@ internal sealed class ReplicationApi(string site, ReplicantCommands replicants, 
         }
         catch (CommandException e)
         {
-            return ApiAnswer.Failure(site, e.Status, "not-moved", "The replicant is not moved", e.Message);
+            // Released versions give this type to the errors of all these commands, and scripts may test it.
+            return ApiAnswer.Failure(site, e.Status, "not-moved", TitleFor(path), e.Message);
+        }
+        catch (IOException e)
+        {
+            return ApiAnswer.Failure(site, 503, "not-moved", TitleFor(path), e.Message);
         }
     }
+
+    private static string TitleFor(string[] path) => path switch
+    {
+        ["replicants", "check"] => "The replicant is not checked",
+        ["replicants", _, "repair"] => "The replicant is not repaired",
+        ["replicants", _, "divide"] => "The replicant is not divided anew",
+        ["replicants", _, "confirm"] => "The replica is not confirmed",
+        _ => "The replicant is not moved",
+    };
 
     private ApiAnswer NotFound(string path) => ApiAnswer.Failure(
         site, 404, "not-found", "There is nothing here", $"{path}: see 'cheops --help' for what replication can be asked and told");

@@ -28,6 +28,7 @@ internal sealed class AttemptRunner(
     ReplicaIdentityCheck identity,
     NameConflictResolver conflicts,
     ReadinessWait readiness,
+    ReplicaRepairer repairer,
     VerbatimRunner verbatim,
     JobReader replicas,
     NumberedReferences references)
@@ -42,6 +43,7 @@ internal sealed class AttemptRunner(
         client.SetFallback(job.Operation.Id, new FallbackOptions(job.MayUseSiteCredential, attempt.Context.ReadSuccessorsAsync));
         try
         {
+            if (job.Operation.IsRepair()) return await repairer.RunAsync(attempt);
             if (verbatim.Handles(job.Operation)) return await verbatim.RunAsync(attempt);
             return await (job.Decides ? DecideAsync(attempt) : readiness.FollowUntilReadyAsync(attempt, FollowAsync));
         }

@@ -36,6 +36,7 @@ internal sealed class OperationExecutor
             new ReplicaIdentityCheck(context, requests, replicas, creates),
             new NameConflictResolver(context, sender, requests, replicas, outcomes),
             new ReadinessWait(context, replicas, journal),
+            new ReplicaRepairer(context, instance, requests, variants),
             new VerbatimRunner(context, instance.Reader, sender),
             replicas,
             instance.References);

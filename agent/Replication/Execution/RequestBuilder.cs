@@ -185,10 +185,17 @@ internal sealed class RequestBuilder(ReplicationContext context, BlobStore blobs
         var operation = job.Operation;
         if (operation.BodyHash.IsEmpty || operation.BodySize > Bounds.OwnedObjectSizeMax) return job;
         if (context.ResourceOf(operation)?.Owners is null) return job;
-        var body = new ArrayBufferWriter<byte>((int)operation.BodySize);
+        return job with { Operation = operation.WithBody(await LoadBodyAsync(job, cancellation)) };
+    }
+
+    /// <summary>An operation's body in memory, with meta-ids. The caller has bounded its size.</summary>
+    public async Task<ReadOnlyMemory<byte>> LoadBodyAsync(ExecutionJob job, CancellationToken cancellation)
+    {
+        if (job.Operation.BodyHash.IsEmpty) return job.Operation.Body;
+        var body = new ArrayBufferWriter<byte>((int)job.Operation.BodySize);
         await using var blob = await OpenAsync(job, cancellation);
         for (ReadOnlyMemory<byte> piece; !(piece = await blob.ReadAsync()).IsEmpty;) body.Write(piece.Span);
-        return job with { Operation = operation.WithBody(body.WrittenMemory) };
+        return body.WrittenMemory;
     }
 
     // A blob is stored once, with meta-ids, and each site puts its own ids in as it sends it.

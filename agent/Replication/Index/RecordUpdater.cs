@@ -86,6 +86,13 @@ internal sealed class RecordUpdater(string site, ReplicantStore store, GroupNote
         lock (store.Gate)
         {
             var existing = Newest(group, record.Key);
+            if (record.LocalIds.IsEmpty)
+            {
+                // A record without replicas ends the replicant.
+                if (existing?.CreatedBy == record.CreatedBy && existing.Moves <= record.Moves) store.Remove(group, record.Key);
+                return;
+            }
+
             if (existing is not null && existing.CreatedBy == record.CreatedBy)
             {
                 // The replicant has moved on since.

@@ -69,8 +69,14 @@ internal sealed class InstanceClient(
         CancellationToken cancellation,
         Func<ReadOnlyMemory<byte>, ValueTask>? receive = null)
     {
-        var user = CallerOf(operation);
+        var (user, name) = (CallerOf(operation), operation.Replicant.Service);
+        if (profiles.For(name).Resources.GetValueOrDefault(operation.Resource)?.Copy.Headers is { Length: > 0 } lines && operation.IsCopy())
+            build = WithHeaders(build, lines);
         var reply = await SendAsAsync(user, build, receive, cancellation);
+
+        // Some services hide a resource from a stranger instead of asking for a credential.
+        if (reply.Response is { Status: 403 or 404 } && mayFallBack && HasSiteCredential(name) && IsSiteOperation(operation))
+            return await SendAsSiteAsync(operation, reply, build, receive, cancellation);
         if (reply.Response is not { Status: 401 } || user.AsFrontProxy || !mayFallBack) return reply;
         if (IsSiteOperation(operation)) return await SendAsSiteAsync(operation, reply, build, receive, cancellation);
 
@@ -83,6 +89,12 @@ internal sealed class InstanceClient(
             Detail = fallback.IsOwn ? SiteCredentialRefused : profiles.For(operation.Replicant.Service).Rules.Identity!.DelegationAdvice,
         };
     }
+
+    public bool HasSiteCredential(string name) => credentials.Has(name);
+
+    private static Func<Caller, Task<(InstanceRequest Request, IAsyncDisposable? Body)>> WithHeaders(
+        Func<Caller, Task<(InstanceRequest Request, IAsyncDisposable? Body)>> build, string lines) =>
+        caller => build(caller with { Headers = (byte[])[.. caller.Headers.Span, .. Encoding.ASCII.GetBytes(lines)] });
 
     // The site acts as a member of the resource's project, so that the resource keeps its owner.
     private async Task<ServiceReply> SendAsSiteAsync(

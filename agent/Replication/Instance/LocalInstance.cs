@@ -19,11 +19,12 @@ internal sealed class LocalInstance
         Limiters = new ServiceLimiters(context.Time, context.Closing);
         Client = new InstanceClient(context.Site, service, seal, credentials, Limiters, context.Profiles, context.Time);
         Reader = new ReplicaReader(context, Client, translation);
-        References = new NumberedReferences(context, Reader, translation);
         Versions = new ServedVersions(context, Reader);
         Ids = new ReplicaIds(context, translation, random);
         Operations = new OperationFactory(context, random);
-        Copier = new ReplicaCopier(context, Reader, Versions, translation);
+        References = new NumberedReferences(context, Reader, translation);
+        Contents = new ReplicaContents(context, Reader, Versions, Ids);
+        Copier = new ReplicaCopier(context, Reader, Contents, References, translation);
     }
 
     public IdTranslation Translation { get; }
@@ -41,6 +42,8 @@ internal sealed class LocalInstance
     public ReplicaIds Ids { get; }
 
     public OperationFactory Operations { get; }
+
+    public ReplicaContents Contents { get; }
 
     public ReplicaCopier Copier { get; }
 }

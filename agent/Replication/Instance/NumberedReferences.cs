@@ -184,9 +184,13 @@ internal sealed class NumberedReferences(ReplicationContext context, ReplicaRead
     private bool IsServedHere(Operation operation, string service) =>
         service == operation.Replicant.Service || context.Mesh.Sites.Any(site => site.IsSelf && site.Services.ContainsKey(service));
 
+    // An operator's copy has no user's credential.
     private Task<ServiceReply> ReadAsync(
-        Operation operation, Referent referent, CancellationToken cancellation, ReadOptions options = ReadOptions.None) =>
-        reader.GetAsync(operation with { Replicant = referent.Key }, referent.Key.ItemPath(), options, cancellation);
+        Operation operation, Referent referent, CancellationToken cancellation, ReadOptions options = ReadOptions.None) => reader.GetAsync(
+            operation with { Replicant = referent.Key },
+            referent.Key.ItemPath(),
+            InstanceClient.IsSiteOperation(operation) ? ReadOptions.WithFallback : options,
+            cancellation);
 
     private Likeness? LikenessOf(Referent referent, BufferedResponse response)
     {

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Instance;
@@ -16,6 +17,7 @@ internal static class ProjectResolver
         var inPath = profile.Rules.Identity is { } identity ? match.Variable(identity.ProjectVariable) : default;
         if (!inPath.IsEmpty) return Encoding.ASCII.GetString(inPath);
 
+        if (OperationHeaders.ProjectOf(operation) is { Length: > 0 } ofCopy) return Uri.UnescapeDataString(ofCopy);
         if (operation.Kind != OperationKind.Create || operation.Body.IsEmpty) return "";
         if (profile.Resources.GetValueOrDefault(operation.Resource)?.Project is not { } field) return "";
         try

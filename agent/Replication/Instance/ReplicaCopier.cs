@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Text;
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Bodies;
@@ -11,7 +10,6 @@ using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Ids;
-using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
@@ -19,89 +17,190 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Instance;
 
 /// <summary>The operations that create a replica at another site, or why there are none.</summary>
-/// <param name="Copies">The create, followed by the PUTs of its parts.</param>
-/// <param name="Refusal">Why this site's service does not give the representation, for good; empty when it does.</param>
+/// <param name="Copies">The create, followed by the PUTs of its data.</param>
+/// <param name="Refusal">Why the replica cannot be copied, for good; empty when it can.</param>
 internal readonly record struct CopyResult(ImmutableArray<Operation> Copies, string Refusal)
 {
-    /// <summary>Whether the reason for the refusal is that the service has no such resource.</summary>
+    /// <summary>The repair after the copies. It adds parts and states, and fails unless the new replica equals the original.</summary>
+    public Operation? Completion { get; init; }
+
+    /// <summary>The copies with their completion, as far as an entry holds them.</summary>
+    public ImmutableArray<Operation> All => Completion is null || Copies.Length == Bounds.MoveCopiesMax ? Copies : Copies.Add(Completion);
+}
+
+/// <summary>This site's replica, as the original of copies and repairs.</summary>
+/// <param name="Template">The operation that the copies are derived from. Their ids follow its id.</param>
+/// <param name="Record">The replicant.</param>
+/// <param name="Read">What was read.</param>
+/// <param name="Refusal">Why there is no original, for good; empty when there is one.</param>
+internal sealed record Original(Operation Template, ReplicantRecord Record, ContentRead? Read, string Refusal = "")
+{
+    /// <summary>Whether the reason for the refusal is that the replica is gone.</summary>
     public bool IsGone { get; init; }
 
-    /// <summary>The <see cref="ResourceIdentity"/> of the replica here; empty when it is not known.</summary>
-    public string Identity { get; init; } = "";
-
-    /// <summary>The collection in which the replica was read (<see cref="ServedVersions"/>).</summary>
-    public string Collection { get; init; } = "";
-
-    /// <summary>The replica's representation, with meta-ids.</summary>
-    public ReadOnlyMemory<byte> Representation { get; init; }
+    public ResourceContent Content => Read!.Content!;
 }
 
 /// <summary>
 /// Turns this site's replica into operations that create it elsewhere. The representation becomes a create, by the method that made the
-/// replicant. Each part that the profile names below the item, such as an image's data, becomes a PUT.
+/// replicant. Each path with data that the profile names below the item becomes a PUT. A repair follows, which completes the copy.
 /// </summary>
 /// <remarks>The current state is copied, because replaying the history would need every patch for ever.</remarks>
-internal sealed class ReplicaCopier(ReplicationContext context, ReplicaReader reader, ServedVersions versions, IdTranslation translation)
+internal sealed class ReplicaCopier(
+    ReplicationContext context, ReplicaReader reader, ReplicaContents contents, NumberedReferences references, IdTranslation translation)
 {
     private static readonly string[] IdNames = ["id", "uuid"];
 
     /// <summary>Reads a replica and makes its copies.</summary>
-    /// <param name="template">The operation that the copies are derived from. Their ids follow its id.</param>
-    /// <param name="record">The replicant. The copies are made as its creator, so that the replica keeps its owner.</param>
-    /// <param name="lease">Holds large bodies until the copies are proposed.</param>
-    /// <param name="cancellation">Aborts the reads.</param>
-    /// <param name="withParts">Whether the parts are copied too.</param>
     /// <exception cref="IOException">The service cannot be asked now.</exception>
-    public async Task<CopyResult> CopyAsync(
-        Operation template, ReplicantRecord record, BlobLease lease, CancellationToken cancellation, bool withParts = true)
-    {
-        var (site, key, resource) = (context.Site, record.Key, context.ResourceOf(record));
-        if (!record.LocalIds.TryGetValue(site, out var localId))
-            return new([], $"{site} has no replica of {key}: what has that name there is the site's own");
+    public async Task<CopyResult> CopyAsync(Operation template, ReplicantRecord record, BlobLease lease, CancellationToken cancellation) =>
+        await CopyAsync(await ReadAsync(template, record, withData: false, cancellation), lease, cancellation);
 
-        template = template with { User = record.User, UserGroups = record.UserGroups };
-        var (reply, served) = await versions.ReadAsync(template, key, localId, cancellation);
-        var response = FinalResponse(reply, key);
-        if (response.Status != 200)
+    /// <summary>Reads a replica as its creator, so that its copies keep the owner.</summary>
+    /// <exception cref="IOException">The service cannot be asked now.</exception>
+    public async Task<Original> ReadAsync(Operation template, ReplicantRecord record, bool withData, CancellationToken cancellation)
+    {
+        var (site, key) = (context.Site, record.Key);
+        template = contents.AsCopy(template with { User = record.User, UserGroups = record.UserGroups });
+        if (!record.LocalIds.TryGetValue(site, out var localId))
+            return new(template, record, null, $"{site} has no replica of {key}: what has that name there is the site's own");
+        if (ReplicaContents.WhyNoPath(localId) is { } noPath) return new(template, record, null, $"{key} at {site}: {noPath}");
+
+        var query = new ContentQuery(template, localId)
         {
-            var refusal = $"{key.Service} at {site} answered {response.Status} when it was asked for {key}";
-            return new([], refusal) { IsGone = response.Status is 404 or 410 };
+            OfUser = contents.UserQuery(context.ResourceOf(record), record),
+            WithData = withData,
+        };
+        var read = await contents.ReadAsync(query, cancellation);
+        var status = FinalResponse(read.Reply, key).Status;
+        if (read.Content is null)
+        {
+            var refusal = $"{key.Service} at {site} answered {status} when it was asked for {key}{Explained(read.Reply)}";
+            return new(template, record, read, refusal) { IsGone = read.IsGone };
         }
 
-        var (localPath, metaPath) = (served.ItemPath(localId), served.ItemPath());
-        var representation = translation.Translate(response.Body, localPath, context.ProfileOf(key), key.Service, Direction.ToMeta);
-        if (WithoutId(representation, resource) is not { } whole) return new([], $"{key} is not represented in JSON at {site}");
+        return read.IsOtherThan(record, site)
+            ? new(template, record, read, $"the replica of {key} at {site} is gone, and another resource has its name") { IsGone = true }
+            : new(template, record, read);
+    }
 
-        var body = resource is null ? whole : RequestBodies.WithoutSiteSpecific(resource, "application/json", whole).ToArray();
-        var byPut = record.Method == "PUT";
-        var isFindable = resource is { IdChosenBy: IdChooser.Client } or { NaturalKey.IsEmpty: false };
-        var create = Derive(template, 0, "application/json") with
-        {
-            Kind = OperationKind.Create,
-            RetrySafety = byPut ? RetrySafety.Idempotent : isFindable ? RetrySafety.VerifyByLookup : RetrySafety.JournalFirst,
-            Method = byPut ? "PUT" : "POST",
-            Target = byPut ? metaPath : served.Collection,
-        };
+    /// <summary>Why no copy of an original would be whole, and what to do; empty when nothing is known against one.</summary>
+    public string WhyNotCopyable(Original original)
+    {
+        if (original.Refusal.Length > 0) return original.Refusal;
+        var (key, content, resource) = (original.Record.Key, original.Content, context.ResourceOf(original.Record));
+        if (!content.IsJson)
+            return $"{key} is not represented in JSON at {context.Site}: create it anew, with a scope that names the sites";
+        if (resource is null) return "";
+
+        var (copy, body) = (resource.Copy, original.Read!.Reply.Response!.Body);
+        var reason = copy.Refused.Length > 0 ? copy.Refused
+            : resource.Instead.Length > 0 ? resource.Instead
+            : original.Record.Method != "PUT" && context.CollectionOf(key) is null
+                ? "its path does not say in which collection it was created"
+            : Termination.IsTerminating(resource.Rules.Resources, body) ? "it is being deleted"
+            : resource.Rest is { } rest && ResourceReadiness.Of(rest, body) is { Kind: not ReadinessKind.Ready } state
+                ? $"it is {state.Said}. Repeat this when its service has finished it"
+            : copy.RefusedWith.FirstOrDefault(content.Has) is { } value
+                ? $"no request gives a copy {value.Field}={value.Value}. Change that first"
+            : copy.Parts.FirstOrDefault(part => part.Add.IsEmpty && content.ElementsOf(part).Count > 0) is { } part
+                ? $"it has {part.Name}, and the profile names no request that adds them (copy.parts.{part.Name}.add)"
+            : "";
+        return reason.Length == 0 ? "" : $"{key} cannot be copied: {reason}";
+    }
+
+    /// <summary>Makes the copies of an original.</summary>
+    /// <param name="original">The original.</param>
+    /// <param name="lease">Holds large bodies until the copies are proposed.</param>
+    /// <param name="cancellation">Aborts the reads.</param>
+    /// <exception cref="IOException">The service cannot be asked now.</exception>
+    public async Task<CopyResult> CopyAsync(Original original, BlobLease lease, CancellationToken cancellation)
+    {
+        if (WhyNotCopyable(original) is { Length: > 0 } refusal) return new([], refusal);
+        var (template, served, resource) = (original.Template, original.Read!.Key, context.ResourceOf(original.Record));
+        var localPath = served.ItemPath(original.Record.LocalIds[context.Site]);
+        var create = await WithReferencesAsync(original, CreateOf(original), lease, cancellation);
 
         var copies = ImmutableArray.CreateBuilder<Operation>();
-        copies.Add(await WithBodyAsync(create, body, lease));
-        foreach (var part in withParts && resource is not null ? resource.Operations : [])
+        copies.Add(await WithBodyAsync(create, create.Body, lease));
+        foreach (var part in ReplicaContents.DataOf(resource))
         {
-            if (part is not { Method: "PUT", Action.Length: > 0 } || copies.Count == Bounds.MoveCopiesMax) continue;
-            if (await ReadPartAsync(template, localPath + part.Action, lease, cancellation) is not var (mediaType, hash, size)) continue;
-            copies.Add(Derive(template, copies.Count, mediaType) with
+            var (reply, hash, size) = await ReadDataAsync(template, localPath + part.Action, lease, cancellation);
+            if (reply.Status is 204 or 404 or 405 or 410) continue;
+            if (reply.Status != 200)
+                return new([], $"{served} cannot be copied: {served.Service} at {context.Site} answers {reply.Status} for {part.Action}");
+            if (resource!.Copy.Compares.IsEmpty && ReplicaContents.IsBytes(reply)) original.Content.SetHash(part.Action, hash.Span);
+            copies.Add(Derive(template, copies.Count, MediaTypeOf(reply)) with
             {
                 Kind = OperationKind.Update,
                 RetrySafety = part.Idempotent ? RetrySafety.Idempotent : RetrySafety.JournalFirst,
                 Method = part.Method,
-                Target = metaPath + part.Action,
+                Target = served.ItemPath() + part.Action,
                 BodyHash = hash,
                 BodySize = size,
             });
         }
 
-        var identity = resource is null ? "" : ResourceIdentity.Of(resource, response.Body.Span);
-        return new(copies.ToImmutable(), "") { Collection = served.Collection, Representation = representation, Identity = identity };
+        return copies.Count + (NeedsCompletion(resource, original.Content) ? 1 : 0) > Bounds.MoveCopiesMax
+            ? new([], $"{served} cannot be copied: it has data at more paths than a copy carries. Create it anew, with the scope")
+            : new(copies.ToImmutable(), "") { Completion = await RepairOfAsync(original, copies.Count, lease, cancellation) };
+    }
+
+    /// <summary>Whether a create and its data alone are no whole copy.</summary>
+    public static bool NeedsCompletion(ResourceProfile? resource, ResourceContent content) =>
+        resource is { Copy: var copy }
+        && (copy.Parts.Any(part => content.ElementsOf(part).Count > 0 || part.Resource.Length > 0)
+            || copy.States.Any(state => content.Has(state.Value)));
+
+    /// <summary>The create of a copy, with its body in memory.</summary>
+    public Operation CreateOf(Original original)
+    {
+        var (served, resource) = (original.Read!.Key, context.ResourceOf(original.Record));
+        var byPut = original.Record.Method == "PUT";
+        var isFindable = resource is { IdChosenBy: IdChooser.Client } or { NaturalKey.IsEmpty: false };
+        var create = Derive(original.Template, 0, "application/json") with
+        {
+            Kind = OperationKind.Create,
+            RetrySafety = byPut ? RetrySafety.Idempotent : isFindable ? RetrySafety.VerifyByLookup : RetrySafety.JournalFirst,
+            Method = byPut ? "PUT" : "POST",
+            Target = byPut ? served.ItemPath() : context.CollectionOf(served) ?? served.Collection,
+        };
+        if (resource is not { Copy.Fields.IsEmpty: false })
+        {
+            var whole = WithoutId(original.Content.Item, resource, byPut ? served.MetaId : null);
+            return create.WithBody(resource is null ? whole : RequestBodies.WithoutSiteSpecific(resource, "application/json", whole));
+        }
+
+        // The service takes the project from the credential, and would refuse it in the body.
+        if (resource.Project is { } field && ResourceContent.At(original.Content.Item, field.Segments) is { } project)
+            create = create.AsCopy(Uri.EscapeDataString(ResourceContent.TextOf(project)));
+        return create.WithBody(ResourceContent.BytesOf(original.Content.Select(resource.Copy.Fields)));
+    }
+
+    /// <summary>The operation that brings replicas to an original's content (<see cref="OperationHeaders.IsRepair"/>).</summary>
+    public async Task<Operation> RepairOfAsync(Original original, int number, BlobLease lease, CancellationToken cancellation)
+    {
+        var repair = Derive(original.Template, number, "application/json") with
+        {
+            Kind = OperationKind.Update,
+            RetrySafety = RetrySafety.JournalFirst,
+            Method = "GET",
+            Target = original.Read!.Key.ItemPath(),
+        };
+        repair = await WithReferencesAsync(original, repair.WithBody(original.Content.Encode()), lease, cancellation);
+        return await WithBodyAsync(repair, repair.Body, lease);
+    }
+
+    /// <summary>An operation whose body is in memory, with what its numbers name here (<see cref="NumberedReferences"/>).</summary>
+    /// <exception cref="IOException">The service cannot be asked now.</exception>
+    public async Task<Operation> WithReferencesAsync(Original original, Operation copy, BlobLease lease, CancellationToken cancellation)
+    {
+        // The credentials open only under the template's id. A large body is read from its blob, since no entry would hold it.
+        var reading = await WithBodyAsync(copy with { Id = original.Template.Id }, copy.Body, lease, Bounds.BodyMemorySizeMax);
+        var recorded = await references.RecordAsync(reading, lease, copy.Kind == OperationKind.Create, static _ => false, cancellation);
+        return recorded is null
+            ? throw new CommandException(409, $"{copy.Replicant} refers to more resources by number than other sites can compare")
+            : copy with { Headers = recorded.Headers };
     }
 
     private static Operation Derive(Operation template, int number, string mediaType)
@@ -111,63 +210,61 @@ internal sealed class ReplicaCopier(ReplicationContext context, ReplicaReader re
         return template with { Id = new OperationId(template.Id.Value + (UInt128)(number + 1)), Headers = headers, HasBody = true };
     }
 
+    private static string Explained(ServiceReply reply) => reply.Detail.Length > 0 ? $"; {reply.Detail.TrimEnd()}" : "";
+
     private BufferedResponse FinalResponse(ServiceReply reply, ReplicantKey key) =>
         reply.Response is not { } response ? throw new IOException(reply.Detail)
-        : ServiceStatus.IsTransient(response.Status) ? throw new IOException($"{key.Service} at {context.Site} answered {response.Status}")
-        : response;
+        : !ServiceStatus.IsTransient(response.Status) ? response
+        : throw new IOException($"{key.Service} at {context.Site} answered {response.Status}{Explained(reply)}");
 
-    // A service that chooses its ids must not get another site's. Null when the representation is no JSON object.
-    private static byte[]? WithoutId(ReadOnlyMemory<byte> representation, ResourceProfile? resource)
+    // A service that chooses its ids must not get another site's. In a document that is put under a name, any other id is the user's.
+    private static byte[] WithoutId(JsonObject representation, ResourceProfile? resource, string? name)
     {
-        JsonObject? root;
-        try
-        {
-            root = JsonTree.Parse(representation.Span) as JsonObject;
-        }
-        catch (JsonException)
-        {
-            return null;
-        }
-
-        if (root is null) return null;
+        var root = representation.DeepClone().AsObject();
         if (resource?.IdChosenBy != IdChooser.Client)
         {
             var holder = resource?.Id is { Segments.Length: 2 } path && root[path.Segments[0]] is JsonObject inner ? inner : root;
-            foreach (var name in resource?.Id is { } declared ? [declared.Segments[^1]] : IdNames) holder.Remove(name);
+            foreach (var id in resource?.Id is { } declared ? [declared.Segments[^1]] : IdNames)
+            {
+                if (name is null || ResourceContent.TextOf(holder[id]) == name) holder.Remove(id);
+            }
         }
 
-        return Encoding.UTF8.GetBytes(root.ToJsonString());
+        return ResourceContent.BytesOf(root);
     }
 
-    private async Task<(string MediaType, ReadOnlyMemory<byte> Hash, long Size)?> ReadPartAsync(
+    private static string MediaTypeOf(BufferedResponse response) =>
+        response.Header("Content-Type") is { Length: > 0 } declared ? declared : "application/octet-stream";
+
+    private async Task<(BufferedResponse Response, ReadOnlyMemory<byte> Hash, long Size)> ReadDataAsync(
         Operation onBehalfOf, string path, BlobLease lease, CancellationToken cancellation)
     {
         var key = onBehalfOf.Replicant;
         await using var writer = lease.Create();
         var reply = await reader.GetAsync(
             onBehalfOf, path, ReadOptions.WithFallback, cancellation, piece => writer.AppendAsync(piece, cancellation));
-        if (FinalResponse(reply, key) is not { Status: 200 } response) return null;
-
-        var type = response.Header("Content-Type") is { Length: > 0 } declared ? declared : "application/octet-stream";
+        var response = FinalResponse(reply, key);
+        if (response.Status != 200) return (response, default, 0);
         var (hash, size) = await lease.StoreAsync(writer, cancellation);
 
         // The media type is known only with the response, so ids are translated in a second pass.
-        if (RequestBodies.IsJson(HeaderLines.MediaType(type))
+        if (RequestBodies.IsJson(HeaderLines.MediaType(MediaTypeOf(response)))
             && translation.TranslatorFor(path, context.ProfileOf(key), key.Service, Direction.ToMeta) is { } translator)
         {
             (hash, size) = await TranslateAsync(hash, size, translator, lease, cancellation);
         }
 
-        return (type, hash, size);
+        return (response, hash, size);
     }
 
-    private static async Task<Operation> WithBodyAsync(Operation copy, byte[] body, BlobLease lease)
+    private static async Task<Operation> WithBodyAsync(
+        Operation copy, ReadOnlyMemory<byte> body, BlobLease lease, int sizeMax = Bounds.MoveCopyBodySizeMax)
     {
-        if (body.Length <= Bounds.MoveCopyBodySizeMax) return copy.WithBody(body);
+        if (body.Length <= sizeMax) return copy.WithBody(body);
         await using var writer = lease.Create();
         await writer.AppendAsync(body);
         var (hash, size) = await lease.StoreAsync(writer);
-        return copy with { BodyHash = hash, BodySize = size };
+        return copy with { Body = default, BodyHash = hash, BodySize = size };
     }
 
     private static async Task<(ReadOnlyMemory<byte> Hash, long Size)> TranslateAsync(

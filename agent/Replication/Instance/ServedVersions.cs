@@ -1,30 +1,15 @@
 using System.Text;
-using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Instance;
 
 /// <summary>
-/// Reads replicas across API versions. An upgraded service may stop serving the version by which a replica was created. The replica is
+/// Finds replicas across API versions. An upgraded service may stop serving the version by which a replica was created. The replica is
 /// then still there under another version, so a 404 at its old path does not prove that it is gone.
 /// </summary>
 internal sealed class ServedVersions(ReplicationContext context, ReplicaReader reader)
 {
-    /// <summary>Reads this site's replica.</summary>
-    /// <returns>The reply, and the key with the collection in which the replica was read.</returns>
-    public async Task<(ServiceReply Reply, ReplicantKey Key)> ReadAsync(
-        Operation onBehalfOf, ReplicantKey key, string localId, CancellationToken cancellation)
-    {
-        var reply = await reader.GetAsync(onBehalfOf, key.ItemPath(localId), ReadOptions.WithFallback, cancellation);
-        if (reply.Response?.Status != 404) return (reply, key);
-        if (await ServedCollectionAsync(onBehalfOf, key, ReadOptions.WithFallback, cancellation) is not { } served)
-            return (new ServiceReply(ReplyKind.Unreachable, null, $"{key.Service} does not serve {key.Collection} any more"), key);
-        if (served == key.Collection) return (reply, key);
-        key = key with { Collection = served };
-        return (await reader.GetAsync(onBehalfOf, key.ItemPath(localId), ReadOptions.WithFallback, cancellation), key);
-    }
-
     /// <summary>A replicant's own collection if it is served, else that of the preferred version; null when neither is.</summary>
     public async Task<string?> ServedCollectionAsync(
         Operation onBehalfOf, ReplicantKey key, ReadOptions options, CancellationToken cancellation)

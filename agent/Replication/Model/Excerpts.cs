@@ -1,5 +1,6 @@
 using System.Text;
 using Cheops.Agent.Interception;
+using Cheops.Agent.Translation.Json;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Replication.Model;
@@ -15,5 +16,6 @@ internal static class Excerpts
     /// <summary>The beginning of a response's body; empty for no response.</summary>
     public static string Of(BufferedResponse? response) => response is null
         ? ""
-        : Of(Encoding.UTF8.GetString(response.Body.Span[..Math.Min(response.Body.Length, Bounds.ResponseExcerptSizeMax / 2)]));
+        : Of(ResponseText.InBinary(response.Body.Span[..Math.Min(response.Body.Length, 4 * Bounds.ResponseExcerptSizeMax)])
+            ?? Encoding.UTF8.GetString(response.Body.Span[..Math.Min(response.Body.Length, Bounds.ResponseExcerptSizeMax / 2)]));
 }

@@ -23,6 +23,9 @@ internal static class OperationHeaders
     private const string Prefix = "Cheops-";
     private const string NameConflict = "Cheops-Taken";
     private const string Shares = "Cheops-Shares";
+    private const string Copy = "Cheops-Copy";
+    private const string Repairs = "Cheops-Repairs";
+    private const string Project = "project=";
     private const string Replaces = "Cheops-Replaces";
 
     /// <summary>What a deletion replaces that only records that a resource is gone.</summary>
@@ -52,9 +55,30 @@ internal static class OperationHeaders
     /// <summary>What <see cref="Replacing"/> has recorded; empty when that site had no such resource.</summary>
     public static string ReplacedBy(Operation operation) => operation.Header(Replaces);
 
-    /// <summary>Whether a client's header would pass for one that decides name conflicts.</summary>
+    /// <summary>Marks a request of the agent's own, which gets the headers of its kind's <c>copy</c>.</summary>
+    /// <param name="operation">The request.</param>
+    /// <param name="project">The project for which a site's own credential creates it; empty for none.</param>
+    public static Operation AsCopy(this Operation operation, string project) => operation.WithHeader(Copy, Project + project);
+
+    public static bool IsCopy(this Operation operation) => operation.Header(Copy).StartsWith(Project, StringComparison.Ordinal);
+
+    /// <summary>The project of <see cref="AsCopy"/>; empty for none.</summary>
+    public static string ProjectOf(Operation operation) => operation.IsCopy() ? operation.Header(Copy)[Project.Length..] : "";
+
+    /// <summary>Whether an operation's body is the content that the replicas are to have.</summary>
+    /// <remarks>Its method is GET: no client's operation has that, and an agent that knows no repairs changes nothing by it.</remarks>
+    public static bool IsRepair(this Operation operation) => operation is { Kind: OperationKind.Update, Method: "GET", HasBody: true };
+
+    /// <summary>A repair for some of its group's sites only.</summary>
+    public static Operation At(this Operation repair, IEnumerable<string> sites) => repair.WithHeader(Repairs, string.Join(',', sites));
+
+    public static bool RepairsAt(this Operation repair, string site) =>
+        repair.Header(Repairs) is var sites && (sites.Length == 0 || sites.Split(',').Contains(site));
+
+    /// <summary>Whether a client's header would pass for one that decides name conflicts, or for that of a copy.</summary>
     public static bool IsReserved(string name) =>
-        name.Equals(NameConflict, StringComparison.OrdinalIgnoreCase) || name.Equals(Replaces, StringComparison.OrdinalIgnoreCase);
+        name.Equals(NameConflict, StringComparison.OrdinalIgnoreCase) || name.Equals(Replaces, StringComparison.OrdinalIgnoreCase)
+        || name.Equals(Copy, StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Whether a recorded header is for agents only.</summary>
     public static bool IsForAgents(string name) => name.StartsWith(Prefix, StringComparison.Ordinal);

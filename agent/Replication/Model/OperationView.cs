@@ -87,6 +87,9 @@ public sealed record OperationView
     /// <summary>Whether the decision is that no site executes the operation.</summary>
     public bool IsRefused => Decision is Proto.Operations.Decision.Refused or Proto.Operations.Decision.NotExecuted;
 
+    /// <summary>Whether it brings replicas to one site's content (<see cref="OperationHeaders.IsRepair"/>).</summary>
+    public bool IsRepair => this is { Kind: OperationKind.Update, Method: "GET", RetrySafety: RetrySafety.JournalFirst };
+
     /// <summary>Whether no site has anything left to do.</summary>
     public bool IsFinished => Decision is not null && !Steps.Any(static step => step is SiteStep.Pending or SiteStep.InDoubt);
 

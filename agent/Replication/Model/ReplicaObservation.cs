@@ -27,4 +27,17 @@ internal enum ReplicaCondition : byte
 /// <param name="Identity">The resource's <see cref="ResourceIdentity"/>; empty when it is not known.</param>
 /// <param name="Detail">The names of the fields that differ, or why the condition is unknown.</param>
 internal sealed record ReplicaObservation(
-    string Site, ReplicaCondition Condition, bool IsReplica = false, string LocalId = "", string Identity = "", string Detail = "");
+    string Site, ReplicaCondition Condition, bool IsReplica = false, string LocalId = "", string Identity = "", string Detail = "")
+{
+    /// <summary>The detail of a resource that is terminating.</summary>
+    public const string BeingDeleted = "being deleted";
+
+    /// <summary>Whether the site's replica is certainly gone, and not merely hidden from the reader.</summary>
+    public bool IsGone { get; init; }
+
+    /// <summary>Whether the site's agent is of a release that compares no parts, and executes no repairs.</summary>
+    public bool IsOfOldAgent { get; init; }
+
+    /// <summary>Whether the site has a resource of its own under the name that is not equal, and is there to stay.</summary>
+    public bool IsInTheWay => Condition == ReplicaCondition.Differs && !IsReplica && Detail != BeingDeleted;
+}

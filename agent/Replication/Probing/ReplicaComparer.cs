@@ -7,6 +7,7 @@ using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Resources;
+using Cheops.Proto.Http;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Probing;
@@ -15,14 +16,23 @@ namespace Cheops.Agent.Replication.Probing;
 internal sealed class ReplicaComparer(ReplicationContext context, ResourceIndex index, LocalInstance instance, IReplicaVariant variants)
 {
     private readonly string _site = context.Site;
+    private readonly VisibleServices _visible = new(context, instance.Client);
 
     /// <param name="described">An operation whose body is the representation, with meta-ids.</param>
     /// <param name="comparison">What the representation says.</param>
-    public async Task<ReplicaObservation> CompareAsync(Operation described, Comparison comparison)
+    public Task<ReplicaObservation> CompareAsync(Operation described, Comparison comparison) => CompareAsync(described, comparison, null);
+
+    /// <summary>Compares in both directions, parts and data included.</summary>
+    /// <param name="head">Supplies the replicant and the user.</param>
+    /// <param name="wanted">Another site's content, with meta-ids; null to look only whether the resource is there.</param>
+    public Task<ReplicaObservation> CompareAsync(Operation head, ResourceContent? wanted) =>
+        CompareAsync(head.WithBody(ResourceContent.BytesOf(wanted?.Item ?? [])), null, wanted);
+
+    private async Task<ReplicaObservation> CompareAsync(Operation described, Comparison? comparison, ResourceContent? wanted)
     {
         try
         {
-            return await ReadAndCompareAsync(described, comparison);
+            return await ReadAndCompareAsync(described, comparison, wanted);
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {
@@ -30,7 +40,7 @@ internal sealed class ReplicaComparer(ReplicationContext context, ResourceIndex 
         }
     }
 
-    private async Task<ReplicaObservation> ReadAndCompareAsync(Operation described, Comparison comparison)
+    private async Task<ReplicaObservation> ReadAndCompareAsync(Operation described, Comparison? comparison, ResourceContent? wanted)
     {
         var (key, resource) = (described.Replicant, context.ResourceOf(described));
         var record = index.Find(key);
@@ -38,10 +48,17 @@ internal sealed class ReplicaComparer(ReplicationContext context, ResourceIndex 
 
         // An id that another site's service has counted up means nothing here.
         if (localId is null && !AdoptedRecord.IsNamedByClients(resource, key.MetaId) && !ReplicaIds.IsUnique(resource, key.MetaId))
-            return await FindEqualAsync(described, resource);
+            return await FindEqualAsync(described, resource, wanted);
 
         var path = key.ItemPath(localId ?? key.MetaId);
-        var reply = await ReadAsync(described, path);
+        var query = new ContentQuery(described, localId ?? key.MetaId, OptionsFor(described))
+        {
+            OfUser = instance.Contents.UserQuery(resource, record, wanted),
+            WithData = wanted is { HasData: true },
+        };
+        var reply = comparison is null
+            ? await instance.Contents.ReadItemAsync(query, key, context.Closing)
+            : await ReadAsync(described, path);
         if (reply.Response is not { } response) return Unknown(reply.Detail);
         if (response.Status == 404
             && await instance.Versions.ServedCollectionAsync(described, key, OptionsFor(described), context.Closing) != key.Collection)
@@ -52,7 +69,11 @@ internal sealed class ReplicaComparer(ReplicationContext context, ResourceIndex 
         switch (response.Status)
         {
             case 404 or 410:
-                return localId is null ? await FindEqualAsync(described, resource) : new(_site, ReplicaCondition.Missing, IsReplica: true);
+                return localId is null
+                    ? await FindEqualAsync(described, resource, wanted)
+                    : new(_site, ReplicaCondition.Missing, IsReplica: true) { IsGone = _visible.WouldShow(resource, query, reply) };
+            case 401 when comparison is null && reply.Detail.Length > 0:
+                return new(_site, ReplicaCondition.Refused, Detail: reply.Describe());
             case 401 or 403:
                 return new(_site, ReplicaCondition.Refused, Detail: ResponseText.MessageIn(Encoding.UTF8.GetString(response.Body.Span)));
             case not 200:
@@ -62,7 +83,16 @@ internal sealed class ReplicaComparer(ReplicationContext context, ResourceIndex 
         var identity = ResourceIdentity.Of(resource, response.Body.Span);
         var isReplica = localId is not null && ResourceIdentity.AreSame(record!.Identities.GetValueOrDefault(_site, ""), identity) != false;
         var differs = new ReplicaObservation(_site, ReplicaCondition.Differs, isReplica, localId ?? key.MetaId, identity);
-        if (context.IsTerminating(described, response)) return differs with { Detail = "being deleted" };
+        if (localId is not null && !isReplica) differs = differs with { IsGone = _visible.WouldShow(resource, query, reply) };
+        if (context.IsTerminating(described, response)) return differs with { Detail = ReplicaObservation.BeingDeleted };
+        if (comparison is null)
+        {
+            if (wanted is null || resource is null) return differs with { Condition = ReplicaCondition.Same };
+            var read = await instance.Contents.CompleteAsync(query, key, reply, context.Closing);
+            if (read.Content is not { } content) return Unknown(read.Reply.Describe());
+            var found = ReplicaContents.Compare(resource, key, IgnoredFields(resource, record, isReplica), content, wanted).Differences();
+            return found.IsEmpty ? differs with { Condition = ReplicaCondition.Same } : differs with { Detail = string.Join(", ", found) };
+        }
 
         var rules = context.RulesOf(described).Resources;
         var own = rules.WithoutControllerFields(instance.Ids.ToMeta(key, path, response.Body), response.Body);
@@ -76,16 +106,19 @@ internal sealed class ReplicaComparer(ReplicationContext context, ResourceIndex 
     }
 
     // A replica's immutable fields cannot drift, and each site's service adds its own values to them at creation.
-    private ResourceProfile? WithIgnoredFields(ResourceProfile? resource, ReplicantRecord? record, bool isReplica)
-    {
-        if (resource is null || record is null) return resource;
-        ImmutableArray<FieldPath> ignored = [.. variants.VaryingFields(record), .. isReplica ? resource.Fixed : []];
-        return ignored.IsEmpty ? resource : resource with { Bookkeeping = resource.Bookkeeping.AddRange(ignored) };
-    }
+    private ImmutableArray<FieldPath> IgnoredFields(ResourceProfile resource, ReplicantRecord? record, bool isReplica) =>
+        record is null ? [] : [.. variants.VaryingFields(record), .. isReplica ? resource.Fixed : []];
+
+    private ResourceProfile? WithIgnoredFields(ResourceProfile? resource, ReplicantRecord? record, bool isReplica) =>
+        resource is not null && IgnoredFields(resource, record, isReplica) is { IsEmpty: false } ignored
+            ? resource with { Bookkeeping = resource.Bookkeeping.AddRange(ignored) }
+            : resource;
 
     // No resource has the id here, but an equal one may exist under another id.
-    private async Task<ReplicaObservation> FindEqualAsync(Operation described, ResourceProfile? resource)
+    private async Task<ReplicaObservation> FindEqualAsync(Operation described, ResourceProfile? resource, ResourceContent? wanted)
     {
+        if (resource is { IsPart: true, Copy.Fields.IsEmpty: false } && wanted is not null)
+            return await FindPartAsync(described, resource, wanted);
         var (key, missing) = (described.Replicant, new ReplicaObservation(_site, ReplicaCondition.Missing));
         if (resource is not { EqualBy.IsEmpty: false } || !described.IsJson() || instance.Ids.NaturalKeyOf(described) is not { } search)
             return missing;
@@ -98,6 +131,24 @@ internal sealed class ReplicaComparer(ReplicationContext context, ResourceIndex 
         return ResourceDiff.AreEqual(resource.EqualBy, instance.Ids.ToMeta(key, path, item.Body), described.Body)
             ? new(_site, ReplicaCondition.Same, LocalId: id, Identity: ResourceIdentity.Of(resource, item.Body.Span))
             : missing;
+    }
+
+    // The copy of an owner brings its parts along, under other ids.
+    private async Task<ReplicaObservation> FindPartAsync(Operation described, ResourceProfile resource, ResourceContent wanted)
+    {
+        var (key, options) = (described.Replicant, OptionsFor(described));
+        if (instance.Ids.NaturalKeyOf(described) is not { } search) return new(_site, ReplicaCondition.Missing);
+        foreach (var id in (await instance.Reader.FindByKeyAsync(described, search, options, context.Closing)).Ids)
+        {
+            if (index.Find(key.Service, Encoding.ASCII.GetBytes(key.ItemPath(id))) is not null) continue;
+            if (await instance.Contents.ReadAsync(new(described, id, options), context.Closing) is { Content: { } own } read
+                && !ReplicaContents.Compare(resource, key, [], own, wanted).ItemDiffers)
+            {
+                return new(_site, ReplicaCondition.Same, LocalId: id, Identity: read.Identity);
+            }
+        }
+
+        return new(_site, ReplicaCondition.Missing);
     }
 
     private Task<ServiceReply> ReadAsync(Operation described, string path) =>

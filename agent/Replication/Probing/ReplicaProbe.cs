@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Resources;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
@@ -17,19 +19,40 @@ internal enum Comparison
     GivenFields,
 }
 
+/// <summary>A comparison with all that one site has of a resource.</summary>
+/// <param name="Described">
+/// Supplies the replicant and the user. Its body is what an agent of an earlier release compares, with <paramref name="OfOldAgents"/>.
+/// </param>
+/// <param name="OfOldAgents">What that body says.</param>
+/// <param name="Content">The content, with meta-ids; null to ask only whether the resource is there.</param>
+internal sealed record ContentProbe(Operation Described, Comparison OfOldAgents, ResourceContent? Content)
+{
+    /// <summary>Whether a person waits, who would rather have a late result than none.</summary>
+    public bool IsPatient { get; init; }
+}
+
 /// <summary>
 /// Compares a representation with what sites have under a replicant's name, and changes nothing. Each site reads and compares for
 /// itself, as the same user, and responds with the names of the fields that differ. No value travels back.
 /// </summary>
 internal sealed class ReplicaProbe(ReplicationContext context, ReplicaComparer comparer)
-    : AgentService(LinkService, Bounds.GroupEntrySizeMax)
+    : AgentService(LinkService, Bounds.GroupEntrySizeMax + Bounds.ComparedSizeMax)
 {
     public const string LinkService = "cheops.looks";
 
     private const string WholePath = "/whole";
     private const string GivenFieldsPath = "/said";
+    private const string ContentPath = "/content";
+
+    // No entry has version 0, so agents of earlier releases refuse a request that begins with it.
+    private const byte ContentMark = 0;
+
+    private static readonly byte[] NoFields = "{}"u8.ToArray();
 
     private readonly AgentClient _client = context.ClientOf(LinkService, new(4 * Bounds.ResponseExcerptSizeMax, Bounds.ProbeTimeMaxMs));
+
+    private readonly AgentClient _patientClient =
+        context.ClientOf(LinkService, new(4 * Bounds.ResponseExcerptSizeMax, Bounds.SlowProbeTimeMaxMs));
 
     /// <summary>Asks the sites concurrently. This site may be among them.</summary>
     /// <param name="described">An operation whose body is the representation, with meta-ids, and whose user the sites read as.</param>
@@ -48,43 +71,79 @@ internal sealed class ReplicaProbe(ReplicationContext context, ReplicaComparer c
         && (await ObserveAsync(described, Comparison.Whole, sites.Where(site => site != context.Site)))
             .All(observation => observation is { Condition: ReplicaCondition.Same, IsReplica: true });
 
-    private async Task<ReplicaObservation> AskAsync(string site, Operation described, Comparison comparison)
+    /// <summary>Asks the sites concurrently to compare in both directions, parts and data included. This site may be among them.</summary>
+    public async Task<ImmutableArray<ReplicaObservation>> ObserveAsync(ContentProbe probe, IEnumerable<string> sites)
+    {
+        var (head, content) = (probe.Described.WithBody(default), probe.Content?.Encode() ?? []);
+        var request = new EntryWriter().Byte(ContentMark).Bytes(new ProposedEntry(head).Encode().Span).Bytes(content).Written;
+        var isSlow = probe.IsPatient || content.Length > Bounds.BodyMemorySizeMax || probe.Content is { HasData: true };
+        return [.. await Task.WhenAll(sites.Select(site => site == context.Site ? comparer.CompareAsync(head, probe.Content) : Ask(site)))];
+
+        async Task<ReplicaObservation> Ask(string site) => await AskAsync(site, isSlow ? _patientClient : _client, ContentPath, request)
+            ?? await AskOldAgentAsync(site, probe) with { IsOfOldAgent = true };
+    }
+
+    // Of what is too large for such an agent, it can say only whether it is there.
+    private async Task<ReplicaObservation> AskOldAgentAsync(string site, ContentProbe probe)
+    {
+        if (probe.Described.ExceededLimit() is null) return await AskAsync(site, probe.Described, probe.OfOldAgents);
+        var seen = await AskAsync(site, probe.Described.WithBody(NoFields), Comparison.GivenFields);
+        return seen.Condition == ReplicaCondition.Same ? Unknown(site, $"it is too large for the agent of {site}: upgrade that") : seen;
+    }
+
+    private async Task<ReplicaObservation> AskAsync(string site, Operation described, Comparison comparison) =>
+        await AskAsync(site, _client, comparison == Comparison.Whole ? WholePath : GivenFieldsPath, new ProposedEntry(described).Encode())
+        ?? NotTold(site, 400);
+
+    // Null when the site's agent does not understand the request.
+    private async Task<ReplicaObservation?> AskAsync(string site, AgentClient client, string path, ReadOnlyMemory<byte> request)
     {
         if (context.Mesh.Sites.FirstOrDefault(other => other.Name == site) is not { State: SiteState.Up })
-            return Unknown($"{site} is not reached now");
+            return Unknown(site, $"{site} is not reached now");
         try
         {
-            var path = comparison == Comparison.Whole ? WholePath : GivenFieldsPath;
-            var response = await _client.PostInTimeAsync(site, path, new ProposedEntry(described).Encode(), context.Time, context.Closing);
-            return response.Status == 200 && Decode(site, response.Body) is { } observation
-                ? observation
-                : Unknown($"the agent of {site} does not tell ({response.Status}): is it older than this one?");
+            var response = await client.PostInTimeAsync(site, path, request, context.Time, context.Closing);
+            if (response.Status == 400) return null;
+            return (response.Status == 200 ? Decode(site, response.Body, path == ContentPath) : null) ?? NotTold(site, response.Status);
         }
         catch (Exception e) when (e is IOException or TimeoutException)
         {
-            return Unknown($"{site} does not answer: {e.Message}");
+            return Unknown(site, $"{site} does not answer: {e.Message}");
         }
-
-        ReplicaObservation Unknown(string reason) => new(site, ReplicaCondition.Unknown, Detail: reason);
     }
+
+    private static ReplicaObservation Unknown(string site, string reason) => new(site, ReplicaCondition.Unknown, Detail: reason);
+
+    private static ReplicaObservation NotTold(string site, int status) =>
+        Unknown(site, $"the agent of {site} does not tell ({status}): is it older than this one?");
 
     /// <inheritdoc/>
     protected override async Task<AgentResponse> HandleAsync(AgentRequest request)
     {
-        if (request.Body is not { } body) return new(400);
-        if (GroupEntry.Decode(body) is not ProposedEntry { Operation: { Replicant.MetaId.Length: > 0 } described }) return new(400);
+        var isContent = request.Target == ContentPath;
+        if (request.Body is not { } body || (isContent ? Split(body) : (body, default)) is not var (entry, content)) return new(400);
+        if (GroupEntry.Decode(entry) is not ProposedEntry { Operation: { Replicant.MetaId.Length: > 0 } described }) return new(400);
 
-        var observation = await comparer.CompareAsync(described, request.Target == WholePath ? Comparison.Whole : Comparison.GivenFields);
-        return AgentResponse.Binary(new EntryWriter()
+        var observation = isContent
+            ? await comparer.CompareAsync(described, ResourceContent.Decode(content.Span))
+            : await comparer.CompareAsync(described, request.Target == WholePath ? Comparison.Whole : Comparison.GivenFields);
+        var writer = new EntryWriter()
             .Byte((byte)observation.Condition)
             .Byte(observation.IsReplica ? (byte)1 : (byte)0)
             .Text(observation.LocalId)
             .Text(observation.Identity)
-            .Text(Excerpts.Of(observation.Detail))
-            .Written);
+            .Text(Excerpts.Of(observation.Detail));
+        return AgentResponse.Binary((isContent ? writer.Byte(observation.IsGone ? (byte)1 : (byte)0) : writer).Written);
     }
 
-    private static ReplicaObservation? Decode(string site, ReadOnlyMemory<byte> bytes)
+    private static (ReadOnlyMemory<byte> Entry, ReadOnlyMemory<byte> Content)? Split(ReadOnlyMemory<byte> body)
+    {
+        var reader = new EntryReader(body);
+        var (mark, entry, content) = (reader.Byte(), reader.Bytes(Bounds.GroupEntrySizeMax), reader.Bytes(Bounds.ComparedSizeMax));
+        return reader.IsWhole && mark == ContentMark ? (entry, content) : null;
+    }
+
+    private static ReplicaObservation? Decode(string site, ReadOnlyMemory<byte> bytes, bool isContent)
     {
         var reader = new EntryReader(bytes);
         var observation = new ReplicaObservation(
@@ -94,6 +153,7 @@ internal sealed class ReplicaProbe(ReplicationContext context, ReplicaComparer c
             reader.Text(Bounds.LocalIdSizeMax),
             reader.Text(Bounds.IdentitySizeMax),
             reader.Text(Bounds.ResponseExcerptSizeMax));
+        if (isContent) observation = observation with { IsGone = reader.Byte() != 0 };
         return reader.IsWhole && Enum.IsDefined(observation.Condition) ? observation : null;
     }
 }

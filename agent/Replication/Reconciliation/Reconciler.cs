@@ -20,16 +20,7 @@ namespace Cheops.Agent.Replication.Reconciliation;
 internal sealed class Reconciler(
     ReplicationContext context, ResourceIndex index, BlobStore blobs, LocalInstance instance, ReplicaProbe probe, Preflight preflight)
 {
-    private const string ReAdd = "leave with 'cheops replicants remove-site --delete-replica', and add them again";
-
     private readonly string _site = context.Site;
-
-    /// <summary>This site's side of one repair.</summary>
-    /// <param name="Principal">On whose behalf the repair acts.</param>
-    /// <param name="Reader">The operation that reads on that behalf.</param>
-    /// <param name="Record">The replicant, or the record that the resource gets.</param>
-    /// <param name="Create">The first copy, which creates the resource at another site.</param>
-    private sealed record Source(Principal Principal, Operation Reader, ReplicantRecord Record, Operation Create);
 
     /// <exception cref="GroupException">The group has no quorum.</exception>
     /// <exception cref="IOException">This site's service cannot be asked.</exception>
@@ -56,37 +47,100 @@ internal sealed class Reconciler(
         var record = known ?? AdoptedRecord.Of(reader, group.Id, context.ResourceOf(reader), _site, key.MetaId);
         var failed = group.Open(operation => operation.Key == record.Key && operation.IsDiverged);
 
-        using var lease = new BlobLease(blobs);
-        var read = await instance.Copier.CopyAsync(reader, record, lease, cancellation);
-        if (WhyNoSource(read, record, isNew: known is null) is { } unusable) return unusable;
-        var identity = read.Identity.Length > 0 ? read.Identity : ResourceIdentity.ByName;
+        var original = await instance.Copier.ReadAsync(reader, record, withData: request.IsCommand, cancellation);
+        if (WhyNoSource(original, isNew: known is null) is { } unusable) return unusable;
+        var identity = original.Read!.Identity.Length > 0 ? original.Read.Identity : ResourceIdentity.ByName;
         if (!record.Identities.ContainsKey(_site)) record = record with { Identities = record.Identities.Add(_site, identity) };
-        ImmutableArray<Operation> copies = [.. read.Copies.Select(copy => copy with { Credentials = principal.CredentialsFor(copy.Id) })];
-        var source = new Source(principal, reader, record, copies[0]);
-        var observations = await ObserveAsync(group, source.Create, read);
+        var observations = await ObserveAsync(original, principal, group.Sites.Remove(_site), request.IsCommand);
 
-        // Plan.
+        // Plan. A resource that the operator has replaced becomes a replica, and is then repaired like one.
+        var replaces = request.ReplacesOthers && policy.MayReplaceOthers;
+        var taken = observations.RemoveAll(site => !(replaces && site is { IsInTheWay: true, IsOfOldAgent: false }));
+        var seen = ImmutableArray.CreateRange(observations, site => taken.Contains(site) ? site with { IsReplica = true } : site);
         string[] refusing = [.. group.Sites.Where(site => request.Refused.Any(operation => operation.StepAt(site) == SiteStep.Failed))];
-        var plan = RepairPlanner.Plan(_site, record, observations, policy, request.ReplacesOthers, refusing);
-        if ((plan.Refusal ?? await WhyNotAdoptableAsync(group, plan, source.Create, observations)) is { } refusal)
-            return new(null, refusal, observations);
+        var plan = RepairPlanner.Plan(_site, record, seen, policy, request.ReplacesOthers, refusing);
+        var refusal = WhyNotAdded(request, original, observations, isNew: known is null) ?? plan.Refusal
+            ?? await WhyNotCopiedAsync(original, principal, observations.RemoveAll(site => !plan.CopyTo.Contains(site.Site)))
+            ?? WhyNotRecorded(group, plan);
+        if (refusal is not null) return new(null, refusal, observations);
 
         // Act.
-        var result = new RepairResult(record, Observations: observations) { Copy = source.Create.Id };
-        if (plan.RecordsAdoption)
+        var result = new RepairResult(record, Observations: observations) { Original = original, IsNew = known is null };
+        if (plan.RecordsAdoption || !taken.IsEmpty)
         {
-            var needed = plan.CopyTo.IsEmpty ? [] : copies.SetItem(0, source.Create.With(plan.OnConflict));
-            await group.AdoptAsync(plan.Record, needed, cancellation);
-            lease.Complete();
+            result = await AdoptAsync(request, plan, result, principal, cancellation);
+            if (result.Problem is not null) return result;
             await SkipAsync(group, failed, plan.CopyTo, cancellation);
-            var warning = known is null ? await CatchUpAsync(group, source with { Record = plan.Record }, cancellation) : "";
-            result = result with { Record = index.Find(group.Id, reader.Replicant) ?? plan.Record, Warning = warning };
+            if (known is null) result = result with { Warning = await CatchUpAsync(group, result, principal, cancellation) };
         }
 
-        if (plan.Overwrites && await OverwriteAsync(group, source, cancellation) is { } problem) return result with { Problem = problem };
-        await SkipAsync(group, failed, plan.UpToDate, cancellation);
+        var differing = plan.Overwrites
+            ? seen.RemoveAll(site => site is not { Condition: ReplicaCondition.Differs, IsReplica: true })
+            : taken;
+        var upToDate = seen.Where(site => site.Condition == ReplicaCondition.Same).Select(site => site.Site).Append(_site);
+        if (!differing.IsEmpty && request.Trigger != RepairTrigger.ScopedWrite)
+        {
+            var recreates = request.Recreates && WhyNotRecreated(original).Length == 0;
+            var repair = await OverwriteAsync(group, original, principal, differing, recreates, Bounds.OperationWaitMaxMs, cancellation);
+            result = result with { Repair = repair };
+            upToDate = upToDate.Concat(differing.Select(site => site.Site).Where(site => repair.StepAt(site) == SiteStep.Applied));
+
+            // The next repair reads anew, so nobody is to retry this one.
+            await SkipAsync(group, [repair], group.Sites, cancellation);
+        }
+
+        // An operator's new site is up to date by the very observation that made it a holder.
+        var allowed = plan.UpToDate.AddRange(request.Added);
+        await SkipAsync(group, failed, [.. upToDate.Where(allowed.Contains)], cancellation);
         return result;
     }
+
+    /// <summary>Looks, before a replicant moves, whether a new site could get a replica. It changes nothing.</summary>
+    /// <returns>The result, without observations when this site has no replica to show. Another site may have one.</returns>
+    public async Task<RepairResult> ExamineAsync(RepairRequest request, CancellationToken cancellation)
+    {
+        var (record, principal) = (request.Record!, PrincipalFor(request, RepairPolicy.Of(request.Trigger)));
+        var reader = instance.Operations.Read(principal, record) with { Operator = record.Operator };
+        Original original;
+        try
+        {
+            original = await instance.Copier.ReadAsync(reader, record, withData: false, cancellation);
+        }
+        catch (IOException)
+        {
+            return new(record);
+        }
+
+        if (original.Refusal.Length > 0) return new(record);
+        var observations = await ObserveAsync(original, principal, request.Added, isPatient: true);
+        var blocking = observations.RemoveAll(site => site is { Condition: ReplicaCondition.Differs, IsInTheWay: false });
+        var refusal = WhyNotAdded(request, original, observations, isNew: false)
+            ?? RepairPlanner.WhyRefused(_site, record.Key, blocking, request.ReplacesOthers)
+            ?? await WhyNotCopiedAsync(original, principal, observations);
+        return new(record, refusal, observations) { Original = original };
+    }
+
+    /// <summary>Why a repair may not delete a replica to create it anew; empty when it may.</summary>
+    public string WhyNotRecreated(Original original) =>
+        instance.Copier.WhyNotCopyable(original) is { Length: > 0 } reason ? reason
+        : context.ResourceOf(original.Record) is { } kind
+            && (kind.Copy.HoldsData || kind.Contains.Length + kind.Defines.Length > 0
+                || kind.Copy.Parts.Any(part => part.Resource.Length > 0))
+            ? "deleting it would delete what it holds"
+            : "";
+
+    /// <summary>Ends a replicant without a request to any service. What its sites have of it is their own from then on.</summary>
+    /// <exception cref="GroupException">The group has no quorum.</exception>
+    public static async Task ForgetAsync(ISiteGroup group, ReplicantRecord record, CancellationToken cancellation)
+    {
+        await SkipFailedAsync(group, record.Key, group.Sites, cancellation);
+        var ended = record.ForOthers with { LocalIds = record.LocalIds.Clear(), Identities = record.Identities.Clear() };
+        await group.AdoptAsync(ended, [], cancellation);
+    }
+
+    /// <summary>Gives up the operations on a replicant that have failed at some sites.</summary>
+    public static Task SkipFailedAsync(ISiteGroup group, ReplicantKey key, ImmutableArray<string> sites, CancellationToken cancellation) =>
+        SkipAsync(group, group.Open(operation => operation.Key == key && operation.IsDiverged), sites, cancellation);
 
     /// <summary>Why a create may not take the resources of its name at other sites for its replicas; null when they are equal.</summary>
     public async Task<Problem?> WhyNotEqualAsync(Operation create, IEnumerable<string> sites) => RepairPlanner.WhyNotEqual(
@@ -104,38 +158,85 @@ internal sealed class Reconciler(
         _ => Principal.Operator(request.Key.Service, context.ProfileOf(request.Key)),
     };
 
-    private RepairResult? WhyNoSource(CopyResult read, ReplicantRecord record, bool isNew)
+    private RepairResult? WhyNoSource(Original original, bool isNew)
     {
-        if (read.IsGone) return new(null);
-        if (read.Refusal.Length > 0) return new(null, ReplicationProblems.NotAdopted(read.Refusal));
-        if (!isNew || context.ResourceOf(record) is not { } resource) return null;
-        if (resource.StaysHere.FirstOrDefault(mark => RequestMarks.AnyIn(resource, [mark], read.Representation)) is not { } found)
-            return null;
-        var reason = $"{record.Key.MetaId} belongs to {_site} alone, since it has {found.Field}={found.Value}";
+        if (original.IsGone) return new(null);
+        if (original.Refusal.Length > 0) return new(null, ReplicationProblems.NotAdopted(original.Refusal));
+        if (!isNew || context.ResourceOf(original.Record) is not { } resource) return null;
+        var representation = original.Read!.Reply.Response!.Body;
+        if (resource.StaysHere.FirstOrDefault(mark => RequestMarks.AnyIn(resource, [mark], representation)) is not { } found) return null;
+        var reason = $"{original.Record.Key.MetaId} belongs to {_site} alone, since it has {found.Field}={found.Value}";
         return new(null, ReplicationProblems.NotAdopted(reason)) { IsSiteLocal = true };
     }
 
-    // A representation that is too large to send is compared by the copy instead.
-    private Task<ImmutableArray<ReplicaObservation>> ObserveAsync(ISiteGroup group, Operation copy, CopyResult read)
+    private Task<ImmutableArray<ReplicaObservation>> ObserveAsync(
+        Original original, Principal principal, ImmutableArray<string> sites, bool isPatient)
     {
-        var described = copy.WithBody(read.Representation) with { Replicant = copy.Replicant with { Collection = read.Collection } };
-        return probe.ObserveAsync(described.ExceededLimit() is null ? described : copy, Comparison.Whole, group.Sites.Remove(_site));
+        var described = As(principal, instance.Copier.CreateOf(original)).WithBody(ResourceContent.BytesOf(original.Content.Item));
+        described = described with { Replicant = original.Read!.Key };
+        return probe.ObserveAsync(new ContentProbe(described, Comparison.Whole, original.Content) { IsPatient = isPatient }, sites);
     }
 
-    private async Task<Problem?> WhyNotAdoptableAsync(
-        ISiteGroup group, RepairPlan plan, Operation copy, ImmutableArray<ReplicaObservation> observations)
-    {
-        if (!plan.RecordsAdoption) return null;
-        var missing = observations.Where(site => site.Condition == ReplicaCondition.Missing).Select(site => site.Site).ToImmutableArray();
-        if (!missing.IsEmpty && await preflight.AskAsync(copy, missing) is { } refusal)
-            return ReplicationProblems.RefusedInPreflight(refusal);
+    private static Operation As(Principal principal, Operation operation) =>
+        operation with { Credentials = principal.CredentialsFor(operation.Id) };
 
-        // An old member would skip the entry.
-        var key = copy.Replicant;
-        return group.MembersLacking(PeerFeature.Adoption) is { Length: > 0 } old
+    private static Problem? WhyNotAdded(RepairRequest request, Original original, ImmutableArray<ReplicaObservation> seen, bool isNew)
+    {
+        var (key, added) = (original.Record.Key, seen.RemoveAll(site => !request.Added.Contains(site.Site)));
+        if (added.FirstOrDefault(site => site.Condition == ReplicaCondition.Unknown) is { } unknown)
+            return ReplicationProblems.NotAdopted($"whether {unknown.Site} has {key.MetaId} cannot be told now: {unknown.Detail}", 503);
+        return isNew && added.FirstOrDefault(site => site is { IsReplica: true, Condition: not ReplicaCondition.Missing }) is { } shared
+            ? ReplicationProblems.NotAdopted(
+                $"{shared.Site} shares its {key.MetaId} with other sites already: "
+                + $"say 'cheops replicants add-site {key.DisplayPath()} {original.Template.Origin}' there")
+            : null;
+    }
+
+    private async Task<Problem?> WhyNotCopiedAsync(Original original, Principal principal, ImmutableArray<ReplicaObservation> lacking)
+    {
+        if (lacking.IsEmpty) return null;
+        if (instance.Copier.WhyNotCopyable(original) is { Length: > 0 } reason) return ReplicationProblems.NotAdopted(reason);
+        if (ReplicaCopier.NeedsCompletion(context.ResourceOf(original.Record), original.Content)
+            && lacking.FirstOrDefault(site => site.IsOfOldAgent) is { } old)
+        {
+            return ReplicationProblems.UpgradeFirst($"{old.Site} would not make a whole copy of {original.Record.Key}: upgrade it first");
+        }
+
+        var missing = lacking.Where(site => site.Condition == ReplicaCondition.Missing).Select(site => site.Site).ToImmutableArray();
+        if (missing.IsEmpty) return null;
+        using var lease = new BlobLease(blobs);
+        var create = await instance.Copier.WithReferencesAsync(original, instance.Copier.CreateOf(original), lease, context.Closing);
+        create = As(principal, create);
+        var refusal = await preflight.AskOfReferencesAsync(create, missing)
+            ?? (create.ExceededLimit() is null ? await preflight.AskAsync(create, missing) : null);
+        return refusal is null ? null : ReplicationProblems.RefusedInPreflight(refusal);
+    }
+
+    // An old member would skip the entry.
+    private static Problem? WhyNotRecorded(ISiteGroup group, RepairPlan plan) =>
+        plan.RecordsAdoption && plan.Record.Key is var key && group.MembersLacking(PeerFeature.Adoption) is { Length: > 0 } old
             ? ReplicationProblems.UpgradeFirst(
                 $"{string.Join(" and ", old)} would not understand that {key.Service}'s {key.MetaId} becomes a replicant: upgrade it first")
             : null;
+
+    // A person's copy is always compared with the original. Any other gets that step only if it needs it to be whole.
+    private async Task<RepairResult> AdoptAsync(
+        RepairRequest request, RepairPlan plan, RepairResult result, Principal principal, CancellationToken cancellation)
+    {
+        var (group, original, copies) = (request.Group, result.Original!, ImmutableArray<Operation>.Empty);
+        using var lease = new BlobLease(blobs);
+        if (!plan.CopyTo.IsEmpty)
+        {
+            var made = await instance.Copier.CopyAsync(original, lease, cancellation);
+            if (made.Refusal.Length > 0) return new(null, ReplicationProblems.NotAdopted(made.Refusal), result.Observations);
+            var isCompleted = request.IsCommand || ReplicaCopier.NeedsCompletion(context.ResourceOf(original.Record), original.Content);
+            copies = [.. (isCompleted ? made.All : made.Copies).Select(copy => As(principal, copy))];
+            copies = copies.SetItem(0, copies[0].With(plan.OnConflict));
+        }
+
+        await group.AdoptAsync(plan.Record, copies, cancellation);
+        lease.Complete();
+        return result with { Record = index.Find(group.Id, plan.Record.Key) ?? plan.Record, Copy = copies.IsEmpty ? null : copies[0].Id };
     }
 
     // An operation that a site has refused is void once the site has the current state.
@@ -149,62 +250,53 @@ internal sealed class Reconciler(
         }
     }
 
-    private async Task<Problem?> OverwriteAsync(ISiteGroup group, Source source, CancellationToken cancellation)
+    // Agents of earlier releases execute no repair. They get the state as a PUT, which all sites execute.
+    private async Task<OperationView> OverwriteAsync(
+        ISiteGroup group,
+        Original original,
+        Principal principal,
+        ImmutableArray<ReplicaObservation> sites,
+        bool recreates,
+        int waitMs,
+        CancellationToken cancellation)
     {
-        var (copy, key) = (source.Create, source.Create.Replicant);
-        if (!copy.BodyHash.IsEmpty)
+        using var lease = new BlobLease(blobs);
+        var repair = (await instance.Copier.RepairOfAsync(original, 0, lease, cancellation)).At(sites.Select(site => site.Site));
+        if (recreates) repair = repair.With(NameConflictPolicy.Replace);
+        if (sites.Any(site => site.IsOfOldAgent) && instance.Copier.CreateOf(original) is var create && create.ExceededLimit() is null)
         {
-            return ReplicationProblems.NotAdopted(
-                $"{key.MetaId} is too large to be put in place of what other sites have; let them {ReAdd}");
+            create = create with { Kind = OperationKind.Update, RetrySafety = RetrySafety.Idempotent };
+            repair = create with { Method = "PUT", Target = repair.Target };
         }
 
-        var put = await PutAsync(group, source.Principal, copy, cancellation);
-        if (!put.Operation.IsRefused) return null;
-        return ReplicationProblems.NotAdopted(
-            $"{key.Service} does not let it be replaced ({put.Response?.Status}); let the sites that differ {ReAdd}");
-    }
+        repair = As(principal, repair with { Id = instance.Operations.NewId(), User = principal.User, UserGroups = principal.Groups });
+        var submitted = (await group.SubmitAsync(repair, reissue: null, cancellation)).Operation;
+        lease.Complete();
 
-    // Submits a copy's state as a PUT, which all sites execute.
-    private Task<Submission> PutAsync(ISiteGroup group, Principal principal, Operation copy, CancellationToken cancellation)
-    {
-        var id = instance.Operations.NewId();
-        var put = copy with
-        {
-            Id = id,
-            Kind = OperationKind.Update,
-            RetrySafety = RetrySafety.Idempotent,
-            Method = "PUT",
-            Target = copy.Method == "PUT" ? copy.Target : (copy.Replicant with { Collection = copy.Target }).ItemPath(),
-            Credentials = principal.CredentialsFor(id),
-        };
-        return group.SubmitAsync(put, reissue: null, cancellation);
+        // A site that is slow executes it later.
+        using var deadline = context.DeadlineIn(waitMs, cancellation);
+        return await group.WaitAsync(submitted, now => sites.All(site => now.StepAt(site.Site) != SiteStep.Pending), deadline.Token);
     }
 
     // A change between the read and the adoption was no operation yet, and is in no copy. Nothing would make up for it later, so the
     // resource is read again. Returns a warning that names the sites that may lack the change; empty for none.
-    private async Task<string> CatchUpAsync(ISiteGroup group, Source source, CancellationToken cancellation)
+    private async Task<string> CatchUpAsync(ISiteGroup group, RepairResult adopted, Principal principal, CancellationToken cancellation)
     {
-        var (behind, copied) = (group.Sites.Remove(_site), source.Create);
+        var (behind, copied, record) = (group.Sites.Remove(_site), adopted.Original!, adopted.Record!);
         string reason;
         try
         {
-            using var lease = new BlobLease(blobs);
-            var read = await instance.Copier.CopyAsync(source.Reader, source.Record, lease, cancellation, withParts: false);
-            if (read.IsGone) return "";
-            reason = read.Refusal;
-            if (read.Copies is [var current, ..])
+            var current = await instance.Copier.ReadAsync(copied.Template, record, withData: false, cancellation);
+            if (current.IsGone || context.ResourceOf(record) is not { } resource) return "";
+            reason = current.Refusal;
+            if (reason.Length == 0)
             {
-                if (current.Body.Span.SequenceEqual(copied.Body.Span) && current.BodyHash.Span.SequenceEqual(copied.BodyHash.Span))
-                    return "";
-                var put = (await PutAsync(group, source.Principal, current, cancellation)).Operation;
-                lease.Complete();
-
-                // A site that is away or slow executes it later.
-                using var deadline = context.DeadlineIn(Bounds.ReplicaWaitMaxMs, cancellation);
-                put = await group.WaitAsync(put, static now => !now.Steps.Contains(SiteStep.Pending), deadline.Token);
-                if (!put.IsRefused) behind = behind.RemoveAll(site => put.StepAt(site) is not (SiteStep.Failed or SiteStep.InDoubt));
+                if (ReplicaContents.Compare(resource, record.Key, [], copied.Content, current.Content).Differences().IsEmpty) return "";
+                var repair = await OverwriteAsync(
+                    group, current, principal, adopted.Observations, recreates: false, Bounds.ReplicaWaitMaxMs, cancellation);
+                if (!repair.IsRefused) behind = behind.RemoveAll(site => repair.StepAt(site) is not (SiteStep.Failed or SiteStep.InDoubt));
                 if (behind.IsEmpty) return "";
-                reason = put.Describe();
+                reason = repair.Describe();
             }
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
@@ -213,6 +305,6 @@ internal sealed class Reconciler(
         }
 
         return $"{string.Join(" and ", behind)} may lack what was changed a moment ago: "
-            + $"'cheops replicants repair {source.Record.Key.DisplayPath()}' at {_site} brings it there ({reason})";
+            + $"'cheops replicants repair {record.Key.DisplayPath()}' at {_site} brings it there ({reason})";
     }
 }

@@ -23,7 +23,7 @@ internal sealed record RepairPlan(ReplicantRecord Record)
     /// <summary>What the copy does where its name turns out to be in use.</summary>
     public NameConflictPolicy OnConflict { get; init; }
 
-    /// <summary>Whether this site's state is PUT to all replicas.</summary>
+    /// <summary>Whether the replicas that differ are changed to this site's state.</summary>
     public bool Overwrites { get; init; }
 
     /// <summary>The sites that have the state without a copy once the plan is done, so that their earlier failures are void.</summary>
@@ -114,7 +114,8 @@ internal static class RepairPlanner
         _ => false,
     };
 
-    private static Problem? WhyRefused(string self, ReplicantKey key, ImmutableArray<ReplicaObservation> observations, bool replacesOthers)
+    /// <summary>Why no site gets a copy: one does not let the user look, or has another resource of the name. Else null.</summary>
+    public static Problem? WhyRefused(string self, ReplicantKey key, ImmutableArray<ReplicaObservation> observations, bool replacesOthers)
     {
         if (observations.FirstOrDefault(site => site.Condition == ReplicaCondition.Refused) is { } refused)
         {

@@ -30,6 +30,15 @@ internal sealed record RepairRequest(RepairTrigger Trigger, ISiteGroup Group, Re
 
     /// <summary>Whether the operator has said <c>--replace</c>.</summary>
     public bool ReplacesOthers { get; init; }
+
+    /// <summary>Whether the operator has said <c>--recreate</c>: a replica that cannot be changed in place is deleted.</summary>
+    public bool Recreates { get; init; }
+
+    /// <summary>The sites that an operator adds. Nothing is done unless all of them can be asked.</summary>
+    public ImmutableArray<string> Added { get; init; } = [];
+
+    /// <summary>Whether a person waits for the outcome.</summary>
+    public bool IsCommand => Trigger is RepairTrigger.AdoptCommand or RepairTrigger.RepairCommand;
 }
 
 /// <summary>The result of a <see cref="RepairRequest"/>.</summary>
@@ -41,6 +50,15 @@ internal sealed record RepairResult(
 {
     /// <summary>The create that was made of this site's replica. It is in the group's order only if some site needed it.</summary>
     public OperationId? Copy { get; init; }
+
+    /// <summary>The repair of the replicas that differed, as far as it has come; null when none was needed.</summary>
+    public OperationView? Repair { get; init; }
+
+    /// <summary>What this site has; null when it was not read.</summary>
+    public Original? Original { get; init; }
+
+    /// <summary>Whether the resource was no replicant before.</summary>
+    public bool IsNew { get; init; }
 
     /// <summary>Whether the resource belongs to this site and can be no replicant. <see cref="Problem"/> says why.</summary>
     public bool IsSiteLocal { get; init; }

@@ -5,7 +5,9 @@ using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Support;
+using Cheops.Agent.Translation.Resources;
 using Cheops.Proto;
+using Cheops.Proto.Http;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Reconciliation;
@@ -51,8 +53,9 @@ internal sealed class ReplicaChecks(ReplicationContext context, GroupRegistry gr
         (await CheckAsync(records, context.Closing)).Results.SelectMany(result => result.Sites);
 
     /// <summary>Checks replicants, several at a time, until all are done or until the cancellation.</summary>
+    /// <remarks>Only a person's check is worth reading all data below the items: <paramref name="withData"/>.</remarks>
     public async Task<(ImmutableArray<(ReplicantRecord Record, ImmutableArray<ReplicaCheck> Sites)> Results, bool IsComplete)> CheckAsync(
-        IEnumerable<ReplicantRecord> records, CancellationToken cancellation)
+        IEnumerable<ReplicantRecord> records, CancellationToken cancellation, bool withData = false)
     {
         var left = new ConcurrentQueue<ReplicantRecord>(records);
         var results = new ConcurrentQueue<(ReplicantRecord, ImmutableArray<ReplicaCheck>)>();
@@ -65,7 +68,7 @@ internal sealed class ReplicaChecks(ReplicationContext context, GroupRegistry gr
                 while (left.TryDequeue(out var record))
                 {
                     cancellation.ThrowIfCancellationRequested();
-                    results.Enqueue((record, await CheckAndRememberAsync(record, cancellation)));
+                    results.Enqueue((record, await CheckAndRememberAsync(record, withData, cancellation)));
                 }
             }));
             return ([.. results], true);
@@ -77,48 +80,62 @@ internal sealed class ReplicaChecks(ReplicationContext context, GroupRegistry gr
     }
 
     // The previous result holds for a site that cannot be asked now.
-    private async Task<ImmutableArray<ReplicaCheck>> CheckAndRememberAsync(ReplicantRecord record, CancellationToken cancellation)
+    private async Task<ImmutableArray<ReplicaCheck>> CheckAndRememberAsync(
+        ReplicantRecord record, bool withData, CancellationToken cancellation)
     {
         var (previous, now) = (_last.Find(record.Key) ?? [], context.Time.GetUtcNow());
-        var checks = await CompareAsync(record, cancellation);
+        var checks = await CompareAsync(record, withData, cancellation);
         _last.Set(record.Key, [.. checks.Select(check =>
             previous.FirstOrDefault(old => check.State == ReplicaState.Unknown && old.Site == check.Site) ?? check with { At = now })]);
         return checks;
     }
 
-    private async Task<ImmutableArray<ReplicaCheck>> CompareAsync(ReplicantRecord record, CancellationToken cancellation)
+    private async Task<ImmutableArray<ReplicaCheck>> CompareAsync(ReplicantRecord record, bool withData, CancellationToken cancellation)
     {
         var group = groups.Find(record.Group);
         var (sites, backlog) = (group?.Sites ?? [.. record.LocalIds.Keys], group?.BacklogOf(record.Key));
         var recorded = sites.ToDictionary(site => site, site => FromRecord(record, backlog, site));
-        if (!record.LocalIds.TryGetValue(context.Site, out var localId))
+        string[] asked = [.. sites.Where(site => recorded[site] is null)];
+        if (asked.Length == 0) return [.. sites.Select(site => recorded[site]!)];
+
+        var (described, unread) = await DescribeAsync(record, withData, cancellation);
+        foreach (var observed in await probe.ObserveAsync(described, described.Content is null ? asked : asked.Except([context.Site])))
         {
-            var advice = $"{context.Site} has no replica to compare with: run it at {string.Join(" or ", record.LocalIds.Keys)}";
-            return [.. sites.Select(site => recorded[site] ?? new ReplicaCheck(site, ReplicaState.Unknown, advice))];
+            // Without this site's content, the others can say only that they have a replica.
+            var check = FromObservation(observed);
+            recorded[observed.Site] = check.State == ReplicaState.Same && unread is not null
+                ? new(observed.Site, ReplicaState.Unknown, unread)
+                : check;
         }
 
-        string[] asked = [.. sites.Where(site => recorded[site] is null)];
-        var observations = asked.Length == 0
-            ? []
-            : await probe.ObserveAsync(await DescribeAsync(record, localId, cancellation), Comparison.GivenFields, asked);
-        return [.. sites.Select(site => recorded[site] ?? FromObservation(observations.First(observation => observation.Site == site)))];
+        return [.. sites.Select(site => recorded[site] ?? new ReplicaCheck(site, ReplicaState.Same))];
     }
 
-    // A resource whose id the service chooses, such as a server, is mostly the service's own work. Only its existence is checked.
-    private async Task<Operation> DescribeAsync(ReplicantRecord record, string localId, CancellationToken cancellation)
+    // The reason is null where the content is read, and where this site's own state says why it is not.
+    private async Task<(ContentProbe Probe, string? WhyUnread)> DescribeAsync(
+        ReplicantRecord record, bool withData, CancellationToken cancellation)
     {
+        var (site, resource) = (context.Site, context.ResourceOf(record));
         var reader = instance.Operations.Read(Principal.CreatorOrOperator(record, context.ProfileOf(record.Key)), record);
 
         // The body's size stays 0, as released agents send it.
         reader = reader with { HasBody = true, Body = NoFields };
-        if (!AdoptedRecord.IsNamedByClients(context.ResourceOf(record), record.Key.MetaId)) return reader;
+        var exists = new ContentProbe(reader, Comparison.GivenFields, null);
+        if (!record.LocalIds.TryGetValue(site, out var localId))
+            return (exists, $"{site} has no replica to compare with: run it at {string.Join(" or ", record.LocalIds.Keys)}");
 
-        var (reply, served) = await instance.Versions.ReadAsync(reader, record.Key, localId, cancellation);
-        var rules = context.RulesOf(reader).Resources;
-        var body = reply.Response is { Status: 200 } own
-            ? instance.Ids.ToMeta(served, served.ItemPath(localId), rules.WithoutControllerFields(own.Body, own.Body))
-            : NoFields;
-        return reader with { Replicant = served, Body = body };
+        var query = new ContentQuery(reader, localId) { OfUser = instance.Contents.UserQuery(resource, record), WithData = withData };
+        var read = await instance.Contents.ReadAsync(query, cancellation);
+        if (read.Content is not { } content) return (exists, read.IsGone ? null : $"it cannot be read at {site}: {read.Reply.Describe()}");
+        reader = reader with { Replicant = read.Key };
+        if (read.IsOtherThan(record, site) || context.IsTerminating(reader, read.Reply.Response!))
+            return (exists with { Described = reader }, null);
+
+        // Released agents take each site's own values for differences, so they compare only what clients name and write.
+        var item = ResourceContent.BytesOf(content.Item);
+        if (AdoptedRecord.IsNamedByClients(resource, record.Key.MetaId) && resource is not { Copy.Headers.Length: > 0 })
+            reader = reader with { Body = context.RulesOf(reader).Resources.WithoutControllerFields(item, item) };
+        return (new(reader, Comparison.GivenFields, content), null);
     }
 
     // Null when only a comparison can say more.
@@ -126,14 +143,16 @@ internal sealed class ReplicaChecks(ReplicationContext context, GroupRegistry gr
     {
         if (backlog?.OpenAt(site) is > 0 and var behind) return new(site, ReplicaState.Behind, $"{behind} operations wait there");
         var state = ReplicaCheck.RecordedState(record, backlog, site);
-        return state is ReplicaState.Known or ReplicaState.KnownByNameOnly ? null : new(site, state);
+        return state is ReplicaState.Known or ReplicaState.KnownByNameOnly
+            ? null
+            : new(site, state) { IsGone = state == ReplicaState.Missing };
     }
 
     private static ReplicaCheck FromObservation(ReplicaObservation observed) => observed switch
     {
-        { Condition: ReplicaCondition.Missing } => new(observed.Site, ReplicaState.Missing, "it is gone"),
+        { Condition: ReplicaCondition.Missing } => new(observed.Site, ReplicaState.Missing, "it is gone") { IsGone = observed.IsGone },
         { Condition: ReplicaCondition.Unknown or ReplicaCondition.Refused } => new(observed.Site, ReplicaState.Unknown, observed.Detail),
-        { IsReplica: false } => new(observed.Site, ReplicaState.Missing, "another thing has its name"),
+        { IsReplica: false } => new(observed.Site, ReplicaState.Missing, "another thing has its name") { IsGone = observed.IsGone },
         { Condition: ReplicaCondition.Same } => new(observed.Site, ReplicaState.Same),
         _ => new(observed.Site, ReplicaState.Differs, observed.Detail),
     };

@@ -39,6 +39,9 @@ internal sealed record ReplicaCheck(string Site, ReplicaState State, string Deta
 {
     public DateTimeOffset At { get; init; }
 
+    /// <summary>Whether the site certainly has no replica.</summary>
+    public bool IsGone { get; init; }
+
     public bool IsWrong => State is ReplicaState.Differs or ReplicaState.Missing;
 
     /// <summary>What the index and the backlog say of a site's replica, without asking any service.</summary>

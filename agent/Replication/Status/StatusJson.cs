@@ -141,7 +141,7 @@ internal static class StatusJson
     public static void Operation(Utf8JsonWriter json, OperationStatus status, string self)
     {
         var operation = status.Operation;
-        var request = $"{operation.Method} {operation.Target}";
+        var request = $"{(operation.IsRepair ? "repair" : operation.Method)} {operation.Target}";
         Head(json, operation.Id, status.Group, operation.Position, WordFor(operation.Kind), operation.Key, request);
         Decision(json, operation.Origin, operation.Decider, WordFor(operation.Decision), operation.AtUnixMs);
         json.WriteBoolean("finished", operation.IsFinished);

@@ -9,6 +9,32 @@ internal static class ResponseText
     /// <summary>The body's <c>message</c> at any depth, or else the whole body.</summary>
     public static string MessageIn(string body) => TextIn(body, "message") ?? body;
 
+    /// <summary>The longest text in a binary body that follows its own length, as in protobuf; null for a body that is text.</summary>
+    public static string? InBinary(ReadOnlySpan<byte> body)
+    {
+        if (TextLength(body) == body.Length) return null;
+        var longest = ReadOnlySpan<byte>.Empty;
+        for (var at = 0; at + 1 < body.Length; at++)
+        {
+            var rest = body[(at + (body[at] < 0x80 ? 1 : 2))..];
+            var length = body[at] < 0x80 ? body[at] : (body[at] & 0x7F) | (body[at + 1] << 7);
+
+            // A length follows the tag of a field with a length. Only a long text can be cut off by the end of the body.
+            if (at == 0 || (body[at - 1] & 7) != 2 || (length > rest.Length && length < 0x80)) continue;
+            var text = rest[..Math.Min(length, rest.Length)];
+            if (text.Length > longest.Length && TextLength(text) == text.Length) longest = text;
+        }
+
+        return Encoding.UTF8.GetString(longest);
+
+        static int TextLength(ReadOnlySpan<byte> bytes)
+        {
+            var length = 0;
+            while (length < bytes.Length && bytes[length] is >= 0x20 or 9 or 10 or 13) length++;
+            return length;
+        }
+    }
+
     /// <summary>The first non-empty string member of a name, at any depth; null for none.</summary>
     public static string? TextIn(string body, string name)
     {

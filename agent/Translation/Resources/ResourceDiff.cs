@@ -59,9 +59,12 @@ public static class ResourceDiff
         }
     }
 
-    private static BodyChanges IgnoredOf(ResourceProfile resource) => Ignored.GetValue(resource, static resource => new BodyChanges(
-        [.. resource.SiteSpecific, .. resource.Bookkeeping, .. resource.Sameness, .. resource.Rules.Fields.Timestamps],
-        keep: resource.SiteSpecificExcept.AsSpan()));
+    /// <summary>The fields in which two resources of a kind may differ and still be equal.</summary>
+    public static ImmutableArray<FieldPath> IgnoredFields(ResourceProfile resource) =>
+        [.. resource.SiteSpecific, .. resource.Bookkeeping, .. resource.Sameness, .. resource.Rules.Fields.Timestamps];
+
+    private static BodyChanges IgnoredOf(ResourceProfile resource) =>
+        Ignored.GetValue(resource, static resource => new BodyChanges(IgnoredFields(resource), keep: resource.SiteSpecificExcept.AsSpan()));
 
     private static void Compare(
         JsonElement one, JsonElement other, FieldNode<FieldEdit>? node, string path, bool isWhole, ImmutableArray<string>.Builder found)

@@ -19,9 +19,6 @@ public static class ResourceIdentity
     /// <summary>The identity of a resource that has only its name.</summary>
     public const string ByName = "-";
 
-    // Services round times when they store them, and may respond to the create before that.
-    private static readonly TimeSpan Rounding = TimeSpan.FromSeconds(2);
-
     private static readonly ConditionalWeakTable<ResourceProfile, Slots> Cache = [];
 
     /// <summary>
@@ -56,7 +53,22 @@ public static class ResourceIdentity
         var pairs = one.Split('\n').Zip(other.Split('\n')).Where(pair => pair.First.Length > 0 && pair.Second.Length > 0).ToArray();
         return pairs.Length == 0
             ? null
-            : pairs.All(pair => pair.First == pair.Second || (TimeOf(pair.First) - TimeOf(pair.Second))?.Duration() <= Rounding);
+            : pairs.All(pair => pair.First == pair.Second || AreSameTime(pair.First, pair.Second));
+    }
+
+    // Services round a time when they store it, and may respond to the create before that. So two times are the same if they are
+    // at most one unit of the coarser one apart.
+    private static bool AreSameTime(string one, string other) =>
+        (TimeOf(one) - TimeOf(other))?.Duration().Ticks <= Math.Max(UnitOf(one), UnitOf(other));
+
+    private static long UnitOf(string time)
+    {
+        var unit = TimeSpan.TicksPerSecond;
+        var fraction = time.IndexOf('.', StringComparison.Ordinal) is > 0 and var dot ? time[(dot + 1)..] : "";
+
+        // Zeros at the end may only fill a format.
+        foreach (var _ in string.Concat(fraction.TakeWhile(char.IsAsciiDigit)).TrimEnd('0')) unit = Math.Max(1, unit / 10);
+        return unit;
     }
 
     /// <summary>

@@ -36,6 +36,9 @@ public sealed class ResourceIdentityTests
     [InlineData("u1", ResourceIdentity.ByName, null)]
     [InlineData("2024-05-01T08:00:00.715987", "2024-05-01T08:00:01Z", true)]
     [InlineData("2024-05-01T08:00:00Z", "2024-05-01T08:00:09Z", false)]
+    [InlineData("2024-05-01T08:00:00.715987Z", "2024-05-01T08:00:00.716Z", true)]
+    [InlineData("2024-05-01T08:00:00.715987Z", "2024-05-01T08:00:00.915987Z", false)]
+    [InlineData("2024-05-01T08:00:00Z", "2024-05-01T08:00:02Z", false)]
     [InlineData("a\n", "a\nlater", true)]
     [InlineData("a\nb", "a\nc", false)]
     public void Is_compared_as_far_as_both_say_it(string one, string other, bool? same)

@@ -262,10 +262,10 @@ internal sealed class Mover
         if (_parts.Index.Find(from.Founding.Id, move.Key) is not { } record) return Cancellation("it was deleted before");
 
         string[] added = [.. move.To.Except(move.From)];
-        var (copies, refusal) = added.Length == 0
+        var copy = added.Length == 0
             ? new CopyResult([], "")
             : await _parts.Shared.Instance.Copier.CopyAsync(move.Closing.Move with { Origin = _parts.Site }, record, lease, _parts.Closing);
-        if (refusal.Length > 0) return Cancellation(refusal);
+        if (copy.Refusal.Length > 0) return Cancellation(copy.Refusal);
 
         var moved = record with
         {
@@ -276,7 +276,7 @@ internal sealed class Mover
                 : record.Shares,
             Moves = record.Moves + 1,
         };
-        return new OpeningEntry(move.Id, move.Key, from.Founding.Id, move.From, move.Index, moved, "", copies)
+        return new OpeningEntry(move.Id, move.Key, from.Founding.Id, move.From, move.Index, moved, "", copy.All)
         {
             Former = from.Read(state => state.FormerAfter(move)),
         };

@@ -72,6 +72,9 @@ internal sealed class MoveTransitions(
         // A replicant that has moved meanwhile is another group's. The proposer observes it again.
         var record = adopted.Record;
         if (IsMovingOrAway(record.Key, index)) return;
+
+        // An operation that came in between may give the replicant a replica again.
+        if (record.LocalIds.IsEmpty && queues.Of(record.Key).Count > 0) return;
         effects.Add(new ReplicantAdopted(record));
         AddCopies(index, adopted.Copies, record.CreatedBy, [.. record.LocalIds.Keys], effects);
     }

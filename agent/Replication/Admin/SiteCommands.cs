@@ -1,0 +1,296 @@
+using System.Collections.Immutable;
+using Cheops.Agent.Api;
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Reconciliation;
+using Cheops.Agent.Replication.Status;
+using Cheops.Agent.Support;
+using Cheops.Agent.Translation.Resources;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Admin;
+
+/// <summary><c>cheops replicants add-site</c> and <c>remove-site</c>.</summary>
+/// <remarks>
+/// A site is added in three steps. It is examined, which changes nothing. It gets its copy, in the group's order. The copy's outcome is
+/// awaited, and a site that has got no replica leaves again. The status is 200 only for a whole copy, and 202 for one that is under way.
+/// </remarks>
+internal sealed class SiteCommands(
+    ReplicationContext context,
+    GroupRegistry groups,
+    IReplicationProtocol protocol,
+    ReplicantFinder finder,
+    ResourceIndex index,
+    ReplicaChecks checks,
+    Reconciler reconciler,
+    RepairOutcomes outcomes)
+{
+    private const int MoveWaitMs = ReplicantCommands.MoveWaitMs;
+    private const int ServiceWaitMs = ReplicantCommands.ServiceWaitMs;
+
+    private readonly string _site = context.Site;
+
+    /// <summary>What a command has come to.</summary>
+    private sealed record Change(ReplicantKey Key, ImmutableArray<string> Sites, bool IsDone, string Problem = "")
+    {
+        /// <summary>What was copied; null when that is not known.</summary>
+        public Original? Original { get; init; }
+    }
+
+    /// <summary>
+    /// Takes <c>add=SITE</c> with <c>taken=replace</c> and <c>wait=1</c>, or <c>remove=SITE</c> with <c>replica=keep|delete</c>.
+    /// </summary>
+    public async Task<ApiAnswer> ChangeAsync(string name, ApiRequest request)
+    {
+        var (added, removed, service) = (request.Parameter("add"), request.Parameter("remove"), request.Parameter("service"));
+        var replica = request.Query.GetValueOrDefault("replica", "keep");
+        if ((added.Length == 0) == (removed.Length == 0) || replica is not ("keep" or "delete"))
+            throw new CommandException(400, "say either add=SITE or remove=SITE, and with remove replica=keep or replica=delete");
+
+        var isAdoption = added.Length > 0 && IsOrdinary(name, service);
+        if (!isAdoption && added.Contains(',', StringComparison.Ordinal))
+            throw new CommandException(422, $"{name} is a replicant already: add one site after the other");
+        using var deadline = context.DeadlineIn(isAdoption || request.Flag("wait") ? ServiceWaitMs : MoveWaitMs);
+        var change = added.Length > 0
+            ? await AddAsync(name, service, [.. added.Split(',')], request.Parameter("taken") == "replace", deadline.Token)
+            : await RemoveAsync(finder.Find(name, service), removed, deletesReplica: replica == "delete");
+        return ApiAnswer.Json(change.IsDone ? 200 : 202, json =>
+        {
+            json.WriteKey(change.Key);
+            json.WriteNames("sites", change.Sites);
+            json.WriteBoolean("moved", change.IsDone);
+            json.WriteUnlessEmpty("problem", change.Problem);
+        });
+    }
+
+    private bool IsOrdinary(string name, string service) => name.StartsWith('/') && !finder.IsReplicant(name, service);
+
+    private async Task<Change> AddAsync(
+        string name, string service, ImmutableArray<string> added, bool replacesOthers, CancellationToken cancellation)
+    {
+        Change? change = null;
+        if (IsOrdinary(name, service))
+        {
+            change = await AdoptAsync(name, service, added, replacesOthers, cancellation);
+        }
+        else
+        {
+            foreach (var site in added.TakeWhile(_ => change?.IsDone != false))
+                change = await AddSiteAsync(finder.Find(name, service), site, replacesOthers, cancellation);
+        }
+
+        // The copy has brought along parts that are resources themselves. As replicants, their later changes reach all sites.
+        foreach (var path in change is { IsDone: true, Original: { } original } ? PathsOfParts(original) : [])
+        {
+            var part = await AddAsync(path, change!.Key.Service, added, replacesOthers: false, cancellation);
+            if (!part.IsDone) return change with { IsDone = false, Problem = $"{path}: {part.Problem}" };
+        }
+
+        return change!;
+    }
+
+    private IEnumerable<string> PathsOfParts(Original original)
+    {
+        var key = original.Record.Key;
+        foreach (var part in context.ResourceOf(original.Record)?.Copy.Parts ?? [])
+        {
+            if (context.ResourceOf(key, part.Resource) is not { Item: { Variables: ["id"] } item }) continue;
+            foreach (var id in original.Content.ElementsOf(part).Select(element => ResourceContent.TextOf(element["id"])))
+                yield return item.Text.Replace("{id}", Uri.EscapeDataString(id), StringComparison.Ordinal);
+        }
+    }
+
+    private async Task<Change> AdoptAsync(
+        string path, string service, ImmutableArray<string> added, bool replacesOthers, CancellationToken cancellation)
+    {
+        foreach (var site in added) RequireUp(site);
+        if (added.All(site => site == _site)) throw new CommandException(422, $"name another site than {_site}, which has it");
+        var unknown = $"{_site} knows no replicant {path}, and has no such resource of its own";
+        var (key, resource) = finder.ResourceAt(path, service) ?? throw new CommandException(404, unknown);
+
+        var group = await protocol.OpenAsync([.. added.Append(_site).Distinct().Order(StringComparer.Ordinal)], cancellation);
+        var adoption = new RepairRequest(RepairTrigger.AdoptCommand, group, key, resource)
+        {
+            ReplacesOthers = replacesOthers,
+            Added = added,
+        };
+        var result = await outcomes.RunAsync(adoption, cancellation);
+        if (result.Record is not { } record)
+        {
+            const string OfUser =
+                ". Only those of the user of the site's credential are seen: its owner can create it anew, with the scope";
+            throw new CommandException(404, context.ResourceOf(key, resource) is { IsOfUser: true } ? unknown + OfUser : unknown);
+        }
+
+        var lacking = await outcomes.AwaitAsync(group, result, cancellation);
+        if (result.IsNew && lacking.Count > 0 && lacking.All(site => site.IsFinal)
+            && index.Find(group.Id, record.Key) is { LocalIds.Count: 1 } alone)
+        {
+            using var deadline = context.DeadlineIn(MoveWaitMs);
+            await SettleAsync(group, record.Key, deadline.Token);
+            await Reconciler.ForgetAsync(group, alone, deadline.Token);
+            throw new CommandException(409, $"{Describe(lacking)}. {path} stays a resource of {_site} alone");
+        }
+
+        return Conclude(group, record.Key, lacking, result.Original, result.Warning);
+    }
+
+    private async Task<Change> AddSiteAsync(ReplicantRecord record, string added, bool replacesOthers, CancellationToken cancellation)
+    {
+        var (group, key) = (groups.Require(record), record.Key);
+        var site = group.Sites.Contains(added) ? context.Mesh.Sites.FirstOrDefault(known => known.Name == added) : RequireUp(added);
+        if (record.Shares.Length > 0 && site is { IsSelf: false } && !site.Has(PeerFeature.Shares))
+            throw new CommandException(503, $"{added} would not understand that {key} is divided between sites: upgrade it first");
+        var request = new RepairRequest(RepairTrigger.AdoptCommand, group, record) { ReplacesOthers = replacesOthers, Added = [added] };
+        if (!group.Sites.Contains(added)) return await MoveInAsync(request, added, cancellation);
+
+        await RequireSettledSitesAsync(group, key);
+        if (await outcomes.AwaitCopyAsync(group, key, added, cancellation) is { IsFinal: false } underWay)
+            return Conclude(group, key, [underWay], null);
+        return await CompleteAsync(request, added, cancellation);
+    }
+
+    // A site of the group may lack its replica, or have a part of one. A comparison beside other changes would prove nothing.
+    private async Task<Change> CompleteAsync(RepairRequest request, string added, CancellationToken cancellation)
+    {
+        var (group, key) = (request.Group, request.Key);
+        var record = index.Find(group.Id, key) ?? throw new CommandException(503, $"the sites of {key} have just changed; try again");
+        var (before, hasReplica) = (LastChangeOf(group, key), record.LocalIds.ContainsKey(added));
+        if (hasReplica && (added == _site || !record.LocalIds.ContainsKey(_site))) return new(key, group.Sites, IsDone: true);
+
+        var result = await outcomes.RunAsync(
+            new(request.Trigger, group, record) { ReplacesOthers = request.ReplacesOthers, Added = request.Added }, cancellation);
+        var lacking = (await outcomes.AwaitAsync(group, result, cancellation)).FindAll(site => site.Site == added || site.Site == _site);
+        if (lacking.Count > 0 && hasReplica && result is { Copy: null, Repair: null })
+        {
+            await group.BarrierAsync(cancellation);
+            if (result.Observations.IsDefault || LastChangeOf(group, key) != before)
+                lacking = await outcomes.AwaitCopyAsync(group, key, added, cancellation) is { } failed ? [failed] : [];
+        }
+
+        return Conclude(group, key, lacking, result.Original);
+    }
+
+    private async Task<Change> MoveInAsync(RepairRequest request, string added, CancellationToken cancellation)
+    {
+        var (record, from, key) = (request.Record!, request.Group, request.Key);
+        var examined = await reconciler.ExamineAsync(request, cancellation);
+        if (examined.Problem is { } problem) throw new CommandException(problem.Status, problem.Detail);
+        var moved = await MoveAsync(record, from, [.. from.Sites.Add(added).Order(StringComparer.Ordinal)], false, cancellation);
+        if (!moved.IsDone) return moved;
+
+        ISiteGroup group;
+        try
+        {
+            group = await protocol.OpenAsync(moved.Sites, cancellation);
+            await group.BarrierAsync(cancellation);
+        }
+        catch (Exception e) when (e is GroupException or OperationCanceledException)
+        {
+            return moved with { IsDone = false, Problem = $"whether {added} has its copy is not known yet; repeat this to wait for it" };
+        }
+
+        var shortfall = await outcomes.AwaitCopyAsync(group, key, added, cancellation);
+        if (shortfall is not { IsFinal: true } || index.Find(group.Id, key) is not { } now || now.LocalIds.ContainsKey(added))
+            return Conclude(group, key, shortfall is null ? [] : [shortfall], examined.Original);
+
+        // A move only creates. What has the name there already, and is equal or to be replaced, is taken now.
+        await SettleAsync(group, key, cancellation);
+        if (examined.Observations is { IsDefault: false } and [{ Condition: ReplicaCondition.Same or ReplicaCondition.Differs }])
+            return await CompleteAsync(request with { Group = group }, added, cancellation);
+
+        using var deadline = context.DeadlineIn(MoveWaitMs);
+        await Reconciler.SkipFailedAsync(group, key, [added], deadline.Token);
+        var back = await MoveAsync(now, group, from.Sites, deletesReplica: false, deadline.Token);
+        var where = $"{(back.IsDone ? "stays at" : "moves back to")} {string.Join(" & ", from.Sites)}";
+        throw new CommandException(409, $"{shortfall.Reason}. {key} {where}");
+    }
+
+    // The copies that follow a refused create end a moment after it.
+    private static async Task SettleAsync(ISiteGroup group, ReplicantKey key, CancellationToken cancellation)
+    {
+        foreach (var operation in group.BacklogOf(key).Queue) await group.WaitAsync(operation, static now => now.IsFinished, cancellation);
+    }
+
+    private static OperationId? LastChangeOf(ISiteGroup group, ReplicantKey key) =>
+        group.History().LastOrDefault(operation => operation.Key == key)?.Id;
+
+    private static string Describe(List<Shortfall> lacking) => string.Join("; ", lacking.Select(site => site.Reason));
+
+    private Change Conclude(ISiteGroup group, ReplicantKey key, List<Shortfall> lacking, Original? original, string warning = "") =>
+        lacking.Any(site => site.IsFinal)
+            ? throw new CommandException(
+                409, $"{Describe(lacking)}. {key} is a replicant of {string.Join(" & ", group.Sites)} all the same")
+            : new(key, group.Sites, lacking.Count == 0, lacking.Count == 0 ? warning : Describe(lacking)) { Original = original };
+
+    private async Task<Change> RemoveAsync(ReplicantRecord record, string removed, bool deletesReplica)
+    {
+        var (group, key) = (groups.Require(record), record.Key);
+        if (!group.Sites.Contains(removed))
+        {
+            RequireKnown(removed);
+            await RequireSettledSitesAsync(group, key);
+            return new(key, group.Sites, IsDone: true);
+        }
+
+        if (group.Sites.Length == 1)
+            throw new CommandException(409, $"{removed} has the only replica of {key}: delete the resource itself");
+        using var deadline = context.DeadlineIn(MoveWaitMs);
+        if (deletesReplica && await IsLastReplicaAsync(record, removed))
+        {
+            throw new CommandException(
+                409,
+                $"{removed} has the only replica of {key} that is left: say 'cheops replicants repair {key.DisplayPath()}' there first, "
+                + "or delete the resource itself");
+        }
+
+        return await MoveAsync(record, group, group.Sites.Remove(removed), deletesReplica, deadline.Token);
+    }
+
+    private async Task<bool> IsLastReplicaAsync(ReplicantRecord record, string site)
+    {
+        using var deadline = context.DeadlineIn(Bounds.ListProbeWaitMs);
+        var check = checks.CheckAsync([record]);
+        await check.OrCancelled(deadline.Token).IgnoringErrors();
+        return check.IsCompletedSuccessfully && (await check).All(found => (found.Site == site) != (found.State == ReplicaState.Missing));
+    }
+
+    private async Task<Change> MoveAsync(
+        ReplicantRecord record, ISiteGroup from, ImmutableArray<string> to, bool deletesReplica, CancellationToken cancellation)
+    {
+        try
+        {
+            await protocol.Administration.MoveAsync(record, to, deletesReplica, cancellation);
+            return new(record.Key, to, IsDone: true);
+        }
+        catch (OperationCanceledException)
+        {
+            return protocol.Administration.DescribeMoves(from.Id).FirstOrDefault(move => move.Key == record.Key) is { } begun
+                ? new(record.Key, to, IsDone: false, begun.Problem)
+                : throw new CommandException(504, "whether the move has begun is not known yet; say it again, which does no harm");
+        }
+    }
+
+    // The sites are as the command wants them, unless this site has not heard of a move yet.
+    private async Task RequireSettledSitesAsync(ISiteGroup group, ReplicantKey key)
+    {
+        using var deadline = context.DeadlineIn(MoveWaitMs);
+        await group.BarrierAsync(deadline.Token);
+        if (protocol.Administration.IsLeaving(group.Id, key))
+            throw new CommandException(503, $"the sites of {key} have just changed; try again");
+    }
+
+    private SiteStatus RequireUp(string name) => RequireKnown(name) is var site && (site.IsSelf || site.State == SiteState.Up)
+        ? site
+        : throw new CommandException(503, $"{name} is not reached now; a replica cannot be made there before it is");
+
+    private SiteStatus RequireKnown(string name)
+    {
+        string[] known = [.. context.Mesh.Sites.Select(site => site.Name)];
+        return context.Mesh.Sites.FirstOrDefault(site => site.Name == name) ?? throw new CommandException(
+            422, $"{name} is no site of this mesh; the sites are {string.Join(", ", known)}{NearestName.Hint(name, known)}");
+    }
+}

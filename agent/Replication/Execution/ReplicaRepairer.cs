@@ -1,0 +1,221 @@
+using System.Text;
+using Cheops.Agent.Interception;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Json;
+using Cheops.Agent.Translation.Resources;
+using Cheops.Proto;
+using Cheops.Proto.Http;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Execution;
+
+/// <summary>
+/// Executes a repair: an operation whose body is the content that the replicas are to have. A following site sends the requests that its
+/// own replica needs, and has applied the repair only when a read shows that content. The deciding site changes nothing: it vouches that
+/// the content is still its own at the repair's place in the order, so that no change is reverted.
+/// </summary>
+/// <remarks>Each attempt begins with a read, so a repair is safe to repeat whatever requests it has sent.</remarks>
+internal sealed class ReplicaRepairer(ReplicationContext context, LocalInstance instance, RequestBuilder requests, IReplicaVariant variants)
+{
+    private static readonly AttemptResult Done = new(new ExecutionOutcome(OutcomeKind.Done, new ServiceResult(200, "", "")));
+
+    private readonly string _site = context.Site;
+
+    private sealed class Repair(Attempt attempt, ResourceProfile resource, ContentQuery query, ResourceContent wanted)
+    {
+        public Attempt Attempt => attempt;
+
+        public ResourceProfile Resource => resource;
+
+        public ContentQuery Query => query;
+
+        public ResourceContent Wanted => wanted;
+
+        /// <summary>The last read of the replica.</summary>
+        public ContentRead Own { get; set; } = null!;
+
+        /// <summary>The most telling response by which the service has refused a request; null for none.</summary>
+        public BufferedResponse? Refusal { get; set; }
+
+        public string Path => Own.Key.ItemPath(query.LocalId);
+    }
+
+    /// <exception cref="IOException">The body cannot be had now.</exception>
+    public async Task<AttemptResult> RunAsync(Attempt attempt)
+    {
+        var (job, operation) = (attempt.Job, attempt.Operation);
+        if (job is { Decides: true, View.IsTakenOver: true })
+            return NotExecuted("the site whose replica is the original has fallen silent");
+        if (!job.Decides && !operation.RepairsAt(_site)) return Done;
+        if (job.Replicant is not { } record || !record.LocalIds.TryGetValue(_site, out var localId))
+            return new(ExecutionOutcome.NoReplica($"{_site} has no replica of it"));
+        if (ReplicaContents.WhyNoPath(localId) is { } noPath) return Failed(attempt, noPath);
+        if (context.ResourceOf(operation) is not { } resource
+            || ResourceContent.Decode((await requests.LoadBodyAsync(job, attempt.Cancellation)).Span) is not { } wanted)
+        {
+            return Failed(attempt, $"the profile at {_site} does not name its kind");
+        }
+
+        var query = new ContentQuery(operation, localId)
+        {
+            OfUser = instance.Contents.UserQuery(resource, record, wanted),
+            WithData = wanted.HasData,
+        };
+        var repair = new Repair(attempt, resource, query, wanted);
+        if (await ReadAsync(repair) is { } unread) return unread;
+        if (Compare(repair).Differences() is not { IsEmpty: false } found) return Done;
+        if (job.Decides) return NotExecuted($"it has changed at {_site} since it was read ({string.Join(", ", found)})");
+
+        if (await instance.References.CompareAsync(operation, isQuiet: false, ReadOptions.WithFallback, attempt.Cancellation) is { } other)
+            return Failed(attempt, other.Reason);
+        if ((await RepairItemAsync(repair) ?? await RepairPartsAsync(repair)) is { } interrupted) return interrupted;
+        if (Compare(repair).Differences() is not { IsEmpty: false } left) return Done;
+        if (OperationHeaders.NameConflictPolicyOf(operation) == NameConflictPolicy.Replace && repair.Refusal is not { Status: >= 500 })
+            return await DeleteAsync(repair);
+        return Failed(attempt, $"it differs in {string.Join(", ", left)}, {Explain(repair.Refusal)}");
+    }
+
+    private ContentComparison Compare(Repair repair)
+    {
+        var record = repair.Attempt.Job.Replicant!;
+        return ReplicaContents.Compare(
+            repair.Resource, record.Key, [.. variants.VaryingFields(record), .. repair.Resource.Fixed], repair.Own.Content!, repair.Wanted);
+    }
+
+    // A controller may change the replica between the read and the request, so a conflict is tried again with what is read then.
+    private async Task<AttemptResult?> RepairItemAsync(Repair repair)
+    {
+        var (spent, conflicts) = (new HashSet<string>(StringComparer.Ordinal), 0);
+        for (var form = 0; Compare(repair) is { ItemDiffers: true } comparison; form++)
+        {
+            var forms = new RepairRequests(repair.Resource, repair.Path, repair.Query.LocalId).ForItem(repair.Own.Content!, comparison);
+            if (form == forms.Count) break;
+            var request = forms[form];
+            if (spent.Contains(request.Method)) continue;
+
+            var reply = await SendAsync(repair, request with { Target = request.Target + repair.Query.OfUser });
+            if (IsInconclusive(reply)) return Wait(repair.Attempt, reply);
+            var status = reply.Response!.Status;
+            if (status is 405 or 501 || (status < 300 && request.Method == "PUT")) spent.Add(request.Method);
+            if (status is 409 or 412 && conflicts++ < Bounds.RepairConflictsMax) form--;
+            if (await ReadAsync(repair) is { } unread) return unread;
+        }
+
+        return null;
+    }
+
+    // A part may exist only once the item has changed, and a state only once its parts are there.
+    private async Task<AttemptResult?> RepairPartsAsync(Repair repair)
+    {
+        var needed = new RepairRequests(repair.Resource, repair.Path, repair.Query.LocalId).ForParts(repair.Own.Content!, repair.Wanted);
+        foreach (var request in needed)
+        {
+            if (await SendAsync(repair, request) is var reply && IsInconclusive(reply)) return Wait(repair.Attempt, reply);
+        }
+
+        return needed.Count == 0 ? null : await ReadAsync(repair);
+    }
+
+    // The operator has allowed this, and the command then sends a copy.
+    private async Task<AttemptResult> DeleteAsync(Repair repair)
+    {
+        repair.Refusal = null;
+        var reply = await SendAsync(repair, new MadeRequest("DELETE", repair.Path + repair.Query.OfUser, default));
+        if (repair.Refusal is { } refusal && !IsInconclusive(reply))
+            return Failed(repair.Attempt, $"it is not deleted, {Explain(refusal)}");
+        repair.Attempt.Retry.MayBeExecuted = true;
+        return await ReadAsync(repair)
+            ?? (HasWaitedEnough(repair.Attempt) ? Failed(repair.Attempt, "it is not gone") : AttemptResult.RetryLater);
+    }
+
+    // Null when the replica is read. A service that has just started may not know the user or the kind yet.
+    private async Task<AttemptResult?> ReadAsync(Repair repair)
+    {
+        var (attempt, job) = (repair.Attempt, repair.Attempt.Job);
+        var own = repair.Own = await instance.Contents.ReadAsync(repair.Query, attempt.Cancellation);
+        if (own.Content is not null)
+        {
+            if (own.IsOtherThan(job.Replicant!, _site)) return new(ExecutionOutcome.NoReplica($"another resource has its name at {_site}"));
+            if (!context.IsTerminating(job.Operation, own.Reply.Response!)) return null;
+            return attempt.Retry.MayBeExecuted && !HasWaitedEnough(attempt)
+                ? AttemptResult.RetryLater
+                : Failed(attempt, "it is being deleted");
+        }
+
+        if (job.Decides) return NotExecuted($"it cannot be read at {_site}: {own.Reply.Describe()}");
+        var isLasting = (own.IsGone && attempt.Retry.MayBeExecuted) || HasWaitedEnough(attempt);
+        if (own.Reply.Response is not { } response || ServiceStatus.IsTransient(response.Status) || !isLasting)
+            return Wait(attempt, own.Reply);
+        return own.IsGone
+            ? new(ExecutionOutcome.NoReplica($"the replica at {_site} is gone"))
+            : Failed(attempt, $"it cannot be read: {own.Reply.Describe()}");
+    }
+
+    // A service that wants a precondition (428) gets the replica's own entity tag.
+    private async Task<ServiceReply> SendAsync(Repair repair, MadeRequest request, string precondition = "")
+    {
+        var operation = instance.Contents.AsCopy(repair.Attempt.Operation) with { Target = request.Target };
+        var (target, body) = (instance.Ids.LocalTarget(operation), instance.Ids.ToLocal(operation, request.Body));
+        var revision = repair.Resource.Revision is { } profile && request.Target.Split('?')[0] == repair.Path
+            ? OwnRevision.Of(profile, repair.Own.Reply.Response!)
+            : null;
+        var type = body.IsEmpty ? "" : $"Content-Type: {request.MediaType}\r\n";
+        var added = Encoding.Latin1.GetBytes($"Accept: application/json\r\n{type}{precondition}");
+        var reply = await instance.Client.SendAsync(operation, mayFallBack: true, Build, repair.Attempt.Cancellation);
+        if (reply.Response is not { Status: >= 300 } refusal) return reply;
+        if (refusal.Status == 428 && precondition.Length == 0 && repair.Own.Reply.Response!.Header("ETag") is { Length: > 0 } tag)
+            return await SendAsync(repair, request, $"If-Match: {tag}\r\n");
+
+        // That a method or a media type is unknown says less than any other refusal.
+        if (repair.Refusal is null or { Status: 404 or 405 or 415 or 501 }) repair.Refusal = refusal;
+        return reply;
+
+        Task<(InstanceRequest, IAsyncDisposable?)> Build(Caller caller)
+        {
+            byte[] headers = [.. HeaderLines.Pick(operation.Headers, OperationHeaders.Address), .. added, .. caller.Headers.Span];
+            var withCredentials = Encoding.ASCII.GetBytes(QueryCredentials.Add(target, caller.Query));
+            var built = new InstanceRequest(operation.Replicant.Service, request.Method, withCredentials, headers)
+            {
+                AsFrontProxy = caller.AsFrontProxy,
+                Body = body.IsEmpty && request.Method == "DELETE" ? null : new MemoryBody(body),
+                BodySize = body.Length,
+            };
+            if (revision is not null)
+            {
+                (built, var revised) = revision.AddTo(built, body);
+                if (!revised.IsEmpty) built = built with { Body = new MemoryBody(revised), BodySize = revised.Length };
+            }
+
+            return Task.FromResult((built, (IAsyncDisposable?)null));
+        }
+    }
+
+    // Any other response is the service's verdict on a request that the agent has made up. The next read shows what it has done.
+    private static bool IsInconclusive(ServiceReply reply) =>
+        reply.Response is not { } response || ServiceStatus.IsUnprocessed(response.Status);
+
+    private bool HasWaitedEnough(Attempt attempt) =>
+        context.Time.GetElapsedTime(attempt.Retry.StartedAt) > TimeSpan.FromMilliseconds(Bounds.FollowRefusedMs);
+
+    private static string Explain(BufferedResponse? refusal) => refusal is null
+        ? "which no request has changed"
+        : $"and the service answers {refusal.Status}: {ResponseText.MessageIn(Excerpts.Of(refusal))}";
+
+    private static AttemptResult Wait(Attempt attempt, ServiceReply reply)
+    {
+        attempt.Context.ReportWaiting(reply.Describe());
+        return AttemptResult.RetryLater;
+    }
+
+    private static AttemptResult NotExecuted(string reason) => new(ExecutionOutcome.Without(OutcomeKind.NotExecuted, 409, reason));
+
+    private AttemptResult Failed(Attempt attempt, string reason)
+    {
+        if (attempt.Job.Decides) return NotExecuted(reason);
+        context.Events.Publish(new OperationFailed(attempt.Job.View, reason));
+        return new(ExecutionOutcome.Without(OutcomeKind.Refused, 409, reason));
+    }
+}

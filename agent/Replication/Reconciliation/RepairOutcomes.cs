@@ -1,0 +1,98 @@
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Json;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Reconciliation;
+
+/// <summary>A site that does not have what a command was to give it.</summary>
+/// <param name="Site">The site.</param>
+/// <param name="Reason">Why, for a person. It names the site.</param>
+/// <param name="IsFinal">Whether that lasts. Otherwise the site is still at work, or was not reached.</param>
+internal sealed record Shortfall(string Site, string Reason, bool IsFinal);
+
+/// <summary>
+/// Runs an operator's repairs, and finds out what they have come to. A site has applied a copy's last operation, or a repair, only if its
+/// replica then equalled the original. So the group's order has the verdict, also while clients go on changing the resource.
+/// </summary>
+internal sealed class RepairOutcomes(ReplicationContext context, ResourceIndex index, Reconciler reconciler)
+{
+    private readonly string _site = context.Site;
+
+    /// <summary>Reconciles from this site's replica or resource.</summary>
+    /// <exception cref="CommandException">Nothing was done.</exception>
+    public async Task<RepairResult> RunAsync(RepairRequest request, CancellationToken cancellation)
+    {
+        var others = string.Join(" or ", request.Record?.LocalIds.Keys.Where(site => site != _site) ?? []);
+        var advice = others.Length > 0
+            ? $"run it at {others}, whose state the others are to get"
+            : "make it anew, or say 'cheops replicants add-site' where it is to be taken from";
+        if (request.Record is { } record && !record.LocalIds.ContainsKey(_site))
+        {
+            throw new CommandException(
+                409, $"{(others.Length > 0 ? $"{_site} has no" : "no site has a")} replica of {record.Key}: {advice}");
+        }
+
+        var result = await reconciler.ReconcileAsync(request, cancellation);
+        if (result.Problem is { } problem) throw new CommandException(problem.Status, problem.Detail);
+        return result.Record is null && request.Record is not null
+            ? throw new CommandException(404, $"{_site} has no {request.Key} any more: {advice}")
+            : result;
+    }
+
+    /// <summary>Waits for the copies of a result, and lists the other sites that do not have this site's state then.</summary>
+    public async Task<List<Shortfall>> AwaitAsync(ISiteGroup group, RepairResult result, CancellationToken cancellation)
+    {
+        var (key, lacking) = (result.Record!.Key, new List<Shortfall>());
+        if (result.Observations.IsDefault) return [new(_site, "it is being changed; repeat this", IsFinal: false)];
+        foreach (var seen in result.Observations.Where(seen => group.RemainingSites.Contains(seen.Site)))
+        {
+            var site = seen.Site;
+            var shortfall = seen.Condition switch
+            {
+                ReplicaCondition.Same => null,
+                ReplicaCondition.Unknown =>
+                    new Shortfall(site, $"{site} is not compared ({seen.Detail}); repeat this later", IsFinal: false),
+                ReplicaCondition.Differs when result.Repair is { } repair
+                    && (seen.IsReplica || seen is { IsInTheWay: true, IsOfOldAgent: false }) =>
+                    ShortfallOf(repair, site, "is not repaired"),
+                ReplicaCondition.Differs when seen.IsReplica => new Shortfall(
+                    site,
+                    $"the replica at {site} differs ({seen.Detail}): "
+                    + $"say 'cheops replicants repair {key.DisplayPath()}' at the site that is right",
+                    IsFinal: true),
+                _ => await AwaitCopyAsync(group, key, site, cancellation),
+            };
+            if (shortfall is not null) lacking.Add(shortfall);
+        }
+
+        return lacking;
+    }
+
+    /// <summary>Waits until a site has executed the copies of a replicant. Null when it has a replica, and has applied them all.</summary>
+    public async Task<Shortfall?> AwaitCopyAsync(ISiteGroup group, ReplicantKey key, string site, CancellationToken cancellation)
+    {
+        foreach (var copy in group.Open(open => open.Key == key && (open.Makes != open.Id || open.Kind == OperationKind.Create)))
+        {
+            var last = await group.WaitAsync(copy, now => now.StepAt(site) != SiteStep.Pending, cancellation);
+            if (last.StepAt(site) != SiteStep.Skipped && ShortfallOf(last, site, "has no whole copy") is { } shortfall) return shortfall;
+        }
+
+        return index.Find(group.Id, key)?.LocalIds.ContainsKey(site) == true ? null : new(site, $"{site} has no replica", IsFinal: true);
+    }
+
+    private static Shortfall? ShortfallOf(OperationView operation, string site, string what)
+    {
+        var result = operation.ResultAt(operation.IsRefused ? operation.Decider : site);
+        var said = ResponseText.MessageIn(result?.Excerpt ?? "").ReplaceLineEndings(" ");
+        if (!operation.IsRepair && result is { Status: >= 400 }) said = $"its service answers {result.Status}: {said}";
+        return operation.StepAt(site) switch
+        {
+            _ when operation.IsRefused || operation.Decision == Decision.Moved => new(site, $"{site} {what}: {said}", IsFinal: true),
+            SiteStep.Applied => null,
+            SiteStep.Pending or SiteStep.Replaced or SiteStep.InDoubt =>
+                new(site, $"{site} {what} yet: 'cheops operations' there shows why; repeat this to wait for it", IsFinal: false),
+            _ => new(site, $"{site} {what}: {said}", IsFinal: true),
+        };
+    }
+}

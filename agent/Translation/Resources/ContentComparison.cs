@@ -1,0 +1,125 @@
+using System.Collections.Immutable;
+using System.Text.Json.Nodes;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Translation.Ids;
+using Cheops.Agent.Translation.Json;
+
+namespace Cheops.Agent.Translation.Resources;
+
+/// <summary>Compares one site's content of a resource with the wanted one, in both directions, and edits the one into the other.</summary>
+internal sealed class ContentComparison
+{
+    private readonly ResourceProfile _resource;
+    private readonly ImmutableArray<FieldPath> _ignored;
+    private readonly bool _isNamed;
+    private readonly ResourceContent _own;
+    private readonly ResourceContent _wanted;
+    private readonly JsonObject _ownFields;
+    private readonly JsonObject _wantedFields;
+
+    /// <param name="resource">The kind.</param>
+    /// <param name="isNamed">Whether clients name the resource, so that its id is the same at each site.</param>
+    /// <param name="ignored">Fields that differ on purpose, beside those of the profile.</param>
+    /// <param name="own">This site's content, with meta-ids.</param>
+    /// <param name="wanted">Another site's content, with meta-ids.</param>
+    public ContentComparison(
+        ResourceProfile resource, bool isNamed, ImmutableArray<FieldPath> ignored, ResourceContent own, ResourceContent wanted)
+    {
+        (_resource, _isNamed, _own, _wanted) = (resource, isNamed, own, wanted);
+        var embedded = resource.Copy.Parts.Where(part => part.Read is null).Select(part => part.Elements!);
+        _ignored = [.. ignored, .. embedded, .. isNamed ? [] : BodyFields.IdsOf(resource)];
+        (_ownFields, _wantedFields) = (ComparedFields(own), ComparedFields(wanted));
+    }
+
+    /// <summary>Whether a field differs that a request for the item itself could change.</summary>
+    public bool ItemDiffers => !FieldDifferences(_ownFields, _wantedFields).IsEmpty;
+
+    /// <summary>The first fields, parts and data that differ, by name; empty when the two are equal.</summary>
+    public ImmutableArray<string> Differences()
+    {
+        var copy = _resource.Copy;
+        var found = FieldDifferences(_ownFields, _wantedFields)
+            .Concat(copy.States.Select(state => state.Value).Concat(copy.RefusedWith)
+                .Where(value => _own.Has(value) != _wanted.Has(value)).Select(value => value.Field.Text))
+            .Concat(copy.Compares.Where(IsDerivedDifferently).Select(field => field.Text))
+            .Concat(copy.Parts
+                .Where(part => _own.ElementsBeyond(_wanted, part).Count + _wanted.ElementsBeyond(_own, part).Count > 0)
+                .Select(part => part.Name))
+            .Concat(IsCompared ? _own.DataDifferingFrom(_wanted).Concat(_wanted.DataDifferingFrom(_own)) : []);
+        return [.. found.Distinct().Take(ResourceDiff.ReportedMax)];
+    }
+
+    /// <summary>This site's representation with the wanted values where they differ, and the merge patch that makes that change.</summary>
+    public (JsonObject Whole, JsonObject Patch) Edit()
+    {
+        var whole = _own.Item.DeepClone().AsObject();
+        return (whole, Edit(whole, _wanted.Item, _ownFields, _wantedFields));
+    }
+
+    // A resource that its service builds, such as a server, is mostly that service's own work. Only the profile can say what is not.
+    private bool IsCompared => _resource.Copy.Refused.Length == 0 && (_isNamed || (_resource.Rest is null && _own.IsJson));
+
+    private static ImmutableArray<string> FieldDifferences(JsonObject one, JsonObject other) =>
+        ResourceDiff.Differences(null, ResourceContent.BytesOf(one), ResourceContent.BytesOf(other), isWhole: true) ?? [];
+
+    // A service of another version may not show the field at all.
+    private bool IsDerivedDifferently(FieldPath field) =>
+        ResourceContent.At(_own.Item, field.Segments[..^1]) is JsonObject own && own.TryGetPropertyValue(field.Segments[^1], out var here)
+        && ResourceContent.At(_wanted.Item, field.Segments[..^1]) is JsonObject wanted
+        && wanted.TryGetPropertyValue(field.Segments[^1], out var there) && !JsonNode.DeepEquals(here, there);
+
+    private JsonObject ComparedFields(ResourceContent content)
+    {
+        if (!_resource.Copy.Fields.IsEmpty) return Without(ResourceContent.BytesOf(content.Select(_resource.Copy.Fields)), _ignored);
+        if (!IsCompared) return [];
+
+        // A field that a controller owns at either site is no difference.
+        var rules = _resource.Rules.Resources;
+        var body = rules.WithoutControllerFields(ResourceContent.BytesOf(content.Item), ResourceContent.BytesOf(_own.Item));
+        body = rules.WithoutControllerFields(body, ResourceContent.BytesOf(_wanted.Item));
+        var fields = Without(body.Span, [.. ResourceDiff.IgnoredFields(_resource), .. _ignored]);
+
+        // A kind with a guard keeps its site's values apart from its users' data, and its profile names them.
+        if (_resource.Guard is not null) return fields;
+        var members = (BodyFields.WrapperOf(_resource) is { } wrapper ? fields[wrapper] as JsonObject : null) ?? fields;
+        var hasOwnId = !_isNamed || _resource.Id is { Segments: [.., not ("id" or "_id" or "uuid")] };
+        OwnValues.Remove(members, hasOwnId, isOfService: hasOwnId);
+        return fields;
+    }
+
+    private JsonObject Without(ReadOnlySpan<byte> body, ImmutableArray<FieldPath> fields)
+    {
+        var changes = new BodyChanges(fields, keep: _resource.SiteSpecificExcept.AsSpan());
+        return JsonTree.TryParse(JsonFields.Edit(body, new BodyEdit(changes))) as JsonObject ?? [];
+    }
+
+    // The compared fields say where to edit, and the representations have the values.
+    private static JsonObject Edit(JsonObject whole, JsonObject? wanted, JsonObject ownFields, JsonObject wantedFields)
+    {
+        var (patch, names) = (new JsonObject(), new List<string>());
+        foreach (var (name, _) in wantedFields) names.Add(name);
+        foreach (var (name, _) in ownFields)
+        {
+            if (!wantedFields.ContainsKey(name)) names.Add(name);
+        }
+
+        foreach (var name in names)
+        {
+            var (here, there, value) = (ownFields[name], wantedFields[name], wanted?[name]);
+            if (FieldDifferences(new() { [name] = here?.DeepClone() }, new() { [name] = there?.DeepClone() }).IsEmpty) continue;
+
+            // An object that the wanted content lacks stays if it has values of this site's own.
+            if (whole[name] is JsonObject inner && (value is JsonObject || (value is null && !JsonNode.DeepEquals(inner, here))))
+            {
+                patch[name] = Edit(inner, value as JsonObject, here as JsonObject ?? [], there as JsonObject ?? []);
+                continue;
+            }
+
+            patch[name] = value?.DeepClone();
+            if (wanted?.ContainsKey(name) == true) whole[name] = value?.DeepClone();
+            else whole.Remove(name);
+        }
+
+        return patch;
+    }
+}

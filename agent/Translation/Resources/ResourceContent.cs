@@ -1,0 +1,121 @@
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Translation.Json;
+
+namespace Cheops.Agent.Translation.Resources;
+
+/// <summary>All that reads show of one resource: its representation, the elements of its parts, and the hashes of its data.</summary>
+/// <remarks>It is encoded as the representation with two more members, so that ids and references are found in it as in any body.</remarks>
+internal sealed class ResourceContent
+{
+    private const string PartsMember = "cheops:parts";
+    private const string HashesMember = "cheops:hashes";
+
+    // The name under which a representation that is no JSON object has its hash.
+    private const string Itself = "its content";
+
+    private readonly JsonObject _parts;
+    private readonly JsonObject _hashes;
+
+    private ResourceContent(JsonObject item)
+    {
+        (_parts, _hashes) = (item[PartsMember] as JsonObject ?? [], item[HashesMember] as JsonObject ?? []);
+        item.Remove(PartsMember);
+        item.Remove(HashesMember);
+        Item = item;
+    }
+
+    /// <summary>The representation; empty when it is no JSON object.</summary>
+    public JsonObject Item { get; }
+
+    /// <summary>Whether the representation is a JSON object.</summary>
+    public bool IsJson => !_hashes.ContainsKey(Itself);
+
+    /// <summary>Whether the data below the item were read.</summary>
+    public bool HasData => _hashes.Count > (IsJson ? 0 : 1);
+
+    /// <summary>The content of a representation, as yet without parts.</summary>
+    public static ResourceContent Of(ReadOnlySpan<byte> representation)
+    {
+        if (JsonTree.TryParse(representation) is JsonObject item) return new(item);
+        var content = new ResourceContent([]);
+        content.SetHash(Itself, SHA256.HashData(representation));
+        return content;
+    }
+
+    /// <summary>Reads what <see cref="Encode"/> has written; null for anything else.</summary>
+    public static ResourceContent? Decode(ReadOnlySpan<byte> bytes) => JsonTree.TryParse(bytes) is JsonObject item ? new(item) : null;
+
+    /// <summary>The value at a path of member names; null when it is absent.</summary>
+    public static JsonNode? At(JsonNode? node, IEnumerable<string> names) =>
+        names.Aggregate(node, static (holder, name) => (holder as JsonObject)?[name]);
+
+    /// <summary>A string's text, or any other value as it is written; empty for none.</summary>
+    public static string TextOf(JsonNode? value) =>
+        value is null ? "" : value.GetValueKind() == JsonValueKind.String ? value.GetValue<string>() : value.ToJsonString();
+
+    public static byte[] BytesOf(JsonNode node) => Encoding.UTF8.GetBytes(node.ToJsonString());
+
+    /// <summary>Whether the representation has a value.</summary>
+    public bool Has(FieldValue value) => TextOf(At(Item, value.Field.Segments)) == value.Value;
+
+    /// <summary>Adds the elements in a response. A member counts as <c>key</c> and <c>value</c>, and a scalar as <c>value</c>.</summary>
+    public void AddElements(PartProfile part, JsonNode? response)
+    {
+        if (_parts[part.Name] is not JsonArray elements) _parts[part.Name] = elements = [];
+        var found = part.Elements is { } field ? At(response, field.Segments) : response;
+        foreach (var (key, value) in found as JsonObject ?? [])
+            elements.Add((JsonNode)new JsonObject { ["key"] = key, ["value"] = value?.DeepClone() });
+        foreach (var element in found as JsonArray ?? [])
+            elements.Add(element is JsonObject ? element.DeepClone() : new JsonObject { ["value"] = element?.DeepClone() });
+    }
+
+    public List<JsonObject> ElementsOf(PartProfile part) => [.. (_parts[part.Name] as JsonArray ?? []).OfType<JsonObject>()];
+
+    /// <summary>The elements of a part that another content lacks. Their order does not count, but their number does.</summary>
+    public List<JsonObject> ElementsBeyond(ResourceContent other, PartProfile part)
+    {
+        var others = other.ElementsOf(part).ConvertAll(KeyOf);
+        return ElementsOf(part).FindAll(element => !others.Remove(KeyOf(element)));
+
+        string KeyOf(JsonObject element) => string.Join('\0', part.Fields.Select(name => TextOf(element[name])));
+    }
+
+    /// <summary>Records the hash of the data at a path below the item; empty for no data.</summary>
+    public void SetHash(string path, ReadOnlySpan<byte> hash) => _hashes[path] = Convert.ToHexString(hash);
+
+    /// <summary>The paths whose data differ.</summary>
+    public IEnumerable<string> DataDifferingFrom(ResourceContent other)
+    {
+        foreach (var (path, hash) in _hashes)
+        {
+            if ((path == Itself || other._hashes.ContainsKey(path)) && TextOf(hash) != TextOf(other._hashes[path])) yield return path;
+        }
+    }
+
+    public byte[] Encode()
+    {
+        var all = Item.DeepClone();
+        if (_parts.Count > 0) all[PartsMember] = _parts.DeepClone();
+        if (_hashes.Count > 0) all[HashesMember] = _hashes.DeepClone();
+        return BytesOf(all);
+    }
+
+    /// <summary>Those of some fields that have a value, in their places. Services show an unset number as an empty string.</summary>
+    public JsonObject Select(IEnumerable<FieldPath> fields)
+    {
+        var selected = new JsonObject();
+        foreach (var field in fields)
+        {
+            if (At(Item, field.Segments) is not { } value || TextOf(value).Length == 0) continue;
+            var holder = selected;
+            foreach (var name in field.Segments[..^1]) holder = holder[name] as JsonObject ?? (JsonObject)(holder[name] = new JsonObject());
+            holder[field.Segments[^1]] = value.DeepClone();
+        }
+
+        return selected;
+    }
+}
