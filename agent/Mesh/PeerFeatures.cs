@@ -9,6 +9,9 @@ public enum PeerFeature
     /// <summary>Reads the entry that adopts an existing resource, and the header <c>Cheops-Taken</c>.</summary>
     Adoption,
 
+    /// <summary>Reads the entry that ends a replicant without a request to any service.</summary>
+    Forgetting,
+
     /// <summary>Replicates resources that are divided between sites.</summary>
     Shares,
 
@@ -26,6 +29,7 @@ public static class PeerFeatures
     public static bool Includes(byte entryVersion, PeerFeature feature) => entryVersion >= feature switch
     {
         PeerFeature.ReplicaIdentity or PeerFeature.Adoption => 2,
+        PeerFeature.Forgetting => 4,
         PeerFeature.Shares or PeerFeature.KnownResources => 3,
         PeerFeature.Verbatim => 4,
         _ => throw new ArgumentOutOfRangeException(nameof(feature)),

@@ -4,7 +4,7 @@ namespace Cheops.Proto.Operations;
 
 /// <summary>
 /// Makes existing resources a replicant of this group, or restores the replicas that some of a replicant's sites have lost. The record
-/// says which sites have a replica. The other sites execute the copies.
+/// says which sites have a replica. The other sites execute the copies. A record without replicas ends the replicant.
 /// </summary>
 /// <param name="Record">The replicant, with the ids of the replicas that exist.</param>
 /// <param name="Copies">The operations that create the replica at the other sites, in order. Each counts as accepted.</param>
@@ -13,7 +13,7 @@ public sealed record AdoptedEntry(ReplicantRecord Record, ImmutableArray<Operati
     private protected override byte Tag => 11;
 
     /// <inheritdoc/>
-    public override byte Needs => Record.Shares.Length == 0 ? (byte)2 : (byte)3;
+    public override byte Needs => Record.LocalIds.IsEmpty ? (byte)4 : Record.Shares.Length == 0 ? (byte)2 : (byte)3;
 
     private protected override void Write(EntryWriter writer)
     {
@@ -37,10 +37,10 @@ public sealed record AdoptedEntry(ReplicantRecord Record, ImmutableArray<Operati
             if (!inner.IsWhole) return null;
         }
 
-        return record is null ? null : new AdoptedEntry(record, copies.ToImmutable());
+        return record is null || (record.LocalIds.IsEmpty && reader.Version < 4) ? null : new AdoptedEntry(record, copies.ToImmutable());
     }
 
     private protected override bool IsValid =>
-        Record is { Key.MetaId.Length: > 0, LocalIds.Count: > 0 }
+        Record.Key.MetaId.Length > 0 && (!Record.LocalIds.IsEmpty || Copies.IsEmpty)
         && Copies.All(copy => copy is { IsValid: true, Kind: not OperationKind.Move } && copy.Replicant == Record.Key);
 }

@@ -127,7 +127,7 @@ internal sealed class SiteCommands(
 
         var lacking = await outcomes.AwaitAsync(group, result, cancellation);
         if (result.IsNew && lacking.Count > 0 && lacking.All(site => site.IsFinal)
-            && index.Find(group.Id, record.Key) is { LocalIds.Count: 1 } alone)
+            && index.Find(group.Id, record.Key) is { LocalIds.Count: 1 } alone && group.MembersLacking(PeerFeature.Forgetting).Length == 0)
         {
             using var deadline = context.DeadlineIn(MoveWaitMs);
             await SettleAsync(group, record.Key, deadline.Token);

@@ -88,7 +88,7 @@ internal sealed class ReplicaRepairer(ReplicationContext context, LocalInstance 
     // A controller may change the replica between the read and the request, so a conflict is tried again with what is read then.
     private async Task<AttemptResult?> RepairItemAsync(Repair repair)
     {
-        var (spent, conflicts) = (new HashSet<string>(StringComparer.Ordinal), 0);
+        var (spent, conflicts, isAccepted) = (new HashSet<string>(StringComparer.Ordinal), 0, false);
         for (var form = 0; Compare(repair) is { ItemDiffers: true } comparison; form++)
         {
             var forms = new RepairRequests(repair.Resource, repair.Path, repair.Query.LocalId).ForItem(repair.Own.Content!, comparison);
@@ -102,8 +102,11 @@ internal sealed class ReplicaRepairer(ReplicationContext context, LocalInstance 
             if (status is 405 or 501 || (status < 300 && request.Method == "PUT")) spent.Add(request.Method);
             if (status is 409 or 412 && conflicts++ < Bounds.RepairConflictsMax) form--;
             if (await ReadAsync(repair) is { } unread) return unread;
+            isAccepted |= status < 300;
         }
 
+        // Beside a request that the service has taken, it means nothing that it does not know another form.
+        if (isAccepted && repair.Refusal is { Status: 404 or 405 or 415 or 501 }) repair.Refusal = null;
         return null;
     }
 

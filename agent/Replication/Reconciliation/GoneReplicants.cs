@@ -15,7 +15,7 @@ internal sealed class GoneReplicants(GroupRegistry groups, ResourceIndex index, 
     public async Task<bool> TryForgetAsync(ReplicantRecord record, ImmutableArray<ReplicaCheck> found, CancellationToken cancellation)
     {
         if (groups.Find(record.Group) is not { } group || !AreAllGone(group, found)) return false;
-        if (group.MembersLacking(PeerFeature.Adoption).Length > 0) return false;
+        if (group.MembersLacking(PeerFeature.Forgetting).Length > 0) return false;
         try
         {
             // The check may be a minute old, and another site may have ordered a create that this one has not heard of.

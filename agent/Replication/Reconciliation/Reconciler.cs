@@ -71,7 +71,7 @@ internal sealed class Reconciler(
             result = await AdoptAsync(request, plan, result, principal, cancellation);
             if (result.Problem is not null) return result;
             await SkipAsync(group, failed, plan.CopyTo, cancellation);
-            if (known is null) result = result with { Warning = await CatchUpAsync(group, result, principal, cancellation) };
+            if (known is null) result = result with { Warning = await CatchUpAsync(request, result, principal, cancellation) };
         }
 
         var differing = plan.Overwrites
@@ -280,9 +280,10 @@ internal sealed class Reconciler(
 
     // A change between the read and the adoption was no operation yet, and is in no copy. Nothing would make up for it later, so the
     // resource is read again. Returns a warning that names the sites that may lack the change; empty for none.
-    private async Task<string> CatchUpAsync(ISiteGroup group, RepairResult adopted, Principal principal, CancellationToken cancellation)
+    private async Task<string> CatchUpAsync(
+        RepairRequest request, RepairResult adopted, Principal principal, CancellationToken cancellation)
     {
-        var (behind, copied, record) = (group.Sites.Remove(_site), adopted.Original!, adopted.Record!);
+        var (group, behind, copied, record) = (request.Group, request.Group.Sites.Remove(_site), adopted.Original!, adopted.Record!);
         string reason;
         try
         {
@@ -292,8 +293,8 @@ internal sealed class Reconciler(
             if (reason.Length == 0)
             {
                 if (ReplicaContents.Compare(resource, record.Key, [], copied.Content, current.Content).Differences().IsEmpty) return "";
-                var repair = await OverwriteAsync(
-                    group, current, principal, adopted.Observations, recreates: false, Bounds.ReplicaWaitMaxMs, cancellation);
+                var waitMs = request.IsCommand ? Bounds.OperationWaitMaxMs : Bounds.ReplicaWaitMaxMs;
+                var repair = await OverwriteAsync(group, current, principal, adopted.Observations, recreates: false, waitMs, cancellation);
                 if (!repair.IsRefused) behind = behind.RemoveAll(site => repair.StepAt(site) is not (SiteStep.Failed or SiteStep.InDoubt));
                 if (behind.IsEmpty) return "";
                 reason = repair.Describe();

@@ -88,7 +88,8 @@ internal sealed class RepairOutcomes(ReplicationContext context, ResourceIndex i
         if (!operation.IsRepair && result is { Status: >= 400 }) said = $"its service answers {result.Status}: {said}";
         return operation.StepAt(site) switch
         {
-            _ when operation.IsRefused || operation.Decision == Decision.Moved => new(site, $"{site} {what}: {said}", IsFinal: true),
+            _ when operation.Decision == Decision.Moved => new(site, $"{site} {what}: its sites have changed; repeat this", IsFinal: true),
+            _ when operation.IsRefused => new(site, $"{site} {what}: {said}", IsFinal: true),
             SiteStep.Applied => null,
             SiteStep.Pending or SiteStep.Replaced or SiteStep.InDoubt =>
                 new(site, $"{site} {what} yet: 'cheops operations' there shows why; repeat this to wait for it", IsFinal: false),

@@ -59,22 +59,25 @@ public sealed class AdoptionTests : TwoClusters
         await IsReplicatedAsync();
     }
 
-    [Fact]
-    public async Task What_is_changed_while_it_becomes_a_replicant_comes_to_the_others_too()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task What_is_changed_while_it_becomes_a_replicant_comes_to_the_others_too(bool takesNoChangeHere)
     {
+        Clusters["Site1"].TakesNoChange = takesNoChangeHere;
         await StatusAsync("Site1", "POST", Maps, Json, MapCluster.Object("web", "one"));
         Clusters["Site2"].AtNextRead = () => Clusters["Site1"].Change("web", "meanwhile");
         var (status, told) = await TellAsync("sites", ("add", "Site2"));
         Assert.True(status == 200, told);
         await QuietAsync();
         Assert.Equal(("meanwhile", "meanwhile"), Seen);
+        Clusters["Site1"].TakesNoChange = false;
         await IsReplicatedAsync();
     }
 
-    // The service here is away for one reading, or refuses the change, or that of the other site does.
+    // The service here is away for one reading, or that of the other site refuses the change.
     [Theory]
     [InlineData("away")]
-    [InlineData("Site1")]
     [InlineData("Site2")]
     public async Task Who_lacks_what_was_changed_meanwhile_is_told_with_what_to_do(string refusing)
     {

@@ -105,6 +105,7 @@ internal sealed class MapCluster(string site, TimeProvider time)
             if (IsFailing && words[0] != "GET") return Task.FromResult<string?>(SimulatedSites.Answer(500, "{}", Json));
             if (IsBlind && words[0] == "GET") return Task.FromResult<string?>(SimulatedSites.Answer(503, "{}", Json));
             if (words[1] == "/openapi/v2") return Task.FromResult<string?>(SimulatedSites.Answer(200, TakesTrials ? OpenApi : "{}", Json));
+            if (asked.Content.StartsWith('[')) return Task.FromResult<string?>(SimulatedSites.Answer(415, "{}", Json));
             Judge(words[0], words[1], asked.Content);
             if (words[0] == "PATCH" && words[1].Contains("dryRun=All", StringComparison.Ordinal) && _objects.TryGetValue(words[1].Split('?')[0][(Maps.Length + 1)..], out var known))
             {

@@ -66,7 +66,8 @@ public sealed class ContentComparisonTests
         var message = new string('m', length);
         byte[] size = length < 128 ? [(byte)length] : [(byte)(length | 0x80), (byte)(length >> 7)];
         byte[] status =
-            [.. "k8s\0\n\f\n\u0002v1\u0012\u0006Status\u0012\u0001\u001a"u8, .. size, .. Encoding.ASCII.GetBytes(message), .. "\"\u0007Invalid"u8];
+            [.. "k8s\0\n\f\n\u0002v1\u0012\u0006Status\u0012\u0001\u001a"u8, .. size,
+                .. Encoding.ASCII.GetBytes(message), .. "\"\u0007Invalid"u8];
         Assert.Equal(message, ResponseText.InBinary(status));
         Assert.Null(ResponseText.InBinary("plain\ntext"u8));
     }

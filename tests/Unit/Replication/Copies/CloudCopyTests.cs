@@ -73,7 +73,8 @@ public sealed class CloudCopyTests : CommandedSites
     public async Task A_key_pair_stays_its_users_and_another_key_of_its_name_is_not_taken_for_it()
     {
         const string Body = """{"keypair":{"name":"key","public_key":"ssh 1"}}""";
-        await Sites.WithTimeAsync(Sites["Site1"].AskAsync("nova", "POST", "/v2.1/os-keypairs", $"{Both}{Json}X-Auth-Token: demo\r\n", Body));
+        await Sites.WithTimeAsync(
+            Sites["Site1"].AskAsync("nova", "POST", "/v2.1/os-keypairs", $"{Both}{Json}X-Auth-Token: demo\r\n", Body));
         await QuietAsync();
         _third.Things[$"{Key}/demo"] = Parse("{'name':'key','public_key':'ssh 2','user_id':'demo'}");
         await FailsAsync(AddAsync(Key, "Site3"), "Site3 has a different key of its own (keypair.public_key)");
@@ -93,7 +94,8 @@ public sealed class CloudCopyTests : CommandedSites
             Parse($"{{'id':'{rule}','security_group_id':'{id}','direction':'ingress','port_range_min':22}}");
         await SucceedsAsync(AddAsync(group, "Site2"));
         await SucceedsAsync(AddAsync(group, "Site3"));
-        foreach (var cloud in (StrictCloud[])[_second, _third]) Assert.Equal("22", Assert.Single(cloud.Rules)["port_range_min"]!.ToString());
+        foreach (var cloud in (StrictCloud[])[_second, _third])
+            Assert.Equal("22", Assert.Single(cloud.Rules)["port_range_min"]!.ToString());
         Assert.Equal("", await CheckAsync());
 
         await Sites.WithTimeAsync(Sites["Site1"].AskAsync("neutron", "DELETE", $"/v2.0/security-group-rules/{rule}"));
