@@ -130,8 +130,12 @@ internal sealed class ReplicaRepairer(ReplicationContext context, LocalInstance 
         if (repair.Refusal is { } refusal && !IsInconclusive(reply))
             return Failed(repair.Attempt, $"it is not deleted, {Explain(refusal)}");
         repair.Attempt.Retry.MayBeExecuted = true;
-        return await ReadAsync(repair)
-            ?? (HasWaitedEnough(repair.Attempt) ? Failed(repair.Attempt, "it is not gone") : AttemptResult.RetryLater);
+        if (await ReadAsync(repair) is { } ended) return ended;
+
+        // Some services go on showing what they have deleted. The copy then gets another id.
+        if (!IsInconclusive(reply) && !AdoptedRecord.IsNamedByClients(repair.Resource, repair.Own.Key.MetaId))
+            return new(ExecutionOutcome.NoReplica($"the replica at {_site} is deleted"));
+        return HasWaitedEnough(repair.Attempt) ? Failed(repair.Attempt, "it is not gone") : AttemptResult.RetryLater;
     }
 
     // Null when the replica is read. A service that has just started may not know the user or the kind yet.

@@ -7,6 +7,7 @@ using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Resources;
+using Cheops.Agent.Translation.Text;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Proto.Problems;
@@ -49,9 +50,14 @@ internal sealed class Reconciler(
 
         var original = await instance.Copier.ReadAsync(reader, record, withData: request.IsCommand, cancellation);
         if (WhyNoSource(original, isNew: known is null) is { } unusable) return unusable;
+        if (known is null) record = (original = WithAddress(original)).Record;
         var identity = original.Read!.Identity.Length > 0 ? original.Read.Identity : ResourceIdentity.ByName;
         if (!record.Identities.ContainsKey(_site)) record = record with { Identities = record.Identities.Add(_site, identity) };
         var observations = await ObserveAsync(original, principal, group.Sites.Remove(_site), request.IsCommand);
+
+        // A deleted replica that its service still shows is not in the way of a copy with another id.
+        if (request.Recreates && !AdoptedRecord.IsNamedByClients(context.ResourceOf(record), record.Key.MetaId))
+            observations = [.. observations.Select(site => site.IsInTheWay ? new(site.Site, ReplicaCondition.Missing) : site)];
 
         // Plan. A resource that the operator has replaced becomes a replica, and is then repaired like one.
         var replaces = request.ReplacesOthers && policy.MayReplaceOthers;
@@ -167,6 +173,16 @@ internal sealed class Reconciler(
         if (resource.StaysHere.FirstOrDefault(mark => RequestMarks.AnyIn(resource, [mark], representation)) is not { } found) return null;
         var reason = $"{original.Record.Key.MetaId} belongs to {_site} alone, since it has {found.Field}={found.Value}";
         return new(null, ReplicationProblems.NotAdopted(reason)) { IsSiteLocal = true };
+    }
+
+    // The number that ends a path need not be the resource's id, and may be another resource's.
+    private Original WithAddress(Original original)
+    {
+        var (record, inPath) = (original.Record, original.Record.LocalIds[_site]);
+        if (context.ResourceOf(record) is not { Id: null } resource || IdShape.Of(inPath) != IdKind.Number) return original;
+        if (PathCandidates.IdIn(resource, original.Read!.Reply.Response!.Body.Span) is not { } id || id == inPath) return original;
+        var address = new ReplicaAddress(id, AddressKind.Elsewhere, record.Key.ItemPath(inPath));
+        return original with { Record = record with { LocalIds = record.LocalIds.SetItem(_site, address.ToString()) } };
     }
 
     private Task<ImmutableArray<ReplicaObservation>> ObserveAsync(

@@ -70,7 +70,8 @@ internal sealed class ContentComparison
 
     private JsonObject ComparedFields(ResourceContent content)
     {
-        if (!_resource.Copy.Fields.IsEmpty) return Without(ResourceContent.BytesOf(content.Select(_resource.Copy.Fields)), _ignored);
+        if (_resource.Copy.Fields is { IsEmpty: false } named)
+            return Without(ResourceContent.BytesOf(content.Select(named)), _ignored.AddRange(_resource.Bookkeeping));
         if (!IsCompared) return [];
 
         // A field that a controller owns at either site is no difference.

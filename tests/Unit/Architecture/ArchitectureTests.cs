@@ -102,7 +102,10 @@ public sealed class ArchitectureTests
 
     [Fact]
     public void Only_the_reader_and_the_senders_call_the_instance() => Assert.Equal(
-        ["Replication/Execution/DirectSender", "Replication/Execution/OperationSender", "Replication/Instance/ReplicaReader"],
+        [
+            "Replication/Execution/DirectSender", "Replication/Execution/OperationSender", "Replication/Execution/ReplicaRepairer",
+            "Replication/Instance/ReplicaReader",
+        ],
         CallersOf("Replication.Instance.InstanceClient.SendAsync").Where(caller => caller != "Replication/Instance/InstanceClient"));
 
     [Theory]

@@ -116,6 +116,15 @@ public sealed class AgentCallTests : RecordedSites
         Golden.AddSet("adoption", tap.Take());
         await ApiAsync("Site1", "POST replicants/check");
         Golden.AddSet("a check", tap.Take());
+
+        // An agent of an earlier release refuses the content, and is asked as it always was.
+        tap.Instead = path => path == "/content" ? SimulatedSites.Answer(400, "") : null;
+        await ApiAsync("Site1", "POST replicants/check");
+        Golden.AddSet("a check with an older agent", tap.Take("/said"));
+        At("Site2").Objects[Web]["data"]!["of"] = "drifted";
+        await RecordApiAsync("a repair with an older agent", Command(Web, "repair"));
+        Golden.AddSet("its comparison", tap.Take("/whole"));
+        tap.Instead = _ => null;
         At("Site2").Put(Maps, Map("own", "other"));
         await RecordAsync("a create whose name is taken", "Site1", $"POST {Maps}", Map("own"), Both);
         Golden.AddSet("its call", tap.Take());

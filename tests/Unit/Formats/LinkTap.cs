@@ -96,6 +96,7 @@ internal sealed class LinkTap(params string[] services)
 
     private static Func<Layouts, Layouts>? RequestLayout(string service, string path) => (service, path) switch
     {
+        ("cheops.looks", "/content") => body => body.Byte("mark").Nested("head", head => head.Entry()).Text("content"),
         ("cheops.trials" or "cheops.looks", _) => body => body.Entry(),
         ("cheops.moves", "/where") => body => body.Id("group").Texts("former").Int("hops").Key(),
         ("cheops.moves", "/found") => body => body.Texts("sites"),
@@ -113,6 +114,8 @@ internal sealed class LinkTap(params string[] services)
     private static Func<Layouts, Layouts>? ResponseLayout(string service, string path) => (service, path) switch
     {
         ("cheops.trials", _) => body => body.Int("status").Text("message").Byte("exists"),
+        ("cheops.looks", "/content") => body =>
+            body.Byte("kind").Byte("isReplica").Text("localId").Text("sameness").Text("detail").Byte("isGone"),
         ("cheops.looks", _) => body => body.Byte("kind").Byte("isReplica").Text("localId").Text("sameness").Text("detail"),
         ("cheops.moves", _) => body => body.Byte("fate").Texts("sites").Text("detail"),
         ("cheops.members", "/news") => News,

@@ -30,7 +30,7 @@ public sealed class AddedAgainTests : IAsyncLifetime
         _sites["Site2"].KeepsAll = true;
         await TellAsync("Site1", ("remove", "Site2"), ("replica", "delete"));
         await TellAsync("Site1", ("add", "Site4"));
-        await TellAsync("Site4", ("add", "Site2"));
+        Assert.Equal(202, (await _sites.TellAsync("Site4", MovingSites.SitesOf("web"), HttpMethod.Post, ("add", "Site2"))).Status);
         Assert.Equal("200", MovingSites.Status(await _sites.PutAsync("Site4", "web", "later")));
         await _sites.Sites.UntilAsync("the copy waits, and says why", () => Copies("Site2", SiteStep.Pending, (runner, one) => runner.WhyWaiting(one)).Any(
             why => why?.Contains("in the group of Site1 & Site2, where it had the replicant before", StringComparison.Ordinal) == true));
@@ -57,8 +57,9 @@ public sealed class AddedAgainTests : IAsyncLifetime
         await TellAsync("Site1", ("add", "Site4"));
         await TellAsync("Site4", ("add", "Site2"));
 
-        // What it was to delete is still there.
-        await _sites.Sites.UntilAsync("the copy was tried", () => Copies("Site2", SiteStep.Failed, (_, one) => one.ResultAt("Site2")!.Status).SequenceEqual([409]));
+        // What it was to delete is still there, and is equal. So its copy is refused, and that becomes the replica.
+        Assert.Contains(_sites.Sites["Site2"].Warnings, warning => warning.Contains("the service answered 409", StringComparison.Ordinal));
+        Assert.Equal("Site1 & Site2 & Site4", _sites.KnownAt("Site2", "web"));
         Assert.Equal(["web"], _sites["Site2"].All.Keys);
     }
 
