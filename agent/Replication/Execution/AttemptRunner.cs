@@ -72,7 +72,8 @@ internal sealed class AttemptRunner(
         if (identity.OutcomeOf(job, check) is { } absent) return new(absent);
 
         (job, var reply) = await SendAsync(attempt, check);
-        var isDone = reply.Response is { } response && IsSuccess(response, job, isRepetition: retry.MayBeExecuted);
+        var isDone = reply.Response is { } response && IsSuccess(response, job, isRepetition: retry.MayBeExecuted)
+            && await IsUndeletedAsync(job, reply, cancellation) == false;
         var isBlocked = !arePredecessorsDone && !isDone && reply.Response is { Status: >= 400 and < 500 } refusal
             && await execution.IsBlockedByPredecessorAsync(job.Operation, refusal);
         switch (reply.Kind)
@@ -139,7 +140,8 @@ internal sealed class AttemptRunner(
         if (identity.OutcomeOf(job, check) is { } absent) return new(absent);
 
         (job, var reply) = await SendAsync(attempt, check);
-        if (await FindUndeletedAsync(job, reply, cancellation) is { } undeleted) return undeleted;
+        if (await IsUndeletedAsync(job, reply, cancellation) is not { } isUndeleted) return AttemptResult.RetryLater;
+        if (isUndeleted) return new(Fail(job, ExecutionOutcome.Refused(reply.Response!), reply.Response!));
         if (reply.Response is { } response && IsSuccess(response, job, isRepetition: true)) return new(await DoneAsync(job, response));
 
         // A 401 is no refusal here: the site goes on trying, with the credentials that the operation may fall back to.
@@ -193,23 +195,13 @@ internal sealed class AttemptRunner(
     private bool TryOwnTag(ExecutionJob job, RetryState retry, BufferedResponse refusal) =>
         !retry.IsTagDemanded && (retry.IsTagDemanded = context.MayDemandTag(job.Operation, refusal.Status));
 
-    // A 404 to a deletion with a query may be about a revision in that query, and not about the resource.
-    private async Task<AttemptResult?> FindUndeletedAsync(ExecutionJob job, ServiceReply reply, CancellationToken cancellation)
+    private ExecutionOutcome Fail(ExecutionJob job, ExecutionOutcome outcome, BufferedResponse refusal)
     {
-        if (job is not { Operation.Kind: OperationKind.Delete, Precondition: "" } || reply.Response is not { Status: 404 or 410 } refusal)
-            return null;
-        if (!job.Operation.Target.Contains('?', StringComparison.Ordinal)) return null;
-        var item = (await replicas.ReadItemAsync(job, cancellation)).Response;
-        if (item is null || ServiceStatus.IsBusy(item.Status)) return AttemptResult.RetryLater;
-        if (item.Status != 200 || context.IsTerminating(job.Operation, item)) return null;
-        context.Events.Publish(new OperationRefused(job.View, refusal.Status, false));
-        return new(Explained(job, ExecutionOutcome.Refused(refusal)));
-    }
-
-    private ExecutionOutcome Explained(ExecutionJob job, ExecutionOutcome outcome) =>
-        outcome is { Kind: OutcomeKind.Refused, Response: { } refusal } && context.ExplainByRevision(job.Operation, refusal) is { } reason
+        context.Events.Publish(new OperationRefused(job.View, refusal.Status, outcome.Kind == OutcomeKind.InDoubt));
+        return outcome.Kind == OutcomeKind.Refused && context.ExplainByRevision(job.Operation, refusal) is { } reason
             ? outcome with { Result = outcome.Result with { Excerpt = Excerpts.Of(reason) } }
             : outcome;
+    }
 
     // Null while the refusal may pass. The refusal of a repetition does not prove that the operation was refused: the first request may
     // have been executed or may still be under way, and services accept some requests only once.
@@ -232,8 +224,7 @@ internal sealed class AttemptRunner(
             : await resolver.ResolveConflictAsync(job, refusal, retry.MayBeExecuted, cancellation) ?? ExecutionOutcome.Refused(refusal);
         if (outcome.Kind == OutcomeKind.Done) return outcome;
         if (mayPass || (outcome.Kind == OutcomeKind.InDoubt && !isLasting)) return null;
-        context.Events.Publish(new OperationRefused(job.View, refusal.Status, outcome.Kind == OutcomeKind.InDoubt));
-        return Explained(job, outcome);
+        return Fail(job, outcome, refusal);
     }
 
     // The deciding site's acceptance proves that the user is allowed and that the resource exists. A service that says otherwise may have
@@ -280,6 +271,17 @@ internal sealed class AttemptRunner(
         return check.Presence == ReplicaPresence.Unknown
             ? (job, new ServiceReply(ReplyKind.Unreachable, null, check.Reason))
             : (job, await sender.SendAsync(job, execution, cancellation));
+    }
+
+    // A 404 to a deletion with a query may be about a revision in that query, and not about the resource. Null when no read shows it.
+    private async ValueTask<bool?> IsUndeletedAsync(ExecutionJob job, ServiceReply reply, CancellationToken cancellation)
+    {
+        if (job is not { Operation.Kind: OperationKind.Delete, Precondition: "" } || reply.Response?.Status is not (404 or 410))
+            return false;
+        if (!job.Operation.Target.Contains('?', StringComparison.Ordinal)) return false;
+        var item = (await replicas.ReadItemAsync(job, cancellation)).Response;
+        if (item is null || ServiceStatus.IsBusy(item.Status)) return null;
+        return item.Status == 200 && !context.IsTerminating(job.Operation, item);
     }
 
     // A terminating resource may vanish with the very change that is repeated, such as the removal of its last finalizer.

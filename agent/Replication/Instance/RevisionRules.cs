@@ -72,15 +72,17 @@ internal static class RevisionRules
     /// <remarks>The advice comes first, because a warning is cut short.</remarks>
     public static string? ExplainByRevision(this ReplicationContext context, Operation operation, BufferedResponse refusal)
     {
-        // A create's conflict is one of names.
-        var isOfRevision = operation.Kind == OperationKind.Create ? refusal.Status == 428
+        // A create's conflict is one of names, unless it is a copy that brings another site's revision along.
+        var lacking = context.LackedRevision(operation);
+        var isOfRevision = operation.Kind == OperationKind.Create
+            ? refusal.Status == 428 || (refusal.Status == 409 && lacking.Contains("rev", StringComparison.OrdinalIgnoreCase))
             : refusal.Status is 409 or 412 or 428 || (refusal.Status is 404 or 410 && operation.Kind == OperationKind.Delete);
         var resource = context.ResourceOf(operation);
         if (!isOfRevision || resource?.Guard is not null) return null;
 
         var message = ResponseText.MessageIn(Excerpts.Of(refusal)).Trim();
         var kind = resource is null or { Collection.IsConvention: true } ? "" : $" for {resource.Name}";
-        if (context.LackedRevision(operation) is { Length: > 0 } lacking)
+        if (lacking.Length > 0)
             return $"revisions differ between sites, and the profile lacks \"revision\": {{{lacking}}}{kind}: {message}";
         if (message.Length > MessageLengthMax) message = $"{message[..MessageLengthMax]}...";
         return resource?.Revision is null ? $"{message}; if revisions differ between sites, the profile lacks \"revision\"{kind}" : null;

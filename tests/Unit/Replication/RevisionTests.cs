@@ -75,6 +75,30 @@ public sealed class RevisionTests
         Assert.Equal(("a2", "b2"), (_first.Current, _second.Current));
     }
 
+    [Fact]
+    public async Task A_stale_deletion_that_is_repeated_is_not_taken_for_done()
+    {
+        await using var pair = await StartAsync(Revision);
+        _first.DropsNextDeletion = true;
+        Assert.Equal(404, StatusOf(await pair.AskAsync("DELETE", "/docs/d?rev=a0")));
+        Assert.Equal(("a1", "b1"), (_first.Current, _second.Current));
+    }
+
+    [Fact]
+    public async Task A_path_without_a_collection_is_refused_first()
+    {
+        await using var pair = await StartAsync(null);
+        Assert.Equal(422, StatusOf(await pair.AskAsync("PUT", "/database", Both)));
+    }
+
+    [Fact]
+    public async Task MKCOL_makes_a_replicant()
+    {
+        await using var pair = await PairOfSites.StartAsync(null, _first.Respond, _second.Respond);
+        Assert.Equal("Site1=applied; Site2=applied", (await pair.AskAsync("MKCOL", "/docs/d/", Both)).Field("Cheops-Replicas"));
+        AssertApplied(await pair.AskAsync("DELETE", "/docs/d/", "If-Match: \"a1\"\r\n"));
+    }
+
     [Theory]
     [InlineData("Content-Type: application/xml\r\n", "<d _rev='a1'/>")]
     [InlineData(Json + "Content-Encoding: gzip\r\n", "zipped")]
@@ -140,14 +164,22 @@ public sealed class RevisionTests
 
         public string Current => $"{site}{_count}";
 
-        public string Respond(Asked asked)
+        public bool DropsNextDeletion { get; set; }
+
+        public string? Respond(Asked asked)
         {
             var (method, tag) = (asked.FirstLine.Split(' ')[0], asked.Field("If-Match"));
+            if (method == "DELETE" && DropsNextDeletion)
+            {
+                DropsNextDeletion = false;
+                return null;
+            }
+
             if (method == "MOVE") return Answer(200, "{}");
             if (method == "GET" && !_exists) return Answer(404, "{}");
             if (method == "GET") return Answer(200, new JsonObject { ["_rev"] = Current }.ToJsonString(), $"ETag: \"{Current}\"\r\n");
             var named = tag ?? (asked.FirstLine.Split("rev=") is [_, var inQuery] ? inQuery : asked.Content);
-            if (_exists && named == "{}") return Answer(428, "{}");
+            if (_exists && named is "{}" or "") return Answer(428, "{}");
             if (_exists && !named.Contains(Current, StringComparison.Ordinal)) return Answer(method == "DELETE" ? 404 : 409, "{}");
             _exists = method != "DELETE";
             return Answer(++_count == 1 ? 201 : 200, "{}");

@@ -33,6 +33,9 @@ internal sealed class OperationCapture(ReplicationContext context, SealedCredent
     private const string NameNotGenerated =
         "the name that it leaves to be made cannot be put into its body, and each site would make another one; give it a name";
 
+    private const string NoCollection =
+        "a replicant is in a collection, and a path of one segment has none; send the request to each site, with that site as its scope";
+
     private static readonly ulong NotRecorded = new[]
     {
         KnownField.Host, KnownField.ContentLength, KnownField.TransferEncoding, KnownField.Connection, KnownField.KeepAlive,
@@ -48,6 +51,7 @@ internal sealed class OperationCapture(ReplicationContext context, SealedCredent
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
         var (request, shape, exchange) = (write.Request, write.Shape, write.Request.Exchange);
+        if (shape.Collection.Length == 0) return ReplicationProblems.NotReplicable(NoCollection);
         var id = instance.Operations.NewId();
         var sealedCredentials = await SealAsync(request, write.Sites, id);
         var headers = HeadersOf(request);
