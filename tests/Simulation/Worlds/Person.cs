@@ -34,6 +34,7 @@ internal static class Person
                     if (!OpenAt(site).Any(open => open.State.Id == state.Id)) continue;
                     if (state.Key.Service == Depots.Service) await ResolveAsync(world, world.Depots!, site, runner, state);
                     else if (state.Key.Service == Farms.Service) await ResolveAsync(world, world.Farms!, site, runner, state);
+                    else if (state.Key.Service == Markets.Service) await ResolveAsync(world, world.Markets!, site, runner, state);
                     else if (state.StepAt(site.Name) == SiteStep.InDoubt) await ResolveAsync(world, site, runner, state);
                 }
             }
@@ -53,6 +54,15 @@ internal static class Person
         var (step, isUnwanted) = (state.StepAt(site.Name), depots.IsOfSite(site.Name, state.Key.MetaId) || depots.Judge.Find(name)?.RefusedBy.Contains(site.Name) == true);
         if (step is not (SiteStep.Failed or SiteStep.InDoubt) && !(step == SiteStep.Pending && isUnwanted && (state.Decision is not null || state.Decider == site.Name))) return;
         var how = step == SiteStep.Failed || isUnwanted ? "skip" : depots.Judge.IsDone(site.Name, name) ? "done" : "retry";
+        await ResolveAsync(world, site, state, how, $"{name} on {state.Key.MetaId} {OperationView.NameOf(step)}");
+    }
+
+    private static async Task ResolveAsync(World world, Markets markets, Site site, GroupRunner runner, OperationState state)
+    {
+        var step = state.StepAt(site.Name);
+        if (step is not (SiteStep.Failed or SiteStep.InDoubt)) return;
+        var name = GroupLogs.NameOf(await site.Begin(_ => runner.ReadAsync(state).AsTask())) ?? "a copy";
+        var how = step == SiteStep.Failed || state.IsRefused ? "skip" : markets.Judge.IsDone(site.Name, name) ? "done" : "retry";
         await ResolveAsync(world, site, state, how, $"{name} on {state.Key.MetaId} {OperationView.NameOf(step)}");
     }
 

@@ -117,6 +117,9 @@ internal sealed record Wishes
 
     /// <summary>Whether ids and paths are as real services have them; null for what the seed says.</summary>
     public bool? RealIds { get; init; }
+
+    /// <summary>Whether sites issue revisions and numbers; null for what the seed says. Never where sites come and go.</summary>
+    public bool? Offers { get; init; }
 }
 
 /// <summary>All that is decided before a world begins: it is data, so that parts of it can be left out.</summary>
@@ -139,6 +142,10 @@ internal sealed record Scenario
 
     /// <summary>The sites of each herd of the <see cref="Farms"/>, in the order of its scope; empty in a world without.</summary>
     public ImmutableSortedDictionary<string, ImmutableArray<string>> Herds { get; init; } = ImmutableSortedDictionary<string, ImmutableArray<string>>.Empty;
+
+    /// <summary>The sites of each offer of the <see cref="Markets"/>, its client's first; empty in a world without.</summary>
+    public ImmutableSortedDictionary<string, ImmutableArray<string>> Offers { get; init; } =
+        ImmutableSortedDictionary<string, ImmutableArray<string>>.Empty;
 
     /// <summary>After how long the others take over what a silent site has of a herd; 0 for never.</summary>
     public int TakeOverAfterMs { get; init; }
@@ -213,6 +220,7 @@ internal sealed record Scenario
     private static Scenario Unchanged(Scenario scenario, Wishes wishes, int length)
     {
         if (wishes.HasExtras) scenario = Extras.WithUploads(scenario);
+        if (wishes.Offers ?? (wishes.HasExtras && Trading.AreDrawn(scenario.Seed))) scenario = Trading.Add(scenario, length);
         return wishes.Neighbours ?? (wishes.HasExtras && Neighbours.AreDrawn(scenario.Seed)) ? Neighbours.Add(scenario, length) : scenario;
     }
 

@@ -39,6 +39,7 @@ internal sealed partial class World
     private readonly Dictionary<string, Site> _sites;
     private readonly Clients _clients;
     private readonly DepotClients? _depotClients;
+    private readonly MarketClients? _marketClients;
     private readonly StatusWatch _watch;
     private readonly Operators _operators;
     private readonly Dictionary<string, AtOne> _atOne = [];
@@ -61,16 +62,19 @@ internal sealed partial class World
         // Worlds are short: leaders change as often as in a day of a real one.
         Groups = new SimulatedGroups(Clock, ChanceFor("groups"), faults, new GroupOptions { LeadTimeMin = TimeSpan.FromSeconds(2) });
         string[] profiles = [scenario.Layout.Profile, .. scenario.Boxes.IsEmpty ? (string[])[] : [Depots.ProfileOf(scenario)], .. scenario.Herds.IsEmpty ? (string[])[] : [Farms.Profile]];
+        if (!scenario.Offers.IsEmpty) (Markets, profiles) = (new Markets(this), [.. profiles, Markets.Profile]);
         Profiles = ProfileLoader.Combine([.. profiles.Select(ProfileIn)], out _);
         Depots = scenario.Boxes.IsEmpty ? null : new Depots(this);
         Farms = scenario.Herds.IsEmpty ? null : new Farms(this);
         Services = [Service, .. Depots is null ? (string[])[] : [Depots.Service], .. Farms is null ? (string[])[] : [Farms.Service]];
+        if (Markets is not null) Services = Services.Add(Markets.Service);
         _sites = scenario.Sites.Index().ToDictionary(site => site.Item, site => new Site(this, site.Item, site.Index + 1), StringComparer.Ordinal);
         _clients = new Clients(this);
         _depotClients = Depots is null ? null : new DepotClients(this, Depots);
         _watch = new StatusWatch(this, [.. _sites.Values]);
         (Places, _operators) = (new Places(scenario), new Operators(this, _sites.Values));
         if (Farms is not null) _herders = new Herders(this, Farms);
+        if (Markets is not null) _marketClients = new MarketClients(this, Markets);
     }
 
     public Scenario Scenario { get; }
@@ -91,6 +95,9 @@ internal sealed partial class World
     /// <summary>The second application; null in a world without.</summary>
     public Depots? Depots { get; }
 
+    /// <summary>The application whose sites issue revisions and numbers; null in a world without.</summary>
+    public Markets? Markets { get; }
+
     public History History { get; } = new();
 
     public Story Story { get; } = new();
@@ -100,7 +107,8 @@ internal sealed partial class World
     private static Profile ProfileIn(string text) => ProfileLoader.TryRead(Encoding.UTF8.GetBytes(text), out var profile, out var mistakes)
         ? profile! : throw new InvalidOperationException(string.Join("; ", mistakes));
 
-    private bool AreQuiet => _clients.AreQuiet && _depotClients is not { AreQuiet: false } && _herders is not { AreQuiet: false };
+    private bool AreQuiet => _clients.AreQuiet && _depotClients is not { AreQuiet: false } && _herders is not { AreQuiet: false }
+        && _marketClients is not { AreQuiet: false };
 
     private Site[] Present => [.. _sites.Values.Where(site => !site.IsLost)];
 
@@ -227,15 +235,17 @@ internal sealed partial class World
         _violations.AddRange(JudgeLogs());
         _violations.AddRange(Depots?.Judge.Judge() ?? []);
         _violations.AddRange(Farms?.Judge() ?? []);
+        _violations.AddRange(Markets?.Judge.Judge() ?? []);
         foreach (var broken in _atOne.Values.Select(one => one.Broken).OfType<string>()) Violate("at one of the sites", broken);
         if (_scheduler.Escape is { } escape) Violate("one thread", escape);
         foreach (var site in _sites.Values) site.Crash();
         return new Outcome(
             [.. _violations], Story, _scheduler.Trace, TimeSpan.FromTicks(_scheduler.Now),
-            $"{Scenario.Sites.Length} sites, {History.Asked.Count} operations, {_crashes} crashes, {Scenario.Steps.OfType<Cut>().Count()} cuts, {Scenario.Steps.OfType<Trouble>().Count()} troubles, {Places.Told.Count} moves{(Places.Lost.Count > 0 ? ", 1 site lost" : "")}, {_clients.AskedAgain} asked again,{_herders?.Counts} {_watch.Looks} looks, {_scheduler.Steps} steps")
+            $"{Scenario.Sites.Length} sites, {History.Asked.Count} operations, {_crashes} crashes, {Scenario.Steps.OfType<Cut>().Count()} cuts, {Scenario.Steps.OfType<Trouble>().Count()} troubles, {Places.Told.Count} moves{(Places.Lost.Count > 0 ? ", 1 site lost" : "")}, {_clients.AskedAgain} asked again,{_herders?.Counts}{_marketClients?.Counts} {_watch.Looks} looks, {_scheduler.Steps} steps")
         {
             Concerned = [.. History.Asked.Where(asked => _violations.Any(one => Words(one.Detail).Any(word => word == asked.Id || word == asked.Replicant))).Select(asked => asked.Replicant),
-                .. Scenario.Boxes.Keys.Concat(Scenario.Herds.Keys).Where(box => _violations.Any(one => Words(one.Detail).Contains(box)))],
+                .. Scenario.Boxes.Keys.Concat(Scenario.Herds.Keys).Concat(Scenario.Offers.Keys)
+                    .Where(box => _violations.Any(one => Words(one.Detail).Contains(box)))],
         };
     }
 
@@ -284,6 +294,9 @@ internal sealed partial class World
                 break;
             case AskOfBox ask:
                 _depotClients!.Begin(ask);
+                break;
+            case AskOfOffer ask:
+                _marketClients!.Begin(ask);
                 break;
             case AskOfHerd or ListHerds or OperateHerd:
                 _herders!.Begin(step);

@@ -36,6 +36,7 @@ public sealed partial class WorldTests(ITestOutputHelper output)
                 Neighbours = parts[2].Contains('~'),
                 Herds = parts[2].Contains('%'),
                 RealIds = parts[2].Contains('#'),
+                Offers = parts[2].Contains('$'),
             }));
         Assert.NotEmpty(known);
     }
@@ -51,7 +52,8 @@ public sealed partial class WorldTests(ITestOutputHelper output)
     {
         Parallel.For(0, 60, OnAllCores, i =>
         {
-            var scenario = LateWitness.Add(Scenario.Of(First + i, new Wishes { Sites = 3 + (i % 2), Changes = false, Neighbours = false, Herds = false }));
+            var wishes = new Wishes { Sites = 3 + (i % 2), Changes = false, Neighbours = false, Herds = false, Offers = false };
+            var scenario = LateWitness.Add(Scenario.Of(First + i, wishes));
             var outcome = World.Run(scenario);
             Assert.True(outcome.Violations.IsEmpty, outcome.Violations.IsEmpty ? "" : Report.Whole(scenario, outcome));
         });
