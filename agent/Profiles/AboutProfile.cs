@@ -9,14 +9,23 @@ namespace Cheops.Agent.Profiles;
 /// <param name="Failure">The text with which a successful response reports a part that has failed; empty for none.</param>
 public sealed record AboutProfile(PathTemplate Item, string Suffix, string Failure)
 {
+    /// <summary>The field that has <c>{id}</c>, where the body has another name for it; null where it has not.</summary>
+    public FieldPath? Id { get; init; }
+
+    /// <summary>A field without which a POST is a create although it names an id, such as the revision; null for none.</summary>
+    public FieldPath? OnlyWith { get; init; }
+
     /// <summary>Reads the member <c>about</c>; null when there is none.</summary>
     internal static AboutProfile? Read(ProfileObject resource)
     {
         if (resource.Object("about") is not { } document) return null;
         var (text, suffix, failure) = (document.Text("item", required: true), document.Text("suffix"), document.Text("failure"));
+        var id = document.Each("id", FieldPath.Parse, ResourceReader.AField).FirstOrDefault();
+        var onlyWith = document.Each("onlyWith", FieldPath.Parse, ResourceReader.AField).FirstOrDefault();
         document.Done();
         if (text is null) return null;
-        if (PathTemplate.Parse(text, out _) is { ManyAt: < 0 } item) return new(item, suffix ?? "", failure ?? "");
+        if (PathTemplate.Parse(text, out _) is { ManyAt: < 0 } item)
+            return new(item, suffix ?? "", failure ?? "") { Id = id, OnlyWith = onlyWith };
         document.Mistake(document.PathOf("item"), $"'{text}' is not the path of an item, such as /v1/orders/{{id}}");
         return null;
     }
@@ -35,6 +44,7 @@ public sealed record AboutProfile(PathTemplate Item, string Suffix, string Failu
     /// <summary>The path of the item; null when the body names none, so that the request is an ordinary one to the collection.</summary>
     public byte[]? ItemOf(in PathMatch request, ReadOnlySpan<byte> body)
     {
+        if (OnlyWith is not null && JsonFields.Read(OnlyWith, body) is null or "") return null;
         var (path, variables) = (new StringBuilder(Encoding.UTF8.GetString(request.Prefix)), 0);
         foreach (var segment in Item.Segments)
         {
@@ -53,7 +63,11 @@ public sealed record AboutProfile(PathTemplate Item, string Suffix, string Failu
     {
         var value = Encoding.UTF8.GetString(request.Variable(variable));
         if (value.Length == 0)
-            return JsonFields.Read(FieldPath.Parse(variable)!, body) is { } member and not "null" ? Uri.EscapeDataString(member) : "";
+        {
+            var field = (variable == "id" ? Id : null) ?? FieldPath.Parse(variable)!;
+            return JsonFields.Read(field, body) is { } member and not "null" ? Uri.EscapeDataString(member) : "";
+        }
+
         var hasSuffix = variable == request.Template!.Variables[^1] && value.EndsWith(Suffix, StringComparison.Ordinal);
         return hasSuffix ? value[..^Suffix.Length] : value;
     }

@@ -132,6 +132,14 @@ public sealed class NumberedReferencesTests
         Assert.Equal(isSame ? 1 : 0, _second.Writes);
     }
 
+    [Fact]
+    public async Task A_resource_that_exists_is_not_copied_with_such_a_number()
+    {
+        _first["/products/1"] = """{"id":1,"name":"tea","supplier":1}""";
+        await using var pair = await StartAsync();
+        AssertRefused(await pair.AskAsync("PATCH", "/products/1", Both + Json, """{"name":"green tea"}"""));
+    }
+
     [Theory]
     [InlineData(true, true)]
     [InlineData(true, false)]

@@ -47,6 +47,16 @@ public sealed class RevisionTests
     }
 
     [Fact]
+    public async Task A_POST_to_the_collection_is_a_change_only_with_a_revision()
+    {
+        const string About = """, "id": "_id", "about": { "item": "/docs/{id}", "id": "_id", "onlyWith": "_rev" }""";
+        await using var pair = await StartAsync(Revision + About);
+        AssertApplied(await pair.AskAsync("POST", "/docs", Json, """{"_id":"d","_rev":"a1"}"""));
+        Assert.Equal("""{"_id":"d","_rev":"b1"}""", pair.Got("Site2")[^1].Content);
+        Assert.Null((await pair.AskAsync("POST", "/docs", Json, """{"_id":"d"}""")).Field("Cheops-Operation"));
+    }
+
+    [Fact]
     public async Task A_large_document_gets_it_too()
     {
         await using var pair = await StartAsync(Revision);
