@@ -15,7 +15,7 @@ namespace Cheops.Agent.Profiles;
 ///              "siteSpecific"?: [field], "alsoSiteSpecific"?: [field], "siteSpecificExcept"?: [field=value], "fixed"?: [field], "choosable"?: [field], "preferred"?: [field], "bookkeeping"?: [field], "equalBy"?: [field], "spreads"?: whole | contents, "divisible"?: [field], "indivisible"?: [field=value], "summed"?: [field], "actions"?: { path: operation | never | local },
 ///              "never"?: [mark], "staysHere"?: [mark], "idsBelow"?: { path: [service "/"] name }, "makes"?: { create | path: [service "/" name] }, "owners"?: field, "handedOn"?: [field], "passwords"?: [field], "identity"?, "operations"?: { kind: { "method", "action"?, "contentType"?: [type], "idempotent"?, "creates"? } },
 ///              "resolution"?: { kind: { kind: both | first | second | inOrder | reverse } }, content }
-/// content  = "verbatim"?: [type], "upload"?: { "of": name, "idParameter": name }, "places"?: [field | path]
+/// content  = "verbatim"?: [type], "upload"?: { "of": name, "idParameter": name }, "places"?: [field | path | header ":"]
 /// revision = { "field"?: [field], "parameter"?: [name], "header"?: [name] }, as the resource's member "revision"
 /// further  = "newId"?: field, "about"?: { "item": path, "suffix"?: text, "failure"?: text }, "items"?: byPath | none,
 ///              "readAt"?: path, "renamedBy"?: field
@@ -127,7 +127,7 @@ internal sealed class ResourceReader
                 : otherwise.Verbatim,
             Upload = UploadProfile.Read(document),
             Places = document.Has("places")
-                ? document.Each("places", ReadPlace, "a field, or a path below an item such as /locations")
+                ? document.Each("places", ReadPlace, "a field, a path below an item such as /locations, or a header such as Store:")
                 : otherwise.Places,
             Owners = ReadField(document, "owners") ?? otherwise.Owners,
             HandedOn = ReadFields(document, "handedOn", otherwise.HandedOn),
@@ -243,9 +243,9 @@ internal sealed class ResourceReader
         text.Contains('/', StringComparison.Ordinal) && text.All(static c => c is > ' ' and <= '~' and not ',') ? text : null;
 
     private static string? ReadPlace(string text) =>
-        PathTemplate.Parse(text, out _) is { Variables.IsEmpty: true } || (!text.StartsWith('/') && FieldPath.Parse(text) is not null)
-            ? text.TrimEnd('/')
-            : null;
+        (text.StartsWith('/') ? PathTemplate.Parse(text, out _) is { Variables.IsEmpty: true }
+            : text.EndsWith(':') ? text.Length > 1 && text[..^1].All(static c => char.IsAsciiLetterOrDigit(c) || c == '-')
+            : FieldPath.Parse(text) is not null) ? text.TrimEnd('/') : null;
 
     private static RequestMark? ReadBodyMark(string text) => RequestMark.Parse(text) is { Field: not null } mark ? mark : null;
 

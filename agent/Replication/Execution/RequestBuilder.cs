@@ -144,6 +144,7 @@ internal sealed class RequestBuilder(ReplicationContext context, BlobStore blobs
         var proxy = context.RulesOf(operation).FrontProxy;
         var recorded = HeaderLines.Where(operation.Headers.Span, name =>
             !OperationHeaders.IsForAgents(name) && proxy?.IsUserHeader(name) != true
+            && (decides || context.ResourceOf(operation)?.Places.Contains($"{name}:", StringComparer.OrdinalIgnoreCase) != true)
             && (decides || !Conditionals.Contains(name, StringComparer.OrdinalIgnoreCase)));
         return caller.Headers.IsEmpty ? recorded : [.. recorded, .. caller.Headers.Span];
     }

@@ -105,7 +105,7 @@ internal sealed class VerbatimRunner(ReplicationContext context, ReplicaReader r
             var stored = await ReadAsync(job, withHash: !isUploaded, cancellation);
             var isPut = job.Operation.Method == "PUT";
             if (isPut ? stored.Exists && (isUploaded || stored.Hash == HashOf(job.Operation)) : stored.IsAbsent) return Done(job, null);
-            isFinal = stored.Exists || stored.IsAbsent || stored.Reply.Response is { } read && ServiceStatus.IsRefusal(read.Status);
+            isFinal = stored.Exists || stored.IsAbsent || (stored.Reply.Response is { } read && ServiceStatus.IsRefusal(read.Status));
         }
 
         if (!isFinal)

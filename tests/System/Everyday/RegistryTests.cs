@@ -35,6 +35,11 @@ public sealed class RegistryTests(RegistryServers servers)
         (await PushAsync(sites, first, $"{At(sites, 1, Both)}/tool:shared")).Succeeded();
         await AssertHasAsync(sites, $"{sites.Direct(2).Authority}/tool:shared", first);
 
+        var tags = await sites.RunAsync("skopeo", "list-tags", "--tls-verify=false", $"docker://{At(sites, 2, Everywhere)}/tool");
+        Assert.Equal("""["own","shared"]""", JsonNode.Parse(tags.Succeeded().Output)!["Tags"]!.ToJsonString());
+        var catalog = JsonNode.Parse((await sites.SendAsync(2, "everywhere", "GET", "/v2/_catalog")).Body)!["repositories"]!.AsArray();
+        Assert.Single(catalog, name => name!.ToString() == "shop/edge/web");
+
         (await sites.RunAsync("skopeo", "delete", "--tls-verify=false", $"docker://{plain}/shop/edge/web:v1")).Succeeded();
         Assert.Equal(404, (await sites.DirectAsync(1, "GET", $"/v2/shop/edge/web/manifests/{index.Digest}")).Status);
     }

@@ -37,7 +37,7 @@ public sealed class RegistryProfileTests
     [InlineData("""{"collection": "/a", "upload": {"of": "r", "idParameter": "id"}}""", "'r' is no verbatim kind")]
     [InlineData("""{"collection": "/a", "upload": {"of": "files", "idParameter": "id"}}""", "does not have the same variables")]
     [InlineData("""{"collection": "/{x}/a", "upload": {"of": "files", "idParameter": "a&b"}}""", "is not the name of a query parameter")]
-    [InlineData("""{"collection": "/a", "places": "/{x}"}""", "is not a field, or a path below an item")]
+    [InlineData("""{"collection": "/a", "places": "/{x}"}""", "is not a field, a path below an item")]
     public void A_mistake_is_named(string resource, string message)
     {
         var document = $$"""

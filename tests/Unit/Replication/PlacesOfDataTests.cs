@@ -22,6 +22,7 @@ public sealed class PlacesOfDataTests
     [InlineData("queued", "PATCH", "", Patch, """[{"op": "add", "path": "/source", "value": "rbd://own/x"}]""", "200", "Site1 Site2")]
     [InlineData("active", "POST", "/import", Json, """{"method": {"name": "copy-image"}, "stores": ["own"]}""", "200", "Site1")]
     [InlineData("queued", "POST", "/import", Json, """{"method": {"name": "glance-direct"}, "stores": ["own"]}""", "200", "Site1")]
+    [InlineData("queued", "PUT", "/file", "application/octet-stream", "data", "200", "Site1")]
     public async Task A_place_of_one_site_reaches_no_other_and_leaves_none_without_data(
         string state, string method, string below, string type, string body, string status, string told)
     {
@@ -35,10 +36,11 @@ public sealed class PlacesOfDataTests
         await sites.ReplicateAsync(1, seal);
         await sites.WithTimeAsync(sites["Site1"].AskAsync("glance", "POST", "/v2/images", "Scope: Site1 & Site2\r\n", image));
 
-        var answer = await sites.WithTimeAsync(sites["Site1"].AskAsync("glance", method, Image + below, $"Content-Type: {type}\r\n", body));
+        var headers = $"Content-Type: {type}\r\n" + (method == "PUT" ? "x-image-meta-store: own\r\n" : "");
+        var answer = await sites.WithTimeAsync(sites["Site1"].AskAsync("glance", method, Image + below, headers, body));
 
         Assert.Equal(status, answer.FirstLine.Split(' ')[1]);
-        var knowing = names.Where(name => sites[name].Log.Any(one => one.Asked.Body.Contains("own", StringComparison.Ordinal)));
+        var knowing = names.Where(name => sites[name].Log.Any(one => one.Asked.ToString().Contains("own", StringComparison.Ordinal)));
         Assert.Equal(told, string.Join(' ', knowing));
         Assert.DoesNotContain(sites["Site2"].Log, one => one.Asked.Body.Contains("copy-image", StringComparison.Ordinal));
     }

@@ -34,7 +34,10 @@ internal static class VerbatimProblems
     /// <summary>The error for a group with an agent that would leave uploads out; null for any other group.</summary>
     public static Problem? UpgradeFirst(ISiteGroup group) =>
         group.MembersLacking(PeerFeature.Verbatim).Intersect(group.Sites).ToArray() is { Length: > 0 } old
-            ? ReplicationProblems.UpgradeFirst($"{string.Join(" and ", old)} would not get what is uploaded: upgrade it first")
+            ? ReplicationProblems.UpgradeFirst($"{string.Join(" and ", old)} would not get what is uploaded: upgrade it first") with
+            {
+                Status = 409,
+            }
             : null;
 
     public static Problem NotDescribed(string reason) => WithAdvice(ReplicationProblems.NotReplicable(reason));
