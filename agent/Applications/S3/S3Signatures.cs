@@ -18,7 +18,8 @@ internal sealed class S3Signatures : ISignedRequests
         }
 
         var query = TargetParts.QueryOf(request.Target);
-        return Has(query, "X-Amz-Signature="u8) || (Has(query, "AWSAccessKeyId="u8) && Has(query, "Signature="u8));
+        return (Has(query, "X-Amz-Credential="u8) && Has(query, "X-Amz-Signature="u8))
+            || (Has(query, "AWSAccessKeyId="u8) && Has(query, "Signature="u8));
     }
 
     /// <inheritdoc/>

@@ -10,7 +10,7 @@ public sealed class SignedRequestsTests
     [InlineData("Site2", "PUT", "/bucket/key", Version4, "200", "Site2")]
     [InlineData("Site1 ; Site2", "GET", "/bucket?list-type=2", Version4, "200", "Site1 Site2")]
     [InlineData("everywhere", "GET", "/bucket/key", Version4, "200", "Site1 Site2")]
-    [InlineData("Site1 & Site2", "GET", "/bucket/a/b?X-Amz-Date=1&X-Amz-Signature=1", "", "200", "Site1 Site2")]
+    [InlineData("Site1 & Site2", "GET", "/bucket/a/b?X-Amz-Credential=k&X-Amz-Signature=1", "", "200", "Site1 Site2")]
     [InlineData("everywhere", "GET", "/", Version4, "422", "")]
     [InlineData("everywhere", "GET", "/bucket/?AWSAccessKeyId=k&Signature=1", "", "422", "")]
     [InlineData("everywhere", "POST", "/bucket/key?uploads", Version4, "422", "")]
