@@ -2,6 +2,7 @@ using System.Text;
 using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Profiles.Inference;
 using Cheops.Agent.Settings;
 using Cheops.Proto;
 using Cheops.Proto.Scopes;

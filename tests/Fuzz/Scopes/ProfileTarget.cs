@@ -1,6 +1,7 @@
 using System.Text;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Profiles.Inference;
 
 namespace Cheops.Tests.Fuzz.Scopes;
 

@@ -20,8 +20,8 @@ public sealed class ArchitectureTests
         "Mesh", "Mesh/Protocol", "Mesh/Relaying", "Mesh/Node", "Mesh/Nats", "Membership/State", "Settings", "Redirection",
 
         // What is known of applications, and the pure code that uses it.
-        "Applications", "Profiles", "Translation/Ids", "Translation/Changes", "Translation/Resources", "Translation/Shares",
-        "Workflows", "Planning",
+        "Applications", "Profiles", "Profiles/Inference", "Translation/Ids", "Translation/Changes", "Translation/Resources",
+        "Translation/Shares", "Workflows", "Planning",
 
         // One request at one site.
         "Interception", "Logging", "Calls/Bodies", "Calls", "Identity", "Requests/Links", "Requests", "Api", "Membership",

@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Cheops.Agent.Hosting;
-using Cheops.Agent.Profiles;
+using Cheops.Agent.Profiles.Inference;
 using CsCheck;
 
 namespace Cheops.Tests.Unit.Profiles;

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Identity;
-using Cheops.Agent.Profiles;
+using Cheops.Agent.Profiles.Inference;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Shares;
 using Cheops.Proto.Operations;

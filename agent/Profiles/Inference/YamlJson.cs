@@ -5,7 +5,7 @@ using Cheops.Proto;
 using YamlDotNet.Core;
 using YamlDotNet.Core.Events;
 
-namespace Cheops.Agent.Profiles;
+namespace Cheops.Agent.Profiles.Inference;
 
 /// <summary>Turns a YAML document into JSON: what OpenAPI documents are made of (texts, true and false, lists, mappings), with anchors and merge keys.</summary>
 /// <remarks>Numbers become texts: nobody here counts with them, and <c>1.10</c> stays what it was.</remarks>

@@ -6,7 +6,7 @@ using System.Text.Json;
 using Cheops.Agent.Applications;
 using Cheops.Proto;
 
-namespace Cheops.Agent.Profiles;
+namespace Cheops.Agent.Profiles.Inference;
 
 /// <summary>
 /// Writes a profile from an OpenAPI document: what can be told from it (paths, ids, who chooses them, fields that only the
@@ -33,13 +33,20 @@ public static class ProfileInference
         openApi = WrittenText.ToUtf8(openApi);
         if (WrittenText.FirstUnreadableLine(openApi.Span) is > 0 and var line) throw new FormatException($"line {line} is not UTF-8; save the file as UTF-8");
         if (!IsJson(openApi.Span)) openApi = YamlJson.Convert(openApi);
-        ImmutableArray<FoundResource> resources;
+        string json;
         try
         {
-            using var document = JsonDocument.Parse(openApi, Reading);
-            var paths = new OpenApiPaths(document.RootElement, applications.RulesFor(name).Fields);
-            resources = paths.Find();
-            leftOut = paths.LeftOut(resources);
+            using var parsed = JsonDocument.Parse(openApi, Reading);
+            var document = new OpenApiDocument(parsed.RootElement);
+            var paths = new OpenApiPaths(document);
+            string[] usual = [.. applications.RulesFor(name).Fields.Ids.Select(static field => field.Segments[0])];
+            var kinds = paths.Kinds.ConvertAll(kind => new InferredKind(document, paths, kind, usual));
+            kinds.RemoveAll(static kind => kind.Placed.Count == 0);
+            if (kinds.Count == 0)
+                throw new FormatException("the document describes no collection: no path /things beside a path /things/{id}");
+            var placed = kinds.SelectMany(static kind => kind.Placed).ToHashSet();
+            leftOut = [.. document.Paths.Where(path => !placed.Contains(path.Shape)).Select(static path => path.Text)];
+            json = Write(name, service, kinds);
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
@@ -48,8 +55,6 @@ public static class ProfileInference
             throw new FormatException($"the document is no JSON{place}: {e.Message.Split(" LineNumber:")[0]}", e);
         }
 
-        if (resources.IsEmpty) throw new FormatException("the document describes no collection: no path /things beside a path /things/{id}");
-        var json = Write(name, service, resources);
         return ProfileReader.TryRead(Encoding.UTF8.GetBytes(json), applications, out _, out var mistakes)
             ? json
             : throw new FormatException($"the document's paths make no profile: {string.Join("; ", mistakes.Take(3))}");
@@ -58,8 +63,10 @@ public static class ProfileInference
     // Everything but YAML begins so, be it with a comment: a mapping in YAML begins with a name, and a comment with #.
     private static bool IsJson(ReadOnlySpan<byte> document) => document.TrimStart(" \t\r\n"u8) is [(byte)'{' or (byte)'[' or (byte)'/', ..];
 
-    private static string Write(string name, string service, ImmutableArray<FoundResource> resources)
+    private static string Write(string name, string service, List<InferredKind> kinds)
     {
+        var names = new List<string>();
+        foreach (var kind in kinds) names.Add(NameOf(kind.Words, names));
         var buffer = new ArrayBufferWriter<byte>(4096);
         using (var json = new Utf8JsonWriter(buffer, Options))
         {
@@ -68,7 +75,17 @@ public static class ProfileInference
             json.WriteStartObject("services");
             json.WriteStartObject(service);
             json.WriteStartObject("resources");
-            foreach (var resource in resources) WriteResource(json, resource);
+
+            // Of a collection and an action with one path, the reader takes the collection only if that comes first.
+            var first = kinds.FindAll(kind => kinds.Exists(kind.IsAtActionOf));
+            first.Reverse();
+            foreach (var kind in first.Union(kinds))
+            {
+                json.WriteStartObject(names[kinds.IndexOf(kind)]);
+                kind.Write(json);
+                json.WriteEndObject();
+            }
+
             json.WriteEndObject();
             json.WriteEndObject();
             json.WriteEndObject();
@@ -78,27 +95,16 @@ public static class ProfileInference
         return Encoding.UTF8.GetString(buffer.WrittenSpan) + "\n";
     }
 
-    private static void WriteResource(Utf8JsonWriter json, FoundResource resource)
+    // The last word of the collection, with as many of those before it as make it differ.
+    private static string NameOf(string[] words, List<string> taken)
     {
-        json.WriteStartObject(resource.Name);
-        json.WriteString("collection", resource.Collection);
-        json.WriteString("item", resource.Item);
-        if (resource.Id.Length > 0) json.WriteString("id", resource.Id);
-        if (resource.IsIdChosenByClient) json.WriteString("idChosenBy", "client");
-        if (!resource.SiteSpecific.IsEmpty)
-        {
-            json.WriteStartArray("siteSpecific");
-            foreach (var field in resource.SiteSpecific) json.WriteStringValue(field);
-            json.WriteEndArray();
-        }
-
-        if (!resource.Actions.IsEmpty)
-        {
-            json.WriteStartObject("actions");
-            foreach (var (path, changes) in resource.Actions) json.WriteString(path, changes ? "operation" : "never");
-            json.WriteEndObject();
-        }
-
-        json.WriteEndObject();
+        var name = Clean(words[^1]);
+        for (var more = 2; taken.Contains(name) && more <= words.Length; more++) name = $"{Clean(words[^more])}-{name}";
+        var plain = name;
+        for (var number = 2; taken.Contains(name); number++) name = $"{plain}-{number}";
+        return name;
     }
+
+    private static string Clean(string word) =>
+        string.Concat(word.Select(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.' ? c : '-'));
 }
