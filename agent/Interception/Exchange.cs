@@ -551,8 +551,8 @@ public sealed class Exchange : ITimed, IInputOwner
     private void WriteLateHead(Problem problem)
     {
         // What the answer before it had is not this one's.
-        ResponseEdits.Clear();
         Links = null;
+        ResponseEdits.Clear();
         _closeAfter = true;
         Failure = Placed(problem);
         HeadWasLate = true;
