@@ -37,7 +37,7 @@ internal sealed class ReplicantGuard(WriteParts parts) : IWriteGuard
         // Another site's agent examines what is sent there.
         if (!parts.Index.Any || plan is SitePlan { IsLocal: false } || RequestPlanner.IsRead(request.Exchange.Request)) return false;
         return parts.Index.Store.MayHaveUncertain(request.Service) || parts.Index.MayBeNested(request.Service, request.Exchange.Path)
-            || MovesAndLocks.HasDestination(request.Exchange.Request);
+            || MovesAndLocks.HasDestination(request.Exchange.Request) || !CollectionOfBatch(request).IsEmpty;
     }
 
     /// <inheritdoc/>
@@ -45,6 +45,7 @@ internal sealed class ReplicantGuard(WriteParts parts) : IWriteGuard
     {
         await Scheduling.Yield();
         if (plan is not AllPlan && new MovesAndLocks(parts.Index).WhyNotHereAlone(request) is { } refusal) return (plan, refusal);
+        if (plan is not AllPlan) WarnOfBatch(request);
         var named = (plan as AllPlan)?.Replicant;
         if (RequestShape.Of(request, named).Shape is not { Kind: not null } shape) return (plan, null);
 
@@ -54,6 +55,24 @@ internal sealed class ReplicantGuard(WriteParts parts) : IWriteGuard
 
         var (problem, isOwn) = await CheckPathAsync(request, shape, named?.Record);
         return (isOwn ? new SitePlan(_site, IsLocal: true) : plan, problem);
+    }
+
+    // A path in the place of an item that the profile keeps from replication may change any item of that collection. Empty for others.
+    private static ReadOnlySpan<byte> CollectionOfBatch(in PlannedRequest request)
+    {
+        var path = request.Exchange.Path.TrimEnd((byte)'/');
+        if (request.Profile.Paths.Match(path) is not { Kind: PathKind.Collection, Resource.Instead.Length: > 0 }) return default;
+        var above = path[..path.LastIndexOf((byte)'/')];
+        return request.Profile.Paths.Match(above).Kind == PathKind.Collection ? above : default;
+    }
+
+    private void WarnOfBatch(in PlannedRequest request)
+    {
+        var collection = CollectionOfBatch(request);
+        if (collection.IsEmpty || !parts.Index.ListCollection(request.Service, collection).Any(member => member.Sites.Length > 1)) return;
+        var instead = request.Profile.Paths.Match(request.Exchange.Path).Resource!.Instead;
+        var text = $"{Encoding.ASCII.GetString(collection)} has replicants, and this request reaches {_site} alone: {instead}";
+        request.Exchange.ResponseEdits.Added.Add("Warning"u8, WarningHeader.Of(_site, text));
     }
 
     private void WarnOfOthers(PlannedRequest request, Plan plan, ResourceProfile resource)

@@ -57,6 +57,14 @@ public sealed class RevisionTests
     }
 
     [Fact]
+    public async Task A_batch_beside_replicants_says_that_it_reaches_one_site()
+    {
+        await using var pair = await StartAsync(""" }, "batches": { "collection": "/docs/_bulk", "instead": "send each" """);
+        var response = await pair.AskAsync("POST", "/docs/_bulk", Json, """[{"_rev":"a1"}]""");
+        Assert.Contains("reaches Site1 alone: send each", response.Field("Warning"), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_large_document_gets_it_too()
     {
         await using var pair = await StartAsync(Revision);
