@@ -221,6 +221,7 @@ internal sealed class ReplicaCopier(
     private static byte[] WithoutId(JsonObject representation, ResourceProfile? resource, string? name)
     {
         var root = representation.DeepClone().AsObject();
+        OwnValues.RemoveRevisions(root);
         if (resource?.IdChosenBy != IdChooser.Client)
         {
             var holder = resource?.Id is { Segments.Length: 2 } path && root[path.Segments[0]] is JsonObject inner ? inner : root;

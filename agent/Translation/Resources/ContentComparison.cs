@@ -83,8 +83,7 @@ internal sealed class ContentComparison
         // A kind with a guard keeps its site's values apart from its users' data, and its profile names them.
         if (_resource.Guard is not null) return fields;
         var members = (BodyFields.WrapperOf(_resource) is { } wrapper ? fields[wrapper] as JsonObject : null) ?? fields;
-        var hasOwnId = !_isNamed || _resource.Id is { Segments: [.., not ("id" or "_id" or "uuid")] };
-        OwnValues.Remove(members, hasOwnId, isOfService: hasOwnId);
+        OwnValues.Remove(members, isOfService: !_isNamed || _resource.Id is { Segments: [.., not ("id" or "_id" or "uuid")] });
         return fields;
     }
 

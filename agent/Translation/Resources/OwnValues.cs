@@ -5,32 +5,27 @@ using Cheops.Agent.Translation.Text;
 namespace Cheops.Agent.Translation.Resources;
 
 /// <summary>
-/// Takes out of a representation what a conventional service adds for its own site: ids, times of events, counters, and the hosts and ids
-/// in links. A name alone is no evidence, so the value must have the shape too.
+/// Takes out of a representation what a conventional service adds for its own site: ids, revisions, times of events, counters, and the
+/// hosts and ids in links. A name alone is no evidence, so the value must have the shape too.
 /// </summary>
 /// <remarks>Only the resource's own members count, and those of the resources that it embeds. Any other object is the user's.</remarks>
 internal static class OwnValues
 {
-    private static readonly string[] Ids = ["id", "uuid"];
+    private static readonly string[] Ids = ["id", "_id", "uuid"];
+    private static readonly string[] Revisions = ["_rev", "_etag", "etag"];
     private static readonly string[] Links = ["url", "uri", "href", "self", "link"];
     private static readonly string[] Events = ["ed", "ed_at", "edAt", "ed_on", "edOn"];
 
     /// <param name="resource">The resource's members.</param>
-    /// <param name="hasOwnId">Whether each site numbers the resource itself.</param>
-    /// <param name="isOfService">Whether the service makes the resource, rather than storing a client's document.</param>
-    public static void Remove(JsonObject resource, bool hasOwnId, bool isOfService)
+    /// <param name="isOfService">Whether the service makes and numbers the resource, rather than storing a client's document.</param>
+    public static void Remove(JsonObject resource, bool isOfService)
     {
         var own = new List<string>();
+        RemoveRevisions(resource);
         foreach (var (name, value) in resource)
         {
-            if ((hasOwnId && Ids.Contains(name) && IsId(value)) || IsEventTime(name, value) || (isOfService && IsCounter(name, value)))
-                own.Add(name);
-            else if (name is "links" or "_links" && value is JsonObject or JsonArray && isOfService)
-                own.Add(name);
-            else if (IsLink(name, value))
-                own.Add(name);
-            else if (isOfService)
-                RemoveInEmbedded(value);
+            if (IsEventTime(name, value) || IsLink(name, value) || (isOfService && IsOfService(name, value))) own.Add(name);
+            else if (isOfService) RemoveInEmbedded(value);
         }
 
         foreach (var name in own)
@@ -40,11 +35,20 @@ internal static class OwnValues
         }
     }
 
+    /// <summary>Takes out the revision alone. A service takes it for a precondition, which no new resource meets.</summary>
+    public static void RemoveRevisions(JsonObject resource)
+    {
+        foreach (var name in Revisions.Where(name => resource[name] is JsonValue)) resource.Remove(name);
+    }
+
     private static void RemoveInEmbedded(JsonNode? value)
     {
-        if (value is JsonObject embedded && IsId(embedded["id"])) Remove(embedded, hasOwnId: true, isOfService: true);
+        if (value is JsonObject embedded && IsId(embedded["id"])) Remove(embedded, isOfService: true);
         foreach (var element in value as JsonArray ?? []) RemoveInEmbedded(element);
     }
+
+    private static bool IsOfService(string name, JsonNode? value) =>
+        (Ids.Contains(name) && IsId(value)) || IsCounter(name, value) || (name is "links" or "_links" && value is JsonObject or JsonArray);
 
     private static bool IsId(JsonNode? value) => value is JsonValue && IsId(ResourceContent.TextOf(value));
 
