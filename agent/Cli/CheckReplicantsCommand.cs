@@ -19,6 +19,7 @@ internal static class CheckReplicantsCommand
         Details = """
             Lists what is not as it should be: differs (with the fields), missing, unconfirmed, behind, or unknown. What controllers
             such as an autoscaler have set is no difference. 'cheops replicants repair' brings the others to what this site has.
+            A field that each site's service sets for itself belongs into the profile's "bookkeeping".
             A replicant whose replicas are gone at all sites is forgotten. Exit code 1 when there is anything to list.
             """,
         Positionals = [new("REPLICANT", "its path, or its meta-id (default: all)") { IsOptional = true }],

@@ -39,6 +39,7 @@ internal sealed class ReplicantFinder(ReplicationContext context, ReplicantSearc
         // A service whose profile names the path goes before those that fit it by convention only.
         var meant = Matching(PathKind.Item) is { Length: > 0 } declared ? declared : Matching(PathKind.Convention);
         if (meant.Length > 1) throw new CommandException(422, $"{path} may be of {string.Join(" or ", meant)}; say which with --service");
+        path = path.TrimEnd('/');
         if (meant is not [var found] || path.LastIndexOf('/') is not (> 0 and var slash)) return null;
         if (context.Profiles.For(found).Paths.Match(bytes).Resource is not { Visibility: Visibility.Global } resource)
             throw new CommandException(422, $"what {path} names belongs to its site, and is not replicated");
@@ -53,6 +54,7 @@ internal sealed class ReplicantFinder(ReplicationContext context, ReplicantSearc
             ? [service]
             : [.. context.Mesh.Sites.SelectMany(site => site.Services.Keys).Concat(context.Profiles.ServiceNames).Distinct()];
         var started = context.Time.GetTimestamp();
+        name = name.Length > 1 ? name.TrimEnd('/') : name;
         return search.Find(name, services, () => context.Time.GetElapsedTime(started).TotalMilliseconds < Bounds.NameSearchTimeMaxMs);
     }
 }

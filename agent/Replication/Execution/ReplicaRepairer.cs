@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
@@ -81,8 +82,8 @@ internal sealed class ReplicaRepairer(ReplicationContext context, LocalInstance 
     private ContentComparison Compare(Repair repair)
     {
         var record = repair.Attempt.Job.Replicant!;
-        return ReplicaContents.Compare(
-            repair.Resource, record.Key, [.. variants.VaryingFields(record), .. repair.Resource.Fixed], repair.Own.Content!, repair.Wanted);
+        ImmutableArray<FieldPath> ignored = [.. variants.VaryingFields(record), .. repair.Resource.Fixed];
+        return instance.Contents.Compare(repair.Resource, record.Key, record, ignored, repair.Own.Content!, repair.Wanted);
     }
 
     // A controller may change the replica between the read and the request, so a conflict is tried again with what is read then.

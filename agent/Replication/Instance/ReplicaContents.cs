@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Collections.Immutable;
 using System.Security.Cryptography;
+using System.Text.Json.Nodes;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Index;
@@ -112,9 +113,38 @@ internal sealed class ReplicaContents(ReplicationContext context, ReplicaReader 
     }
 
     /// <summary>Compares this site's content of a replicant with another site's.</summary>
-    public static ContentComparison Compare(
-        ResourceProfile resource, ReplicantKey key, ImmutableArray<FieldPath> ignored, ResourceContent own, ResourceContent wanted) =>
-        new(resource, AdoptedRecord.IsNamedByClients(resource, key.MetaId), ignored, own, wanted);
+    /// <param name="resource">The kind.</param>
+    /// <param name="key">The replicant.</param>
+    /// <param name="record">Its record; null when this site has none.</param>
+    /// <param name="ignored">Fields that differ on purpose.</param>
+    /// <param name="own">This site's content.</param>
+    /// <param name="wanted">The other site's.</param>
+    public ContentComparison Compare(
+        ResourceProfile resource,
+        ReplicantKey key,
+        ReplicantRecord? record,
+        ImmutableArray<FieldPath> ignored,
+        ResourceContent own,
+        ResourceContent wanted)
+    {
+        if (record?.LocalIds.Values.Any(id => ReplicaAddress.Parse(id).Kind == AddressKind.Elsewhere) == true)
+            ignored = ignored.AddRange(FieldsInPaths(record, own, wanted));
+        return new(resource, AdoptedRecord.IsNamedByClients(resource, key.MetaId), ignored, own, wanted);
+    }
+
+    // A field that ends the path at both sites is an id as well, although no profile names it.
+    private IEnumerable<FieldPath> FieldsInPaths(ReplicantRecord record, ResourceContent own, ResourceContent wanted)
+    {
+        if (!record.LocalIds.TryGetValue(context.Site, out var localId)) yield break;
+        foreach (var (name, value) in own.Item)
+        {
+            if (Ends(localId, value) && record.LocalIds.Values.Any(other => Ends(other, wanted.Item[name])))
+                yield return new FieldPath(name, [name]);
+        }
+
+        bool Ends(string id, JsonNode? value) =>
+            value is JsonValue && record.Key.ItemPath(id).EndsWith($"/{ResourceContent.TextOf(value)}", StringComparison.Ordinal);
+    }
 
     // Null when the part is read. A part that the service does not know has no elements.
     private async Task<ServiceReply?> ReadPartAsync(

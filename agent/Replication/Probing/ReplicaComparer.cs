@@ -90,7 +90,8 @@ internal sealed class ReplicaComparer(ReplicationContext context, ResourceIndex 
             if (wanted is null || resource is null) return differs with { Condition = ReplicaCondition.Same };
             var read = await instance.Contents.CompleteAsync(query, key, reply, context.Closing);
             if (read.Content is not { } content) return Unknown(read.Reply.Describe());
-            var found = ReplicaContents.Compare(resource, key, IgnoredFields(resource, record, isReplica), content, wanted).Differences();
+            var ignored = IgnoredFields(resource, record, isReplica);
+            var found = instance.Contents.Compare(resource, key, record, ignored, content, wanted).Differences();
             return found.IsEmpty ? differs with { Condition = ReplicaCondition.Same } : differs with { Detail = string.Join(", ", found) };
         }
 
@@ -142,7 +143,7 @@ internal sealed class ReplicaComparer(ReplicationContext context, ResourceIndex 
         {
             if (index.Find(key.Service, Encoding.ASCII.GetBytes(key.ItemPath(id))) is not null) continue;
             if (await instance.Contents.ReadAsync(new(described, id, options), context.Closing) is { Content: { } own } read
-                && !ReplicaContents.Compare(resource, key, [], own, wanted).ItemDiffers)
+                && !instance.Contents.Compare(resource, key, null, [], own, wanted).ItemDiffers)
             {
                 return new(_site, ReplicaCondition.Same, LocalId: id, Identity: read.Identity);
             }

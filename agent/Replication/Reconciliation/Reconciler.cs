@@ -308,7 +308,8 @@ internal sealed class Reconciler(
             reason = current.Refusal;
             if (reason.Length == 0)
             {
-                if (ReplicaContents.Compare(resource, record.Key, [], copied.Content, current.Content).Differences().IsEmpty) return "";
+                var comparison = instance.Contents.Compare(resource, record.Key, null, [], copied.Content, current.Content);
+                if (comparison.Differences().IsEmpty) return "";
                 var waitMs = request.IsCommand ? Bounds.OperationWaitMaxMs : Bounds.ReplicaWaitMaxMs;
                 var repair = await OverwriteAsync(group, current, principal, adopted.Observations, recreates: false, waitMs, cancellation);
                 if (!repair.IsRefused) behind = behind.RemoveAll(site => repair.StepAt(site) is not (SiteStep.Failed or SiteStep.InDoubt));
