@@ -81,8 +81,12 @@ internal sealed class AskedSites(ImmutableArray<AskedSite> sites, ImmutableArray
     /// <summary>
     /// The site whose response says why none has what was asked for. One that refuses the user may have it, so that comes before a 404.
     /// </summary>
-    public AskedSite WhyNone() => Throttling ?? Nearest(static site => site.Status == 403) ?? Nearest(static site => site.HasNone)
-        ?? Nearest(static site => site.Call.HasAnswer) ?? sites[0];
+    public AskedSite WhyNone()
+    {
+        var nearest = Nearest(static site => site.Call.HasAnswer) ?? sites[0];
+        return Throttling ?? (nearest is { IsMissing: true, Status: > 0 } ? nearest : null)
+            ?? Nearest(static site => site.Status == 403) ?? Nearest(static site => site.HasNone) ?? nearest;
+    }
 
     /// <summary>Answers the client as this site's own service does, where without a scope that decides and has no list.</summary>
     /// <param name="here">This site.</param>

@@ -73,10 +73,10 @@ internal sealed class ListOfSites(string site, Places places, IReplicantIndex re
             return true;
         }
 
-        if (_joined.Length > 0 && _surveys.Except(_joined).All(static survey => survey.Verdict == ListVerdict.Empty))
-            return await TryJoinAsync();
+        if (_joined.Length > 0 && _surveys.Except(_joined).All(IsEmpty)) return await TryJoinAsync();
 
         // 2.
+        if (!sites.IsLast && request.Profile.LooksUp(request.Exchange.Target) && _surveys.All(IsEmpty)) return false;
         var nearest = Asked.Nearest(one => one.Has && SurveyOf(one).Verdict != ListVerdict.Empty) ?? Asked.Nearest(static one => one.Has)!;
         if (UnjoinedReads.Refusal(_surveys, SurveyOf(nearest)) is { } problem)
         {
@@ -103,6 +103,8 @@ internal sealed class ListOfSites(string site, Places places, IReplicantIndex re
         Asked.Release();
         Asking.Release();
     }
+
+    private static bool IsEmpty(ListSurvey survey) => survey.Verdict == ListVerdict.Empty;
 
     private ListSurvey SurveyOf(AskedSite one) => _surveys[Array.IndexOf(_have, one)];
 

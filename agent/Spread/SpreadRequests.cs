@@ -70,7 +70,8 @@ internal sealed class SpreadRequests(
             return;
         }
 
-        var parent = !isRead && kind == ReadKind.Unknown ? ParentOf(exchange.Path) : null;
+        var parent = !isRead && request.Profile.Paths.Match(exchange.Path).Kind == PathKind.Convention && kind == ReadKind.Unknown
+            ? ParentOf(exchange.Path) : null;
         if (parent is not null) kind = ReadKind.One;
         if (!isRead && !isDeletion && kind != ReadKind.One && request.Profile.Paths.Match(exchange.Path).Resource?.Visibility != Visibility.None)
         {
@@ -102,6 +103,7 @@ internal sealed class SpreadRequests(
                 : isList ? await _lists.TryAsync(request, sites)
                 : kind == ReadKind.One ? await _resources.TryAsync(request, sites, () => _new.RunAsync(request, alternatives[0]), parent)
                 : kind != ReadKind.OfEverySite ? await _unjoined.TryAsync(request, sites)
+                : IsSearch(request, sites) ? await _unjoined.TrySearchAsync(request, sites)
                 : (IsDiscovery(request, sites) && await _versions.TryAsync(request, sites)) || await TryOwnAsync(request, sites);
             if (isAnswered || exchange.ClientGone) return;
         }
@@ -109,6 +111,10 @@ internal sealed class SpreadRequests(
 
     private static bool IsDiscovery(in PlannedRequest request, SitesAsked sites) =>
         sites.Names.Length > 1 && request.Exchange.Request.Method == HttpMethod.Get && request.Profile.IsDiscovery(request.Exchange.Path);
+
+    private static bool IsSearch(in PlannedRequest request, SitesAsked sites) =>
+        sites.Names.Length > 1 && request.Exchange.Request.Method == HttpMethod.Post
+        && request.Profile.Paths.Match(request.Exchange.Path).Resource?.Visibility == Visibility.None;
 
     // An action or a part below an id belongs where that resource is, as in POST /products/31/sell.
     private static byte[]? ParentOf(ReadOnlySpan<byte> path)

@@ -99,6 +99,68 @@ internal sealed class UnjoinedReads(string site, Places places, IBodyStore bodie
         return true;
     }
 
+    /// <summary>
+    /// Sends a POST that changes nothing to the nearest site. If the response has an array, as that of a search does, it is given only
+    /// when no other site finds anything else.
+    /// </summary>
+    /// <returns>False when the site does not respond and there are alternatives.</returns>
+    public async ValueTask<bool> TrySearchAsync(PlannedRequest request, SitesAsked sites)
+    {
+        var (exchange, names) = (request.Exchange, sites.NearestFirst().ToArray());
+        await using var body = exchange.Request.Framing == BodyFraming.None ? null : new ReplayableBody(exchange.Body, bodies);
+        request = request with { Kept = body };
+        var first = new AskedSite(names[0], await places.TryAsync(request, names[0]));
+        if (first.Status != 200 || !MayBeJson(first.Call.Answer))
+        {
+            if (!sites.IsLast && !first.Call.HasAnswer) return false;
+            await first.Call.AnswerClientAsync();
+            return true;
+        }
+
+        try
+        {
+            var own = await OneList.SurveyAsync(request, first.Site, first.Call);
+            foreach (var name in own.Verdict == ListVerdict.List || own is { Verdict: ListVerdict.Unclear, Name.Length: > 0 }
+                ? names[1..] : [])
+                await RequireNothingElseAsync(request, name, own, sites);
+            await exchange.RespondAsync(200, new FieldLines().AddEncoded(own.Body.Headers.Span), own.Body);
+        }
+        catch (IOException e) when (!exchange.AnswerStarted)
+        {
+            await exchange.RespondAsync(SpreadProblems.OfList(e));
+        }
+        finally
+        {
+            first.Call.Release();
+        }
+
+        return true;
+    }
+
+    private async ValueTask RequireNothingElseAsync(PlannedRequest request, string name, ListSurvey own, SitesAsked sites)
+    {
+        if (request.Kept?.NotKept is { } lost) throw new IOException(lost.Message);
+        var asked = new AskedSites([new AskedSite(name, await places.TryAsync(request, name))], sites.Known);
+        try
+        {
+            if (asked.Missing.Any() && (asked.Throttling is not null || PartialLists.AreRefused(request.Exchange.Request)))
+                throw new PageRefusedException(asked.WhoIsMissing(), asked.All[0].Status);
+            foreach (var warning in asked.Warnings(site, "search")) request.Exchange.ResponseEdits.Added.Add("Warning"u8, warning);
+            if (asked.All[0].Has && await OneList.SurveyAsync(request, name, asked.All[0].Call) is { Count: > 0 } other
+                && !other.IsSameAs(own))
+                throw new NotJoinedException(
+                    $"{name} finds something too, and only the lists of a GET are joined. Name one site in the scope");
+        }
+        finally
+        {
+            asked.Release();
+        }
+    }
+
+    // Some services call JSON text unless the client asks for it by name.
+    private static bool MayBeJson(ResponseHead head) => head.TryGet(KnownField.ContentType, out var type)
+        && (head.Value(type).IndexOf("json"u8) >= 0 || head.Value(type).StartsWith("text/plain"u8));
+
     private static bool IsOfProperties(RequestHead head) => head.MethodBytes.SequenceEqual("PROPFIND"u8);
 
     private static async ValueTask CompareAsync(Exchange exchange, AskedSites asked, List<AskedSite> have)

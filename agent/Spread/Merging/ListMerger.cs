@@ -308,7 +308,7 @@ internal sealed class ListMerger(ImmutableArray<SiteList> lists, MergeRules rule
                 await list.PeekAsync();
                 while (list is { HasElement: false, Place.IsDone: false, Pages: not { IsDoubtful: true } })
                 {
-                    if (_count > 0 && rules.Page is null) return null;
+                    if (_count > 0 && rules is { Page: null, Query.Position: null }) return null;
                     await list.FollowAsync(rules.Follow);
                 }
 

@@ -28,8 +28,13 @@ internal sealed class ListQuestions(Places places, PlannedRequest request, ListQ
 
     /// <summary>Looks at a site's response, which is one of <paramref name="count"/> that are held at once.</summary>
     /// <exception cref="IOException">It broke off.</exception>
-    public Task<ListSurvey> SurveyAsync(ListPlace place, HeldBody body, int count = 1) =>
-        ListSurvey.OfAsync(place, body, Lists, Resource, _signs, Math.Max(Bounds.ListFrameSizeMax, Bounds.ListAheadSizeMax / count));
+    public Task<ListSurvey> SurveyAsync(ListPlace place, HeldBody body, int count = 1)
+    {
+        // Where the profile says all, the first element shows enough.
+        var isKnown = _signs.IsCollection && Lists.Next is { IsMarker: false };
+        var sizeMax = isKnown ? 1 : Math.Max(Bounds.ListFrameSizeMax, Bounds.ListAheadSizeMax / count);
+        return ListSurvey.OfAsync(place, body, Lists, Resource, _signs, sizeMax);
+    }
 
     /// <summary>Asks a site for a page that only shows how its service pages; null when it has no such list.</summary>
     /// <exception cref="IOException">The site did not respond.</exception>

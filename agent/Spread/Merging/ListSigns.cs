@@ -73,6 +73,10 @@ internal sealed class ListSigns
     /// <summary>Whether the headers are those of a stored file, which is one resource even if it is an array.</summary>
     public bool IsFile(HeldBody body) => !IsCollection && body.Header("Accept-Ranges") == "bytes" && HasValidator(body);
 
+    /// <summary>Whether the headers are those of a document of a type of its own, such as a manifest.</summary>
+    public bool IsDocument(HeldBody body) =>
+        !EndsInPlural && body.Header("Content-Type").StartsWith("application/vnd.", StringComparison.Ordinal) && HasValidator(body);
+
     /// <summary>Judges a response that is not JSON.</summary>
     public ListVerdict OfOtherFormat(HeldBody body)
     {

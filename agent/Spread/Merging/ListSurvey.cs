@@ -129,6 +129,7 @@ internal sealed class ListSurvey(ListPlace place, HeldBody body)
             throw new IOException($"what {place.Site} answers is not JSON in UTF-8", e);
         }
 
+        if (Verdict == ListVerdict.Unclear && signs.IsDocument(body)) Verdict = ListVerdict.One;
         Why = reader.IsList
             ? $"nothing shows whether '{Name}' has the elements of a list, or is a part of one resource"
             : "its elements are not in the member where they are looked for";

@@ -13,6 +13,7 @@ internal sealed class NameList(string? after)
     private readonly Dictionary<string, string> _lastOfSite = new(StringComparer.Ordinal);
     private readonly List<NamedElement> _elements = [];
     private bool _isSorted = true;
+    private bool _isSortedAsPaths = true;
     private long _size;
 
     /// <summary>Takes a site's next element; false when an earlier site has the name.</summary>
@@ -21,7 +22,9 @@ internal sealed class NameList(string? after)
     {
         var isName = list.Element.Span[0] == '"';
         var name = (isName ? list.Value([], out _) : list.Id()) ?? "";
-        _isSorted &= string.CompareOrdinal(_lastOfSite.GetValueOrDefault(list.Site, ""), name) <= 0;
+        var before = _lastOfSite.GetValueOrDefault(list.Site, "");
+        _isSorted &= string.CompareOrdinal(before, name) <= 0;
+        _isSortedAsPaths &= string.CompareOrdinal(AsPath(before), AsPath(name)) <= 0;
         _lastOfSite[list.Site] = name;
         if (isName && !_firstSite.TryAdd(name, list.Site) && _firstSite[name] != list.Site) return false;
         _size += list.Element.Length + 128;
@@ -33,10 +36,14 @@ internal sealed class NameList(string? after)
     /// <summary>The elements in their order.</summary>
     public Queue<NamedElement> InOrder()
     {
-        IEnumerable<NamedElement> all = _isSorted || after is not null
-            ? _elements.OrderBy(static one => one.Name, StringComparer.Ordinal) : _elements;
+        var isByBytes = _isSorted || after is not null;
+        IEnumerable<NamedElement> all = _elements;
+        if (isByBytes || _isSortedAsPaths) all = all.OrderBy(one => isByBytes ? one.Name : AsPath(one.Name), StringComparer.Ordinal);
         return new(after is { Length: > 0 } ? all.Where(one => string.CompareOrdinal(one.Name, after) > 0) : all);
     }
+
+    // Paths are often sorted segment by segment.
+    private static string AsPath(string name) => name.Replace('/', '\0');
 }
 
 /// <summary>An element of a <see cref="NameList"/>.</summary>

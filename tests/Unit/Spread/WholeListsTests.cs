@@ -26,7 +26,8 @@ public sealed class WholeListsTests : IAsyncLifetime
             "names": { "lists": { "elements": "repositories", "limit": "n", "after": "last" } },
             "marked": { "lists": { "next": { "parameter": "marker", "field": "links.next" } } },
             "ranges": { "discovery": { "versions": "versions", "names": "id", "highest": "version", "lowest": "min_version" } },
-            "shop": { "resources": { "orders": { "collection": "/v1/orders", "naturalKey": "name" } } },
+            "shop": { "resources": { "orders": { "collection": "/v1/orders", "naturalKey": "name" },
+                                     "searches": { "collection": "/v1/find", "visibility": "none" } } },
             "pools": { "resources": { "pools": { "collection": "/pools", "id": "pool.name", "idChosenBy": "client",
                 "divisible": "pool.size" } } } } }
         """u8.ToArray(),
@@ -257,6 +258,7 @@ public sealed class WholeListsTests : IAsyncLifetime
     [InlineData("/v1/carts/7", """{"owner":"ann","items":["SITE"]}""", Json)]
     [InlineData("/bucket/numbers.json", """["SITE"]""", Json + "Accept-Ranges: bytes\r\nETag: \"SITE\"\r\n")]
     [InlineData("/bucket/a.xml", "<a>SITE</a>", Xml + "ETag: \"SITE\"\r\n")]
+    [InlineData("/v2/web/manifests/latest", """{"v":2,"layers":["SITE"]}""", "Content-Type: application/vnd.a+json\r\nETag: \"SITE\"\r\n")]
     [InlineData("/bucket", "<same/>", Xml)]
     public async Task One_resource_is_given_as_it_is(string path, string body, string fields)
     {
@@ -315,6 +317,38 @@ public sealed class WholeListsTests : IAsyncLifetime
         Assert.Contains("Site2", (await FindAsync("Site1 + Site2")).Body, StringComparison.Ordinal);
         AllSay("items", One, Xml);
         Assert.Contains("Site1", (await FindAsync("everywhere")).Body, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("""{"docs":["SITE"],"bookmark":"x"}""", 422)]
+    [InlineData("""{"docs":[],"bookmark":"SITE"}""", 200)]
+    [InlineData("""{"token":"SITE"}""", 200)]
+    public async Task A_search_by_POST_is_never_one_sites_part(string body, int status)
+    {
+        AllSay("shop", body);
+        var answer = await _sites.WithTimeAsync(_sites["Site1"].AskAsync("shop", "POST", "/v1/find", "Scope: everywhere\r\n", "{}"));
+        Assert.Equal(status, Status(answer));
+        if (status == 200) Assert.Equal(body.Replace("SITE", "Site1", StringComparison.Ordinal), answer.Content);
+    }
+
+    [Fact]
+    public async Task String_ids_lead_through_every_element_once()
+    {
+        foreach (var (name, own) in Names.Zip(["c d e", "a f", "b"]))
+        {
+            _sites[name].Services["items"] = asked =>
+            {
+                var after = asked.FirstLine.Split("startkey=").ElementAtOrDefault(1)?[..1] ?? "";
+                var rows = own.Split(' ').Where(id => string.CompareOrdinal(id, after) > 0)
+                    .Take(asked.FirstLine.Split("limit=")[1][0] - '0').Select(id => $$"""{"id":"{{id}}","name":"{{id}}"}""");
+                return Task.FromResult<string?>(SimulatedSites.Answer(200, $$"""{"rows":[{{string.Join(',', rows)}}]}""", Json));
+            };
+        }
+
+        var seen = "";
+        for (var page = 0; page < 4; page++)
+            seen += string.Concat(NamesIn(await GetAsync($"/db/_all_docs?limit=2{(page == 0 ? "" : $"&startkey={seen[^1]}")}")));
+        Assert.Equal("abcdef", seen);
     }
 
     [Fact]
@@ -413,6 +447,8 @@ public sealed class WholeListsTests : IAsyncLifetime
         if (path == "/v1/orders") Says("Site1", service, "[]");
         var answer = await GetAsync(path, service);
         Assert.Equal((429, "3"), (Status(answer), answer.Field("Retry-After")));
+        foreach (var name in Names) Says(name, service, "{}", name == "Site1" ? 401 : 404);
+        Assert.Equal(401, Status(await GetAsync(path, service)));
     }
 
     [Fact]
