@@ -124,7 +124,7 @@ internal sealed class SharedElements(
             var inPath = match.Variable(name);
             var value = name == "id" ? Encode(id)
                 : !inPath.IsEmpty ? inPath.ToArray()
-                : ValueOf(name, resource, list) is { } found ? Encode(found) : null;
+                : (ValueOf(name, match.Resource!, list) ?? ValueOf(name, resource, list)) is { } found ? Encode(found) : null;
             if (value is null) return null;
             values[i] = value;
         }

@@ -2,6 +2,7 @@ using System.Text;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Bodies;
 using Cheops.Agent.Interception;
+using Cheops.Agent.Profiles;
 using Cheops.Agent.Requests;
 using Cheops.Agent.Spread.Fetching;
 using Cheops.Agent.Spread.Merging;
@@ -119,7 +120,7 @@ internal sealed class UnjoinedReads(string site, Places places, IBodyStore bodie
 
         try
         {
-            var own = await OneList.SurveyAsync(request, first.Site, first.Call);
+            var own = await SurveyAsync(request, first);
             foreach (var name in own.Verdict == ListVerdict.List || own is { Verdict: ListVerdict.Unclear, Name.Length: > 0 }
                 ? names[1..] : [])
                 await RequireNothingElseAsync(request, name, own, sites);
@@ -146,7 +147,7 @@ internal sealed class UnjoinedReads(string site, Places places, IBodyStore bodie
             if (asked.Missing.Any() && (asked.Throttling is not null || PartialLists.AreRefused(request.Exchange.Request)))
                 throw new PageRefusedException(asked.WhoIsMissing(), asked.All[0].Status);
             foreach (var warning in asked.Warnings(site, "search")) request.Exchange.ResponseEdits.Added.Add("Warning"u8, warning);
-            if (asked.All[0].Has && await OneList.SurveyAsync(request, name, asked.All[0].Call) is { Count: > 0 } other
+            if (asked.All[0].Has && await SurveyAsync(request, asked.All[0]) is { Count: > 0 } other
                 && !other.IsSameAs(own))
                 throw new NotJoinedException(
                     $"{name} finds something too, and only the lists of a GET are joined. Name one site in the scope");
@@ -156,6 +157,10 @@ internal sealed class UnjoinedReads(string site, Places places, IBodyStore bodie
             asked.Release();
         }
     }
+
+    // What a search finds need not stand where the profile says that lists have their elements.
+    private static Task<ListSurvey> SurveyAsync(in PlannedRequest request, AskedSite asked) =>
+        OneList.SurveyAsync(request with { Profile = request.Profile with { Lists = ListProfile.Conventions } }, asked.Site, asked.Call);
 
     // Some services call JSON text unless the client asks for it by name.
     private static bool MayBeJson(ResponseHead head) => head.TryGet(KnownField.ContentType, out var type)

@@ -26,7 +26,8 @@ public sealed class WholeListsTests : IAsyncLifetime
             "names": { "lists": { "elements": "repositories", "limit": "n", "after": "last" } },
             "marked": { "lists": { "next": { "parameter": "marker", "field": "links.next" } } },
             "ranges": { "discovery": { "versions": "versions", "names": "id", "highest": "version", "lowest": "min_version" } },
-            "shop": { "resources": { "orders": { "collection": "/v1/orders", "naturalKey": "name" },
+            "shop": { "lists": { "elements": "orders" },
+                      "resources": { "orders": { "collection": "/v1/orders", "naturalKey": "name" },
                                      "searches": { "collection": "/v1/find", "visibility": "none" } } },
             "pools": { "resources": { "pools": { "collection": "/pools", "id": "pool.name", "idChosenBy": "client",
                 "divisible": "pool.size" } } } } }
