@@ -22,8 +22,6 @@ namespace Cheops.Agent.Spread;
 /// <param name="bodies">Keeps a request's body for several sites.</param>
 internal sealed class UnjoinedReads(string site, Places places, IBodyStore bodies)
 {
-    private static readonly CallLimits Limits = new(Bounds.SummedAnswerSizeMax, Bounds.ListPieceTimeMaxMs);
-
     /// <summary>Whether a read with a method other than GET may list resources, as WebDAV's do.</summary>
     public static bool MayList(RequestHead head) =>
         RequestPlanner.IsQuery(head)
@@ -181,7 +179,7 @@ internal sealed class UnjoinedReads(string site, Places places, IBodyStore bodie
             foreach (var one in have)
             {
                 var body = HeldBody.Of(one.Call);
-                await body.FillAsync(Limits.SizeMax);
+                await body.FillAsync(Bounds.SummedAnswerSizeMax);
                 first ??= new BufferedResponse(one.Call.Answer.Status, body.Headers, body.Held);
                 areSame &= body.HasEnded && body.Held.Span.SequenceEqual(first.Body.Span);
 

@@ -40,11 +40,12 @@ public static class NextUrl
     /// <summary>What a response says of its next page.</summary>
     internal static NextOfPage Of(byte[] frame, HeldBody? body)
     {
-        var link = LinkField.NextUrl(body is null ? "" : string.Join(',', body.AllOf("Link")));
+        var links = body is null ? "" : string.Join(',', body.AllOf("Link"));
+        var link = LinkField.NextUrl(links);
         var place = PlaceIn([frame]) ?? [];
         var value = place.IsEmpty ? null : ValueAt(frame, place);
         var more = Flags.Select(flag => ElementFields.Read(frame, flag, out _)).FirstOrDefault(static flag => flag is not null);
-        if ((LinkField.QueryOf(value) ?? LinkField.QueryOf(link)) is { } query)
+        if ((LinkField.QueryOf(value) ?? LinkField.NextQuery(links)) is { } query)
         {
             if (LinkField.QueryOf(value) is null) place = [];
             return new NextOfPage { Query = query, Place = place, HasLinks = true, IsPath = link is ['/', ..] };
