@@ -493,6 +493,12 @@ public static class Bounds
     /// <summary>How long one site tries to remove another from its groups, in milliseconds; what is not decided by then is told as not done.</summary>
     public const int SiteRemovalTimeMaxMs = 20_000;
 
+    /// <summary>How long a request waits for a removed site to be taken back into a group, in milliseconds.</summary>
+    public const int ReturnTimeMaxMs = 8_000;
+
+    /// <summary>Times that sites were removed from a group and came back, which a replay of its log can tell apart.</summary>
+    public const int AbsencesKept = 1024;
+
     /// <summary>How long the command waits until a site, and the others that it asks, have told what became of it, in milliseconds.</summary>
     public const int SiteRemovalAnswerTimeMaxMs = 10 * SiteRemovalTimeMaxMs;
 
@@ -671,8 +677,11 @@ public static class Bounds
     /// <summary>Largest excerpt that a group records of the response with which a service has refused an operation.</summary>
     public const int ResponseExcerptSizeMax = 1024;
 
-    /// <summary>Largest response of a service to an operation.</summary>
+    /// <summary>Largest response of a service to an operation that is held in memory. Of a larger one, an outline is.</summary>
     public const int OperationResponseSizeMax = 4 * 1024 * 1024;
+
+    /// <summary>Bytes of such an outline from which on it takes only the members that name the resource.</summary>
+    public const int OutlineSizeMax = 2 * 1024 * 1024;
 
     /// <summary>How long a client waits for the outcome of its operation before it gets 504.</summary>
     public const int OperationWaitMaxMs = 50_000;

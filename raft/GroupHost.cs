@@ -34,10 +34,12 @@ public sealed class GroupHost : IGroupHost
     /// <param name="time">The clock of pauses and bounds; Raft's own timers are the system's.</param>
     /// <param name="chance">Numbers the questions of this process differently than those of the one before.</param>
     /// <param name="options">Times; the defaults when null.</param>
+    /// <param name="isCopy">Whether the log is a copy of the one that this site wrote, and so perhaps a backup.</param>
     /// <exception cref="InvalidDataException">The log does not hold what a group needs.</exception>
     public GroupHost(
         IOperationLog log, GroupLogRecovery recovery, IGroupTransport transport, Func<GroupFounding, IGroupMachine> machines,
-        LogRetention retention, TimeProvider time, Random chance, GroupOptions? options = null)
+        LogRetention retention, TimeProvider time, Random chance, GroupOptions? options = null,
+        bool isCopy = false)
     {
         _site = new GroupSite
         {
@@ -48,13 +50,14 @@ public sealed class GroupHost : IGroupHost
             Retention = retention,
             Options = options ?? new GroupOptions(),
             Time = time,
+            Copy = new CopiedData(isCopy),
         };
         _groups = new SiteGroups(_site, machines) { StrangerMet = OnStrangerMet };
         _witnesses = new Witnesses(_site);
         _founder = new GroupFounder(_site, _groups, _witnesses);
         _meetings = new SiteMeetings(_site, _groups, _founder);
         _reclaimer = new LogReclaimer(_site, _groups, _meetings);
-        _removals = new SiteRemovals(_site, _groups);
+        _removals = new SiteRemovals(_site, _groups, _founder);
         if (recovery.MetPosition is { } metAt) retention.Keep(default, metAt);
         foreach (var (site, incarnation) in recovery.Met) _site.Met[site] = incarnation;
         foreach (var (id, recovered) in recovery.Groups) _groups.Recover(id, recovered);
@@ -85,6 +88,9 @@ public sealed class GroupHost : IGroupHost
     public string DiskProblem => _reclaimer.DiskProblem;
 
     /// <inheritdoc/>
+    public bool MayLackAcknowledged => _site.Copy.IsDoubted;
+
+    /// <inheritdoc/>
     public IReplicaGroup? Find(GroupId id) => _groups.Find(id);
 
     /// <inheritdoc/>
@@ -113,6 +119,10 @@ public sealed class GroupHost : IGroupHost
     public ValueTask<ImmutableArray<SiteRemoval>> RemoveSiteAtAsync(
         string at, string site, bool evenIfUp, CancellationToken cancellation = default) =>
         _removals.RemoveSiteAtAsync(at, site, evenIfUp, cancellation);
+
+    /// <inheritdoc/>
+    public ValueTask ReadmitAsync(GroupId id, string site, CancellationToken cancellation = default) =>
+        _removals.ReadmitAsync(id, site, cancellation);
 
     /// <inheritdoc/>
     public Task ReclaimAsync() => _reclaimer.ReclaimAsync();
@@ -149,6 +159,7 @@ public sealed class GroupHost : IGroupHost
     private void Tick()
     {
         _meetings.MeetStrangers();
+        if (_site.Copy is { IsDoubted: true, HasHeardAny: true } && _groups.Open.All(group => group.IsWhole)) _site.Copy.EndDoubt();
         _reclaimer.ReclaimAtTick();
         foreach (var group in _groups.Open)
         {

@@ -47,6 +47,9 @@ internal sealed class GroupSite : IDisposable
     /// <summary>Sites that this one has met, with the incarnation they had: each has told of all groups that the two share.</summary>
     public ConcurrentDictionary<string, Incarnation> Met { get; } = new(StringComparer.Ordinal);
 
+    /// <summary>What is doubted of data that are a copy.</summary>
+    public CopiedData Copy { get; init; } = new(isCopy: false);
+
     /// <summary>Whether a site is this one.</summary>
     public bool IsHere(string site) => string.Equals(site, Name, StringComparison.Ordinal);
 

@@ -111,10 +111,10 @@ public interface IGroupMachine
     ValueTask ReplayedAsync(long seenUntil);
 
     /// <summary>
-    /// This site has lost its data, and was let in again: what entries up to here asked of it may have been done, and nothing
-    /// is left that says so. Called before such an entry is applied, again after each start, at any time.
+    /// This site has lost its data or its place, or its data are a copy: what entries up to here asked of it may have been done,
+    /// and nothing is left that says so. Called before such an entry is applied, again after each start, at any time.
     /// </summary>
-    /// <param name="until">Index of the entry by which the others let it in.</param>
+    /// <param name="until">Index of the entry by which the others let it in; for a copy, of the last one that they hold.</param>
     void Forgot(long until);
 
     /// <summary>
@@ -145,6 +145,9 @@ public interface IGroupHost : IAsyncDisposable
 
     /// <summary>Why a full disk stays full although the log takes much of it, for a person; empty when that is not so.</summary>
     string DiskProblem { get; }
+
+    /// <summary>Whether this site's data are a copy, and some group may still lack entries that the site has acknowledged.</summary>
+    bool MayLackAcknowledged => false;
 
     /// <summary>Gives back at once what can be of the log; nothing when it is small for the room that there is.</summary>
     Task ReclaimAsync();
@@ -197,6 +200,16 @@ public interface IGroupHost : IAsyncDisposable
     /// <returns>What became of it in each group here that had the site as a member, in order of their sites.</returns>
     /// <exception cref="GroupException">It is this site: the others decide that.</exception>
     ValueTask<ImmutableArray<SiteRemoval>> RemoveSiteAsync(string site, CancellationToken cancellation = default);
+
+    /// <summary>
+    /// Makes one of a group's sites that was removed a member again, with the data that it has now. It is given all that the group holds,
+    /// as one that has lost its data is. Nothing happens when it is a member.
+    /// </summary>
+    /// <param name="id">The group.</param>
+    /// <param name="site">The site.</param>
+    /// <param name="cancellation">Cancels the waiting.</param>
+    /// <exception cref="GroupException">The site is not reached, or the members have not agreed in time.</exception>
+    ValueTask ReadmitAsync(GroupId id, string site, CancellationToken cancellation = default);
 
     /// <summary>Asks another site to do the same with its groups. It refuses while it hears the site.</summary>
     /// <param name="at">The site that is asked.</param>

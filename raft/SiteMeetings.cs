@@ -49,7 +49,7 @@ internal sealed class SiteMeetings(GroupSite site, SiteGroups groups, GroupFound
     /// <summary>Sites whose meeting failed are met again.</summary>
     public void MeetStrangers()
     {
-        foreach (var site in _groups.Open.SelectMany(g => g.Record.Voters).Where(v => !_site.IsHere(v) && !_site.Met.ContainsKey(v)).Distinct())
+        foreach (var site in _groups.Open.SelectMany(g => g.Record.Voters).Where(v => !_site.IsHere(v) && !IsMet(v)).Distinct())
             _ = MeetAsync(site);
     }
 
@@ -66,8 +66,12 @@ internal sealed class SiteMeetings(GroupSite site, SiteGroups groups, GroupFound
         var asked = new List<GroupId>();
         foreach (var group in groups)
         {
+            // What the entries there ask of this site, it may have done after its data were copied.
+            var own = _groups.Find(group.Group);
+            if (_site.Copy.Note(from, group)) own?.Applier.Forgot(group.LastIndex);
+
             if (WantsToKnow(group, from)) asked.Add(group.Group);
-            else if (_groups.Find(group.Group) is { } own) _ = own.CompareAsync(group);
+            else if (own is not null) _ = own.CompareAsync(from, group);
         }
 
         await NoteTellingAsync(from, frame);
@@ -75,7 +79,7 @@ internal sealed class SiteMeetings(GroupSite site, SiteGroups groups, GroupFound
         for (var i = 0; i < asked.Count; i++) asked[i].Write(body.AsSpan(i * GroupId.Size));
         await _site.Post.AnswerAsync(from, frame, new GroupFrame { Kind = GroupFrameKind.Reply }, body);
         // Whoever was not met here yet, or has not met this site, is met from this side too.
-        if (frame.B == 1 && (frame.C == 0 || !_site.Met.ContainsKey(from))) _ = MeetAsync(from);
+        if (frame.B == 1 && (frame.C == 0 || !IsMet(from))) _ = MeetAsync(from);
     }
 
     /// <summary>Writes again which sites were met, so that the old record can go.</summary>
@@ -91,6 +95,8 @@ internal sealed class SiteMeetings(GroupSite site, SiteGroups groups, GroupFound
             _metGate.Release();
         }
     }
+
+    private bool IsMet(string site) => _site.Met.ContainsKey(site) && !_site.Copy.Awaits(site);
 
     // False when it is worth another attempt.
     private async Task<bool> TryTellGroupsAsync(string site)
@@ -118,7 +124,7 @@ internal sealed class SiteMeetings(GroupSite site, SiteGroups groups, GroupFound
         for (var i = 0; i < frames.Length; i++)
         {
             // The last one, which is empty, comes when all that was asked for has been told.
-            var question = new GroupFrame { Kind = GroupFrameKind.Compare, A = i, B = i == frames.Length - 1 ? 1 : 0, C = _site.Met.ContainsKey(site) ? 1 : 0 };
+            var question = new GroupFrame { Kind = GroupFrameKind.Compare, A = i, B = i == frames.Length - 1 ? 1 : 0, C = IsMet(site) ? 1 : 0 };
             var body = ComparedGroup.ToBytes(frames[i].Select(g => Compare(g, site)).ToArray());
             var answer = await _site.Post.AskAsync(site, question, body, _site.Options.ElectionTimeMin * 2, _site.Closing);
             if (answer.Frame.Kind != GroupFrameKind.Reply || answer.Body.Length % GroupId.Size != 0) return;
@@ -149,6 +155,7 @@ internal sealed class SiteMeetings(GroupSite site, SiteGroups groups, GroupFound
     {
         if (frame.A > 0 && _told.GetValueOrDefault(from) != frame.A) return;
         _told[from] = frame.A + 1;
+        if (frame.B == 1) _site.Copy.NoteHeard(from);
         if (frame.B != 1 || (_site.Met.TryGetValue(from, out var known) && known == frame.Incarnation)) return;
         await _metGate.WaitAsync(_site.Closing);
         try

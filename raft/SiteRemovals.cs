@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using System.Text;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
+using Cheops.Raft.Founding;
 using Cheops.Raft.Groups;
 using Cheops.Raft.Protocol;
 
@@ -12,10 +13,11 @@ namespace Cheops.Raft;
 /// A site that will not come back leaves the groups of this site, and those of another one whose host is asked. Who asks is a
 /// site of the mesh, which its link proves, and decides nothing: each group's remaining members agree or do not.
 /// </summary>
-internal sealed class SiteRemovals(GroupSite site, SiteGroups groups)
+internal sealed class SiteRemovals(GroupSite site, SiteGroups groups, GroupFounder founder)
 {
     private readonly GroupSite _site = site;
     private readonly SiteGroups _groups = groups;
+    private readonly GroupFounder _founder = founder;
 
     /// <inheritdoc cref="IGroupHost.RemoveSiteAsync"/>
     public async ValueTask<ImmutableArray<SiteRemoval>> RemoveSiteAsync(string site, CancellationToken cancellation)
@@ -47,6 +49,22 @@ internal sealed class SiteRemovals(GroupSite site, SiteGroups groups)
         if (answer.Refuses(GroupRefusal.IsUp)) throw new GroupException(GroupError.NotMember, $"{at} refuses: {site} is up there");
         if (answer.Frame.Kind == GroupFrameKind.Refused) throw new GroupException(GroupError.NotMember, $"{at} refuses ({(GroupRefusal)answer.Frame.A})");
         return RemovedGroups.Read(answer.Body.Span) ?? throw new GroupException(GroupError.Unknown, $"what {at} answers is not understood", false);
+    }
+
+    /// <inheritdoc cref="IGroupHost.ReadmitAsync"/>
+    public async ValueTask ReadmitAsync(GroupId id, string site, CancellationToken cancellation)
+    {
+        if (_groups.Find(id) is not { } group || !group.Founding.Sites.Contains(site))
+            throw new GroupException(GroupError.NotMember, $"{site} is none of the sites of group {id}");
+        if (group.Record.Voters.Contains(site)) return;
+
+        // The site must know of its removal, so that it catches up before it executes anything. One that does not take this record has
+        // gone on with a log of its own.
+        var incarnation = _site.IncarnationOf(site);
+        var reason = incarnation.IsUnknown ? $"{site} is not reached" : await _founder.WhyNotSharedAsync(site, id, cancellation);
+        if (group.Record.Voters.Contains(site)) return;
+        if (reason is not null) throw new GroupException(GroupError.NotMember, reason);
+        await group.ReadmitAsync(site, incarnation, cancellation);
     }
 
     /// <summary>Another site asks for it.</summary>

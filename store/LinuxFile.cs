@@ -13,6 +13,8 @@ public static partial class LinuxFile
 {
     private const int Interrupted = 4, NoSpaceLeft = 28, NotSupported = 95, QuotaExceeded = 122; // EINTR, ENOSPC, EOPNOTSUPP, EDQUOT
     private const int DoNotNeed = 4; // POSIX_FADV_DONTNEED
+    private const int CurrentDirectory = -100, WantsInode = 0x100, WantsBirth = 0x800; // AT_FDCWD, STATX_INO, STATX_BTIME
+    private const int StatusSize = 256, InodeOffset = 32, BirthOffset = 80; // struct statx, which is the same on all architectures
     private const int CloseOnExec = 0x80000; // O_RDONLY | O_CLOEXEC; O_DIRECTORY is another number on each architecture, and not needed
 
     /// <summary>Makes a file durable: its data and all that is known of it (fsync(2)).</summary>
@@ -73,6 +75,24 @@ public static partial class LinuxFile
         SyncDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
     }
 
+    /// <summary>A file's inode number and time of birth (statx(2)), as far as the system tells them. A copy of it has others.</summary>
+    public static string IdentityOf(string path)
+    {
+        Span<byte> status = stackalloc byte[StatusSize];
+        status.Clear();
+        try
+        {
+            if (Status(CurrentDirectory, path, 0, WantsInode | WantsBirth, status) != 0) return "";
+        }
+        catch (EntryPointNotFoundException)
+        {
+            return "";
+        }
+
+        var hasBirth = (MemoryMarshal.Read<uint>(status) & WantsBirth) != 0;
+        return Convert.ToHexStringLower([.. status.Slice(InodeOffset, 8), .. status.Slice(BirthOffset, hasBirth ? 12 : 0)]);
+    }
+
     /// <summary>Gives a file all its blocks, which read as zeros (fallocate(2)); writes zeros where the file system cannot.</summary>
     internal static void Allocate(SafeFileHandle file, long size)
     {
@@ -123,6 +143,9 @@ public static partial class LinuxFile
 
     [LibraryImport("libc", EntryPoint = "fallocate", SetLastError = true)]
     private static partial int FAllocate(SafeFileHandle file, int mode, long offset, long length);
+
+    [LibraryImport("libc", EntryPoint = "statx", StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int Status(int directory, string path, int flags, uint mask, Span<byte> status);
 
     [LibraryImport("libc", EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     private static partial SafeFileHandle Open(string path, int flags, int mode);

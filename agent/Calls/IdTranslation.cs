@@ -80,19 +80,23 @@ internal sealed class IdTranslation(IReplicaIds ids)
     /// <summary>Translates the answer to an operation.</summary>
     public BufferedResponse ToMeta(BufferedResponse answer, Operation operation, ServiceProfile profile)
     {
+        if (TranslatorFor(operation, profile) is not { } translator) return answer;
+        var headers = TranslateFields(answer.Headers, profile.Named(operation.Replicant.Service));
+        return answer with { Body = Translate(answer.Body, translator), Headers = headers };
+    }
+
+    /// <summary>A translator of the JSON response to an operation; null when the service has no ids to translate.</summary>
+    public JsonTranslator? TranslatorFor(Operation operation, ServiceProfile profile)
+    {
         var replicant = operation.Replicant;
-        if (!IsNeeded(profile, replicant.Service)) return answer;
+        if (!IsNeeded(profile, replicant.Service)) return null;
         var service = profile.Named(replicant.Service);
         var resource = service.Resources.GetValueOrDefault(operation.Resource);
         var name = resource is { Collection.IsConvention: true } ? replicant.Collection : operation.Resource;
 
         // The path of a create need not name the parents of what it makes.
         var path = Encoding.UTF8.GetBytes(operation.Kind == OperationKind.Create ? $"{replicant.Collection}/-" : operation.Target);
-        return answer with
-        {
-            Body = Translate(answer.Body, new JsonTranslator(service, resource, Direction.ToMeta, ids, name, TargetParts.PathOf(path))),
-            Headers = TranslateFields(answer.Headers, service),
-        };
+        return new JsonTranslator(service, resource, Direction.ToMeta, ids, name, TargetParts.PathOf(path));
     }
 
     /// <summary>A translator of the JSON body that belongs to a target; null when nothing of it is to be translated.</summary>

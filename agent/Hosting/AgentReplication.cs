@@ -11,6 +11,7 @@ using Cheops.Agent.Replication;
 using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Consensus;
 using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Support;
 using Cheops.Agent.Transport;
 
 namespace Cheops.Agent.Hosting;
@@ -53,6 +54,11 @@ internal sealed class AgentReplication(
         _stores ??= await ReplicationStores.OpenAsync(context.Data, context.Time, tell, warn, context.Recovering);
         mesh.SetData(context.Data.Incarnation, _seal.PublicKey);
         var transport = new MeshGroupTransport(_site, context.Data.Incarnation, mesh);
+
+        // Data with a new incarnation count for nothing until the others have let them in.
+        var isCopy = !context.Data.IsNew && DataOrigin.IsCopy(context.Data);
+        if (!isCopy) MarkAsOriginal();
+
         var opened = await SiteReplication.OpenAsync(new SiteReplicationParts
         {
             Site = _site,
@@ -70,7 +76,9 @@ internal sealed class AgentReplication(
             Time = context.Time,
             Random = RandomNumberGenerator.Fill,
             Protocol = parts => new RaftProtocol(
-                parts, machines => _stores.OpenHost(transport, machines, context.Time), () => Members.Gone),
+                parts with { AcceptCopy = isCopy ? MarkAsOriginal : null },
+                machines => _stores.OpenHost(transport, machines, context.Time, isCopy),
+                () => Members.Gone),
             TakeOverAfter = context.Settings.TakeOverAfter,
             RemoveFromMesh = Members.RemoveAsync,
             Warn = warn,
@@ -79,6 +87,19 @@ internal sealed class AgentReplication(
         mesh.HoldsReplicants = () => opened.Index.Any;
         mesh.Partners = () => opened.Protocol.Administration.Members;
         _api = opened.Api;
+    }
+
+    // An agent must start on a full disk too.
+    private void MarkAsOriginal()
+    {
+        try
+        {
+            DataOrigin.Mark(context.Data);
+        }
+        catch (IOException e)
+        {
+            warn($"the file '{DataOrigin.FileName}' cannot be written, so a copy of the data may pass for the original: {e.Message}");
+        }
     }
 
     /// <inheritdoc/>

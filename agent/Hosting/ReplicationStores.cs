@@ -85,8 +85,9 @@ internal sealed class ReplicationStores : IAsyncDisposable
     }
 
     /// <summary>Opens the groups.</summary>
-    public ValueTask<IGroupHost> OpenHost(IGroupTransport transport, Func<GroupFounding, IGroupMachine> machines, TimeProvider time) =>
-        new(new GroupHost(_log, _groups, transport, machines, _retention, time, Random.Shared));
+    public ValueTask<IGroupHost> OpenHost(
+        IGroupTransport transport, Func<GroupFounding, IGroupMachine> machines, TimeProvider time, bool isCopy) =>
+        new(new GroupHost(_log, _groups, transport, machines, _retention, time, Random.Shared, isCopy: isCopy));
 
     /// <summary>Bytes that the log takes on disk.</summary>
     public long LogDiskBytes => _log.DiskBytes;

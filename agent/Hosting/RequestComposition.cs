@@ -66,7 +66,7 @@ internal static class RequestComposition
         var users = new UserFinder(parts.Site, parts.Tokens);
         var oneSite = new OneSite(places, parts.Tokens);
         IReplicants replicants = parts.Replication is { } known ? known.Replicants : new NoReplicants();
-        var replicated = parts.Replication?.ReplicatedRequests(oneSite, places);
+        var replicated = parts.Replication?.ReplicatedRequests(oneSite, places, parts.Bodies);
         var planner = new RequestPlanner(
             new Planner(parts.Site, parts.Services.Keys.Concat(parts.Profiles.ServiceNames), replicants.Index), parts.Mesh, mayReplicate: parts.Replication is not null, parts.Plans);
         var defaults = new DefaultScopes(parts.Site, parts.DefaultScopes, places, parts.Tokens, parts.Owner, planner);

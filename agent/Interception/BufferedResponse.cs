@@ -1,5 +1,6 @@
 using System.Buffers;
 using Cheops.Proto.Http;
+using Cheops.Store.Bodies;
 
 namespace Cheops.Agent.Interception;
 
@@ -13,6 +14,12 @@ internal sealed record BufferedResponse(int Status, ReadOnlyMemory<byte> Headers
         KnownField.Connection.Bit() | KnownField.KeepAlive.Bit() | KnownField.ProxyConnection.Bit() | KnownField.TransferEncoding.Bit()
         | KnownField.Upgrade.Bit() | KnownField.Trailer.Bit() | KnownField.ContentLength.Bit() | KnownField.Cheops.Bit()
         | KnownField.Date.Bit();
+
+    /// <summary>Whether the body was too large for memory. <see cref="Body"/> then lacks its bulk, and must not pass for it.</summary>
+    public bool IsOutline { get; init; }
+
+    /// <summary>All of an outline's body, where a client waits for it and the disk has taken it; else null.</summary>
+    public BodySpool? Whole { get; init; }
 
     /// <summary>The value of a header; empty when it is absent.</summary>
     public string Header(string name) => HeaderLines.ValueOf(Headers.Span, name);

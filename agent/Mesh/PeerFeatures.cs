@@ -20,6 +20,9 @@ public enum PeerFeature
 
     /// <summary>Executes uploads, and writes of resources that are stored byte for byte.</summary>
     Verbatim,
+
+    /// <summary>Reads the entries by which a removed site comes back, and by which a site tells that a replica is behind.</summary>
+    Returns,
 }
 
 /// <summary>Agents announce one number, the newest version of log entries that they read. This table says what it implies.</summary>
@@ -31,7 +34,7 @@ public static class PeerFeatures
         PeerFeature.ReplicaIdentity or PeerFeature.Adoption => 2,
         PeerFeature.Forgetting => 4,
         PeerFeature.Shares or PeerFeature.KnownResources => 3,
-        PeerFeature.Verbatim => 4,
+        PeerFeature.Verbatim or PeerFeature.Returns => 4,
         _ => throw new ArgumentOutOfRangeException(nameof(feature)),
     };
 

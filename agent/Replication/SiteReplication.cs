@@ -137,6 +137,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             silent.Tick,
             deletions.Tick,
             retrier.Tick,
+            new ReplicaVerifier(context, groups, Index, instance, probe, divider.RestoreAsync).Tick,
             new DriftScanner(context, groups, Index, changes, checks).Tick,
             new ShareRebalancer(context, groups, Index, silent, divider, parts.TakeOverAfter).Tick,
             reporter.Tick);
@@ -171,16 +172,16 @@ internal sealed class SiteReplication : IAsyncDisposable
     }
 
     /// <summary>The collaboration for plans that replicate.</summary>
-    public ICollaboration ReplicatedRequests(ICollaboration oneSite, Places places) => new ReplicatedRequests(
+    public ICollaboration ReplicatedRequests(ICollaboration oneSite, Places places, IBodyStore bodies) => new ReplicatedRequests(
         _writes,
-        PipelineOver(oneSite, places),
+        PipelineOver(oneSite, places, bodies),
         new ApplyReads(_context, Index, _writes.Instance, _writes.Credentials, _writes.Probe, oneSite),
         new ContentProbes(VerbatimOver(places), _writes.SiteBound, oneSite));
 
     /// <summary>The collaboration for requests that may concern replicants although their plans name none.</summary>
     public ICollaboration CollectionRequests(
         ICollaboration oneSite, Places places, DefaultScopes defaults, UserFinder users, IBodyStore bodies, ICollaboration next) =>
-        new CollectionRequests(_writes, PipelineOver(oneSite, places), defaults, users, bodies, next);
+        new CollectionRequests(_writes, PipelineOver(oneSite, places, bodies), defaults, users, bodies, next);
 
     /// <summary>The collaboration for requests that may name a replicant of other sites.</summary>
     public ICollaboration RemoteReplicantRequests(ICollaboration oneSite, Places places, UserFinder users, IBodyStore bodies) =>
@@ -205,8 +206,8 @@ internal sealed class SiteReplication : IAsyncDisposable
         _closing.Dispose();
     }
 
-    private WritePipeline PipelineOver(ICollaboration oneSite, Places places) =>
-        new(_writes, VerbatimOver(places), new WriteResponder(_context, Ids, _writes.Sender, oneSite));
+    private WritePipeline PipelineOver(ICollaboration oneSite, Places places, IBodyStore bodies) =>
+        new(_writes, VerbatimOver(places), new WriteResponder(_context, Ids, _writes.Sender, oneSite), bodies);
 
     private VerbatimParts VerbatimOver(Places places) =>
         new(_context, _writes.Groups, Index, _writes.Instance, _writes.Credentials, _writes.Blobs, places);

@@ -74,6 +74,8 @@ public abstract record GroupEntry
             10 => new FreedEntry(reader.Id(), ReplicantKey.Read(ref reader)),
             11 => AdoptedEntry.Read(ref reader),
             16 => AppliedManyEntry.Read(ref reader),
+            32 => new ReturnedEntry(reader.Text(Bounds.SiteNameLengthMax), reader.Byte() != 0),
+            33 => LapseEntry.Read(ref reader),
             _ => null,
         };
         return reader.IsWhole && entry is { IsValid: true } ? entry : null;

@@ -67,6 +67,24 @@ internal sealed class GroupFounder(GroupSite site, SiteGroups groups, Witnesses 
         }
     }
 
+    /// <summary>Tells a site who the members of an open group are; null when it says the same then, else why it does not.</summary>
+    public async Task<string?> WhyNotSharedAsync(string site, GroupId id, CancellationToken cancellation)
+    {
+        var record = _groups.Own(id)!;
+        try
+        {
+            var answer = await AskFoundingAsync(site, record, cancellation);
+            if (answer.Frame.Kind == GroupFrameKind.Refused) return $"{site} refuses ({(GroupRefusal)answer.Frame.A})";
+            return FoundingRecord.Read(answer.Body.Span) is { } told && told.Agrees(record)
+                ? null
+                : $"{site} knows other members of group {id} than {_site.Name} does";
+        }
+        catch (Exception e) when (e is TimeoutException or IOException)
+        {
+            return $"{site}: {e.Message}";
+        }
+    }
+
     private Task<GroupMessage> AskFoundingAsync(string site, FoundingRecord record, CancellationToken cancellation)
     {
         var question = new GroupFrame { Kind = GroupFrameKind.Found, Group = record.Founding.Id, Generation = (uint)record.Generation };

@@ -29,6 +29,7 @@ internal sealed class GroupMembers
     public GroupMembers(GroupSite site, FoundingRecord record, GroupLog log, Applier applier)
     {
         (_site, _log, _applier) = (site, log, applier);
+        Guard = new VoteGuard(site, log);
         (_record, _founding) = (record, record.Founding);
         Others = [.. record.Voters.Where(v => !_site.IsHere(v))];
     }
@@ -44,6 +45,9 @@ internal sealed class GroupMembers
 
     /// <summary>The voters but this site.</summary>
     public ImmutableArray<string> Others { get; private set; }
+
+    /// <summary>What keeps data from a backup from counting for more than they hold.</summary>
+    public VoteGuard Guard { get; }
 
     /// <summary>Whether this site decides alone, for the moment in which it changes who counts: of two it is the one that is left.</summary>
     public bool IsAlone
@@ -131,6 +135,8 @@ internal sealed class GroupMembers
         string site, GroupFrame question, ReadOnlyMemory<byte> body, TimeSpan timeout, CancellationToken token)
     {
         if (!IsReachable(site)) throw new IOException($"{site} is not reached");
+        if (question.Kind is GroupFrameKind.PreVote or GroupFrameKind.Vote && !Guard.Allows(question, Others))
+            throw new IOException($"{_site.Name} may lack entries that are committed");
         var answer = await AskAnyAsync(site, question, body, timeout, token);
         if (answer.Frame.Kind == GroupFrameKind.Refused) throw new IOException($"{site} refuses: {(GroupRefusal)answer.Frame.A}");
         return answer.Frame;

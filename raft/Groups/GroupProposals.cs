@@ -33,6 +33,12 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
             if (_applier.Problem.Length > 0) return _applier.Problem;
             if (_node.Problem.Length > 0) return _node.Problem;
             if (!_members.BelongsHere) return _members.ReasonNotToBelong();
+            if (_members.Guard.Awaited(_members.Others) is [_, ..] unheard)
+            {
+                return $"the data of {_site.Name} are a copy, perhaps a backup: it takes no part until {string.Join(", ", unheard)} "
+                    + "has told what it may lack";
+            }
+
             if (!_members.ReachesMajority) return $"no majority: {_members.Unreached} not reached";
             return _node.Current is { Leader: null } && Count > 0 ? "no leader yet" : "";
         }

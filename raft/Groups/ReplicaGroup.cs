@@ -53,6 +53,7 @@ internal sealed class ReplicaGroup : IReplicaGroup
         _notices = new CommitNotices(site, _members, _node, _log);
         _applier.RosterChanged = _changes.OnRosterChangedAsync;
         if (record.Since > 0) _applier.Forgot(record.Index);
+        if (site.Copy.IsDoubted) _applier.Forgot(Math.Max(_log.LastIndex, site.Copy.NewestOf(founding.Id).LastIndex));
         _node.Touch();
     }
 
@@ -73,6 +74,9 @@ internal sealed class ReplicaGroup : IReplicaGroup
 
     /// <summary>Whether this site's data are the ones that belong to the group.</summary>
     public bool BelongsHere => _members.BelongsHere;
+
+    /// <summary>Whether its log has all that this site may have acknowledged. Data that do not belong to it count for nothing.</summary>
+    public bool IsWhole => !BelongsHere || _members.Guard.IsWhole(_members.Others);
 
     /// <summary>Its node, which it has while it is awake.</summary>
     public GroupNode Node => _node;
@@ -133,8 +137,12 @@ internal sealed class ReplicaGroup : IReplicaGroup
     /// <inheritdoc cref="GroupLead.GiveLeadAsync"/>
     public Task GiveLeadAsync() => _lead.GiveLeadAsync();
 
-    /// <inheritdoc cref="GroupSleep.CompareAsync"/>
-    public Task CompareAsync(ComparedGroup there) => _sleep.CompareAsync(there);
+    /// <summary>Another site has told how the group stands there.</summary>
+    public Task CompareAsync(string site, ComparedGroup there)
+    {
+        if (Record.IncarnationOf(site) == _site.IncarnationOf(site)) _members.Guard.NoteCommitted(there.CommitIndex);
+        return _sleep.CompareAsync(there);
+    }
 
     /// <inheritdoc cref="RosterChanges.Adopt"/>
     public void Adopt(FoundingRecord record) => _changes.Adopt(record);
@@ -144,6 +152,19 @@ internal sealed class ReplicaGroup : IReplicaGroup
 
     /// <inheritdoc cref="RosterChanges.RemoveAsync"/>
     public ValueTask RemoveAsync(string site, CancellationToken cancellation) => _changes.RemoveAsync(site, cancellation);
+
+    /// <summary>Makes a site that was removed a member again. This site takes the lead for that.</summary>
+    /// <exception cref="GroupException">The members have not agreed in time; they may still.</exception>
+    public async ValueTask ReadmitAsync(string site, Incarnation incarnation, CancellationToken cancellation)
+    {
+        for (var deadline = new Deadline(_site.Time, _site.Options.ProposeTimeMax); !Record.Voters.Contains(site);)
+        {
+            if (deadline.IsPast)
+                throw new GroupException(GroupError.Unknown, $"group {Id} has not agreed in time to take {site} back", false);
+            await _lead.LeadAsync(_site.Name, cancellation);
+            await _changes.ReadmitAsync(site, incarnation, cancellation);
+        }
+    }
 
     /// <inheritdoc cref="RosterChanges.AddWitnessAsync"/>
     public ValueTask<bool> AddWitnessAsync(string site, Incarnation incarnation, CancellationToken cancellation) =>
@@ -182,7 +203,7 @@ internal sealed class ReplicaGroup : IReplicaGroup
 
         // Whoever asks how far is committed has to know with whom.
         if (question.Frame.Kind == GroupFrameKind.Barrier && question.Frame.Generation < _members.Record.Generation) _members.StrangerMet?.Invoke(from);
-        if (_members.MustMeetFirst(question.Frame.Kind))
+        if (_members.MustMeetFirst(question.Frame.Kind) || !_members.Guard.Allows(question.Frame, _members.Others))
         {
             await _members.RefuseAsync(from, question.Frame, GroupRefusal.NotMet);
             return;

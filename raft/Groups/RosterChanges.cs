@@ -8,8 +8,8 @@ using Cheops.Store.Log;
 namespace Cheops.Raft.Groups;
 
 /// <summary>
-/// Changes whose data count as the members': lets in a member that has lost its data, removes one for good, adds a witness. Each
-/// change is an entry of the log, one after the other.
+/// Changes whose data count as the members': lets in a member that has lost its data, removes one, takes it back, adds a witness.
+/// Each change is an entry of the log, one after the other.
 /// </summary>
 internal sealed class RosterChanges(GroupSite site, GroupMembers members, GroupNode node, GroupProposals proposals, GroupLog log, Applier applier)
 {
@@ -76,6 +76,12 @@ internal sealed class RosterChanges(GroupSite site, GroupMembers members, GroupN
             cancellation);
         return _members.Record.IncarnationOf(site) == incarnation;
     }
+
+    /// <summary>Tries once to make a site that was removed a member again. Nothing comes of it unless this site leads.</summary>
+    public async ValueTask ReadmitAsync(string site, Incarnation incarnation, CancellationToken cancellation) => await ChangeAsync(
+        await _node.WakeAsync(campaigns: true, cancellation),
+        record => record.Removed.Contains(site) ? record.Next(site, incarnation) : null,
+        cancellation);
 
     /// <summary>Another member was asked to remove one, and this site leads.</summary>
     public async ValueTask AnswerRemoveAsync(string from, GroupMessage question)
@@ -229,7 +235,11 @@ internal sealed class RosterChanges(GroupSite site, GroupMembers members, GroupN
         {
             var question = new GroupFrame { Kind = GroupFrameKind.Barrier, Group = _members.Id, Generation = (uint)record.Generation };
             var answer = await _site.Post.AskAsync(joining, question, default, _site.Options.ElectionTimeMin, cancellation);
-            return answer.Refuses(GroupRefusal.UnknownGroup) && answer.Frame.Incarnation == pending.IncarnationOf(joining);
+
+            // A site that is taken back knows the group, as one that it was removed from.
+            var isOutside = answer.Refuses(GroupRefusal.UnknownGroup)
+                || (answer.Refuses(GroupRefusal.Incarnation) && answer.Frame.Generation < pending.Generation);
+            return isOutside && answer.Frame.Incarnation == pending.IncarnationOf(joining);
         }
         catch (Exception e) when (e is IOException or TimeoutException)
         {

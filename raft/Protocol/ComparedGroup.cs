@@ -20,6 +20,9 @@ internal readonly record struct ComparedGroup(
     /// <summary>Most that one frame takes.</summary>
     public const int CountMax = (Bounds.FramePayloadSizeMax - GroupFrame.HeaderSize) / Size;
 
+    /// <summary>Whether a log that ends with some entry is at least as new as this one.</summary>
+    public bool IsWithin(long lastIndex, long lastTerm) => lastTerm > LastTerm || (lastTerm == LastTerm && lastIndex >= LastIndex);
+
     /// <summary>Writes them.</summary>
     public static byte[] ToBytes(ReadOnlySpan<ComparedGroup> groups)
     {

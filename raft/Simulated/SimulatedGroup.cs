@@ -232,7 +232,17 @@ internal sealed class SimulatedGroup : IReplicaGroup
             entry = Shared[index];
         }
 
-        if (entry is not null) await _machine.ApplyAsync(index, entry, index <= _replayUntil);
+        try
+        {
+            if (entry is not null) await _machine.ApplyAsync(index, entry, index <= _replayUntil);
+        }
+        catch (IOException)
+        {
+            // As at the real host, the entry comes again until the machine has room for it.
+            await Task.Delay(TimeSpan.FromMilliseconds(100), _groups.Time);
+            return true;
+        }
+
         lock (_groups.Gate)
         {
             _applied = index;

@@ -95,6 +95,16 @@ public sealed class SimulatedGroupHost : IGroupHost
     }
 
     /// <inheritdoc/>
+    public async ValueTask ReadmitAsync(GroupId id, string site, CancellationToken cancellation = default)
+    {
+        await _groups.DelayAsync(cancellation);
+        if (Find(id) is not SimulatedGroup group || !group.Founding.Sites.Contains(site))
+            throw new GroupException(GroupError.NotMember, $"{site} is none of the sites of group {id}");
+        _groups.Readmit(group.Shared, Site, site)?.LetIn(group.Shared);
+        _groups.CatchUp();
+    }
+
+    /// <inheritdoc/>
     public ValueTask DisposeAsync()
     {
         IsClosed = true;

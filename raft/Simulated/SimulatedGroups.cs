@@ -77,10 +77,34 @@ public sealed class SimulatedGroups(TimeProvider time, Random chance, SimulatedF
     {
         lock (Gate)
         {
+            foreach (var group in _groups.Values.Where(g => g.Known.ContainsKey(site) && !g.Voters.Contains(site)))
+                group.Known[site] = group.Known[site] * keptPerMille / 1000;
             foreach (var group in _groups.Values.Where(g => g.Voters.Contains(site)).ToArray())
             {
                 if (group.Voters.Length > 1) group.Lose(site, keptPerMille);
                 else _groups.Remove(group.Founding.Id);
+            }
+        }
+    }
+
+    /// <summary>How much of each group's log a site has, as a backup of its data holds it.</summary>
+    public IReadOnlyDictionary<GroupId, long> Backup(string site)
+    {
+        lock (Gate) return _groups.ToDictionary(group => group.Key, group => group.Value.Known.GetValueOrDefault(site));
+    }
+
+    /// <summary>The data of a site that is down are put back to a backup. It stays the member that it was.</summary>
+    /// <param name="site">Its name.</param>
+    /// <param name="backup">What <see cref="Backup"/> gave.</param>
+    /// <param name="isNoticed">Whether the site sees that its data are a copy.</param>
+    public void Restore(string site, IReadOnlyDictionary<GroupId, long> backup, bool isNoticed)
+    {
+        lock (Gate)
+        {
+            foreach (var (id, group) in _groups.Where(group => group.Value.Known.ContainsKey(site)))
+            {
+                group.Known[site] = backup.GetValueOrDefault(id);
+                if (isNoticed) group.LetInAt[site] = group.LastIndex;
             }
         }
     }
@@ -189,6 +213,21 @@ public sealed class SimulatedGroups(TimeProvider time, Random chance, SimulatedF
             if (former is not null) group.Remove(former);
             group.AddWitness(witness);
             return witness;
+        }
+    }
+
+    /// <summary>A member that has a majority takes a removed site back that it reaches.</summary>
+    /// <returns>The site's host; null when it was a member already.</returns>
+    internal SimulatedGroupHost? Readmit(SharedGroup group, string asked, string site)
+    {
+        lock (Gate)
+        {
+            if (group.Voters.Contains(site)) return null;
+            if (!Reaches(asked, site)) throw new GroupException(GroupError.NotMember, $"{site} is not reached");
+            if (!group.Voters.Contains(asked) || !HasMajority(group, asked))
+                throw new GroupException(GroupError.NoMajority, "no majority is reached");
+            group.Readmit(site);
+            return _hosts[site];
         }
     }
 
@@ -328,6 +367,12 @@ internal sealed class SharedGroup(GroupFounding founding, LeadChoice choice)
         Generation++;
         _entries.Add(null);
         LetInAt[site] = LastIndex;
+    }
+
+    public void Readmit(string site)
+    {
+        Voters = [.. Founding.Voters.Where(voter => Voters.Contains(voter) || string.Equals(voter, site, StringComparison.Ordinal))];
+        LetIn(site);
     }
 
     public void Remove(string site)

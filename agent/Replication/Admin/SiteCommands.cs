@@ -147,6 +147,9 @@ internal sealed class SiteCommands(
         var request = new RepairRequest(RepairTrigger.AdoptCommand, group, record) { ReplacesOthers = replacesOthers, Added = [added] };
         if (!group.Sites.Contains(added)) return await MoveInAsync(request, added, cancellation);
 
+        if (!group.RemainingSites.Contains(added) || group.BacklogOf(key).HasLapsedAt(added))
+            request = request with { Trigger = RepairTrigger.ReturnCommand };
+        await outcomes.ReadmitAsync(request, cancellation);
         await RequireSettledSitesAsync(group, key);
         if (await outcomes.AwaitCopyAsync(group, key, added, cancellation) is { IsFinal: false } underWay)
             return Conclude(group, key, [underWay], null);

@@ -10,7 +10,8 @@ namespace Cheops.Agent.Replication.Consensus;
 
 /// <summary>A Raft group as the layers above the protocol use it.</summary>
 /// <remarks>Views are taken under the group's lock, and no state object leaves.</remarks>
-internal sealed class RaftGroup(GroupRunner runner, MoveRpc moves, Func<GroupRunner, RaftGroup> groupOf) : ISiteGroup
+internal sealed class RaftGroup(string self, GroupRunner runner, MoveRpc moves, SiteReturns returns, Func<GroupRunner, RaftGroup> groupOf)
+    : ISiteGroup
 {
     /// <inheritdoc/>
     public GroupId Id { get; } = runner.Founding.Id;
@@ -19,7 +20,11 @@ internal sealed class RaftGroup(GroupRunner runner, MoveRpc moves, Func<GroupRun
     public ImmutableArray<string> Sites { get; } = runner.Founding.Sites;
 
     /// <inheritdoc/>
-    public ImmutableArray<string> RemainingSites => runner.Read(state => Sites.RemoveRange(state.Removed.Keys));
+    /// <remarks>A removed site does not get the entry that records its removal, and knows of it from the roster alone.</remarks>
+    public ImmutableArray<string> RemainingSites =>
+        runner.Read(state => Sites.RemoveRange(state.Removed.Keys)) is var sites && runner.Group?.Status.Removed.Contains(self) == true
+            ? sites.Remove(self)
+            : sites;
 
     /// <inheritdoc/>
     public bool IsReady => runner.Group is not null;
@@ -35,7 +40,8 @@ internal sealed class RaftGroup(GroupRunner runner, MoveRpc moves, Func<GroupRun
 
     /// <inheritdoc/>
     public ReplicantBacklog BacklogOf(ReplicantKey key) =>
-        runner.Read(state => new ReplicantBacklog(ViewsOf(state.QueueOf(key)), state.MoveOf(key)?.To ?? []));
+        runner.Read(state =>
+            new ReplicantBacklog(ViewsOf(state.QueueOf(key)), state.MoveOf(key)?.To ?? []) { Failed = ViewsOf(state.FailedOf(key)) });
 
     /// <inheritdoc/>
     public OperationView? Find(OperationId id) => runner.Read(state => state.TryFind(id, out var operation) ? operation.View : null);
@@ -86,6 +92,14 @@ internal sealed class RaftGroup(GroupRunner runner, MoveRpc moves, Func<GroupRun
     /// <inheritdoc/>
     public Task AdoptAsync(ReplicantRecord record, ImmutableArray<Operation> copies, CancellationToken cancellation) =>
         runner.Proposer.ProposeAsync(new AdoptedEntry(record, copies), cancellation);
+
+    /// <inheritdoc/>
+    public Task<ImmutableArray<(string Site, string Reason)>> ReadmitAsync(CancellationToken cancellation) =>
+        returns.ReadmitAsync(runner, cancellation);
+
+    /// <inheritdoc/>
+    public Task ReportLapseAsync(Operation read, ServiceResult found, CancellationToken cancellation) =>
+        runner.Proposer.ProposeAsync(new LapseEntry(read, found), cancellation);
 
     /// <inheritdoc/>
     public Task ResolveAsync(OperationResolution resolution, CancellationToken cancellation) =>

@@ -19,9 +19,12 @@ internal sealed class RaftProtocol : IReplicationProtocol
     private readonly ConcurrentDictionary<GroupRunner, RaftGroup> _groups = new();
     private readonly MoveRpc _moveRpc;
     private readonly SiteRemover _remover;
+    private readonly SiteReturns _returns;
     private readonly WitnessSearch _witnesses;
     private int _ticks;
     private bool _isDiskReported;
+    private Action? _acceptCopy;
+    private int _durableSuspicions;
 
     /// <param name="parts">What every protocol is built on.</param>
     /// <param name="openHost">Opens this site's stored Raft groups, given the factory of their state machines.</param>
@@ -35,7 +38,10 @@ internal sealed class RaftProtocol : IReplicationProtocol
         Runners = new ReplicaGroups(context.Site, context.Mesh, parts.Table, context.Events);
         (_parts, _openHost) = (new GroupRunnerParts(parts, Runners), openHost);
         _moveRpc = new MoveRpc(context, Runners, parts.Index);
-        Mover = new Mover(_parts, _moveRpc);
+        _returns = new SiteReturns(_parts, _moveRpc);
+        _moveRpc.Readmit = _returns.ReadmitAsync;
+        _acceptCopy = parts.AcceptCopy;
+        Mover = new Mover(_parts, _moveRpc, _returns);
         _remover = new SiteRemover(context, Runners, goneSites);
         _witnesses = new WitnessSearch(_parts);
         Recovery = new TableRecovery(parts.Index, Runners, context.Time, context.Closing);
@@ -70,6 +76,7 @@ internal sealed class RaftProtocol : IReplicationProtocol
     /// <inheritdoc/>
     public async Task StartAsync()
     {
+        if (_acceptCopy is not null) _parts.Events.Publish(new DataAreCopy());
         await Runners.OpenAsync(_openHost, _parts);
         Recovery.Begin();
     }
@@ -80,6 +87,7 @@ internal sealed class RaftProtocol : IReplicationProtocol
         Mover.Tick();
         _witnesses.Tick();
         _remover.Tick();
+        _returns.Tick();
         await ReplaceSilentDecidersAsync();
         foreach (var runner in LedHere) await _remover.TryRecordAsync(runner);
 
@@ -88,8 +96,15 @@ internal sealed class RaftProtocol : IReplicationProtocol
         var isCheckpointDue = ++_ticks % Bounds.CheckpointTicks == 0;
         var isRoomShort = !isCheckpointDue && host.IsRoomShort;
         if (isCheckpointDue) _parts.Index.Store.AddCommonPaths();
-        if (isCheckpointDue || isRoomShort) await Runners.CheckpointAsync();
+        if (isCheckpointDue || isRoomShort || _parts.Index.Unverified.Changes != _durableSuspicions) await CheckpointAsync();
         if (isRoomShort) await host.ReclaimAsync();
+
+        if (_acceptCopy is { } accept && !host.MayLackAcknowledged)
+        {
+            await CheckpointAsync();
+            accept();
+            _acceptCopy = null;
+        }
 
         var diskProblem = host.DiskProblem;
         if (diskProblem.Length > 0 && !_isDiskReported) _parts.Events.Publish(new HousekeepingFailed(diskProblem));
@@ -97,7 +112,13 @@ internal sealed class RaftProtocol : IReplicationProtocol
     }
 
     /// <inheritdoc/>
-    public Task CheckpointAsync() => Runners.CheckpointAsync();
+    public async Task CheckpointAsync()
+    {
+        // No replay of the log raises a suspicion again, or ends one.
+        var changes = _parts.Index.Unverified.Changes;
+        await Runners.CheckpointAsync(evenIfUnchanged: changes != _durableSuspicions);
+        _durableSuspicions = changes;
+    }
 
     /// <inheritdoc/>
     public Task<string?> WaitForRecoveryAsync(string service, ReadOnlyMemory<byte> path, bool isRead) =>
@@ -107,7 +128,9 @@ internal sealed class RaftProtocol : IReplicationProtocol
     public ValueTask DisposeAsync() => Runners.DisposeAsync();
 
     private RaftGroup GroupOf(GroupRunner runner) =>
-        _groups.TryGetValue(runner, out var group) ? group : _groups.GetOrAdd(runner, new RaftGroup(runner, _moveRpc, GroupOf));
+        _groups.TryGetValue(runner, out var group)
+            ? group
+            : _groups.GetOrAdd(runner, new RaftGroup(_parts.Site, runner, _moveRpc, _returns, GroupOf));
 
     private async Task ReplaceSilentDecidersAsync()
     {

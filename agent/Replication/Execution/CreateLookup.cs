@@ -59,7 +59,7 @@ internal sealed class CreateLookup(
         return Representation.Agrees(context.RulesOf(operation).Fields, item.Body, desired) switch
         {
             true => true,
-            false => createdAt is null ? false : null,
+            false => createdAt is null && !item.IsOutline ? false : null,
             null => createdAt is null ? null : true,
         };
     }

@@ -1,3 +1,4 @@
+using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Operations;
@@ -8,8 +9,8 @@ namespace Cheops.Agent.Replication.Execution;
 internal sealed class DirectSender(ReplicationContext context, InstanceClient client, RequestBuilder requests)
 {
     /// <summary>Sends the request as the client sent it.</summary>
-    public Task<ServiceReply> SendAsync(Operation operation, ReplicantRecord? replicant) =>
-        SendAsync(ExecutionJob.Direct(operation, context.Site, replicant), static request => request, context.Closing);
+    public Task<ServiceReply> SendAsync(Operation operation, ReplicantRecord? replicant, ResponseSpools? spools) => SendAsync(
+        ExecutionJob.Direct(operation, context.Site, replicant), request => request with { Spools = spools }, context.Closing);
 
     /// <summary>Sends a job's request after a last edit.</summary>
     public Task<ServiceReply> SendAsync(ExecutionJob job, Func<InstanceRequest, InstanceRequest> edit, CancellationToken cancellation)

@@ -6,6 +6,7 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Execution;
 
 /// <summary>Makes the executor's reads, with the same credential as the write: the resource may be hidden from another user.</summary>
+/// <remarks>A large resource is read as an outline. That shows what the resource is, and not what it lacks.</remarks>
 internal sealed class JobReader(ReplicationContext context, ReplicaReader reader, ReplicaIds ids)
 {
     /// <summary>A deletion's body says nothing of the resource, so only other bodies choose the encoding.</summary>
@@ -14,7 +15,7 @@ internal sealed class JobReader(ReplicationContext context, ReplicaReader reader
 
     public Task<ServiceReply> ReadAsync(
         Operation operation, string target, CancellationToken cancellation, Func<ReadOnlyMemory<byte>, ValueTask>? receive = null) =>
-        reader.GetAsync(operation, target, OptionsFor(operation), cancellation, receive);
+        reader.GetAsync(operation, target, OptionsFor(operation) | ReadOptions.Outline, cancellation, receive);
 
     /// <summary>Reads the path that the operation writes to.</summary>
     public Task<ServiceReply> ReadTargetAsync(Operation operation, CancellationToken cancellation) =>

@@ -23,7 +23,7 @@ internal sealed class NameConflictResolver(
         if (operation.Kind != OperationKind.Create || policy == NameConflictPolicy.Fail || !operation.BodyHash.IsEmpty) return null;
         if ((await replicas.ReadItemAsync(job, cancellation)).Response is not { } existing) return null;
         if (existing.Status is 404 or 410) return await CreateWithNewIdAsync(job, cancellation);
-        if (existing.Status != 200 || context.IsTerminating(operation, existing)) return null;
+        if (existing.Status != 200 || existing.IsOutline || context.IsTerminating(operation, existing)) return null;
 
         // A copy is another site's whole resource. A client's create says only the fields that it cares about.
         var isCopy = job.View.Makes != job.View.Id;

@@ -104,6 +104,7 @@ internal sealed class OutcomeResolver(
         // The desired body lacks the resource's version, which every write changes. With it, no executed change would match.
         var desired = requests.Desired(operation);
         if (desired.IsEmpty) return default;
+        if (read.IsOutline) return default;
         return context.Covers(operation, read.Body, desired) is { } covers ? new(covers, covers ? read : null) : default;
     }
 

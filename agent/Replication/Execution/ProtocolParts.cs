@@ -26,6 +26,9 @@ internal sealed record ProtocolParts
 
     public required SilentSites Silent { get; init; }
 
+    /// <summary>Set when this site has started with a copy of its data. It is called once no group doubts the copy any more.</summary>
+    public Action? AcceptCopy { get; init; }
+
     /// <inheritdoc cref="PeerVersions.Of"/>
     public Func<string, byte> EntryVersionOf { get; init; } = static _ => GroupEntry.Newest;
 }

@@ -100,12 +100,21 @@ internal sealed class GroupNotes(IReplicantTable table)
         return table.TryGet(tableKey, value) ? RemovedSites.Decode(value.WrittenMemory) : null;
     }
 
-    /// <summary>Stores a site's removal with its entry's index, so that only later entries know of it in a replay.</summary>
-    public void SaveRemoved(GroupId group, string site, long index)
+    /// <summary>The removals from a group that have ended; null for none.</summary>
+    public IReadOnlyList<Absence>? AbsencesFrom(GroupId group)
     {
-        var known = RemovedFrom(group) ?? new Dictionary<string, long>();
-        var all = new Dictionary<string, long>(known, StringComparer.Ordinal) { [site] = index };
-        table.Put(RemovedSites.TableKey(group), RemovedSites.Encode(all).Span);
+        var tableKey = Absence.TableKey(group);
+        if (!table.MayHold(tableKey)) return null;
+        var value = new ArrayBufferWriter<byte>(64);
+        return table.TryGet(tableKey, value) ? Absence.Decode(value.WrittenMemory) : null;
+    }
+
+    /// <summary>Stores a group's removals with their entries' indices, so that only the entries between know of them in a replay.</summary>
+    public void SaveRemoved(GroupId group, IReadOnlyDictionary<string, long> removed, IReadOnlyCollection<Absence> absences)
+    {
+        if (absences.Count > 0) table.Put(Absence.TableKey(group), Absence.Encode(absences).Span);
+        if (removed.Count > 0) table.Put(RemovedSites.TableKey(group), RemovedSites.Encode(removed).Span);
+        else if (table.MayHold(RemovedSites.TableKey(group))) table.Remove(RemovedSites.TableKey(group));
     }
 
     // ---- the open operations and moves of a restored snapshot, under the letter S ----

@@ -21,6 +21,7 @@ namespace Cheops.Agent.Replication.Index;
 /// <item><term>P</term><description>A service's <see cref="DividedContainers"/>.</description></item>
 /// <item><term>E</term><description>A flag: some replica has been terminating.</description></item>
 /// <item><term>A</term><description>A flag: the records of earlier agents have their aliases by common path.</description></item>
+/// <item><term>Q</term><description><see cref="UnverifiedReplicas"/>.</description></item>
 /// </list>
 /// </remarks>
 internal static class IndexKeys

@@ -16,7 +16,7 @@ internal sealed class RecordUpdater(string site, ReplicantStore store, GroupNote
 
     private int _rebalanceCauses;
 
-    /// <summary>Counts the divided replicants that have moved in, and the shares that were taken over. Both may need rebalancing.</summary>
+    /// <summary>Counts the changes that may need rebalancing: a divided replicant has other replicas, or a share was taken over.</summary>
     public int RebalanceCauses => Volatile.Read(ref _rebalanceCauses);
 
     // ---- creation ----
@@ -105,6 +105,8 @@ internal sealed class RecordUpdater(string site, ReplicantStore store, GroupNote
 
             store.Write(WithLocalState(record with { Group = group }, existing), updatesAliases: true);
         }
+
+        if (record.Shares.Length > 0) Interlocked.Increment(ref _rebalanceCauses);
     }
 
     /// <summary>Stores a record from a snapshot.</summary>
@@ -173,6 +175,7 @@ internal sealed class RecordUpdater(string site, ReplicantStore store, GroupNote
                     Identities = record.Identities.Remove(atSite),
                     IsTerminating = record.IsTerminating && atSite != site,
                 });
+                if (record.Shares.Length > 0) Interlocked.Increment(ref _rebalanceCauses);
             }
         }
     }

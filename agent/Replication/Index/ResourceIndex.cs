@@ -30,12 +30,15 @@ internal sealed class ResourceIndex : IReplicantIndex
         (_site, _profiles, _table, _groups) = (site, profiles, table, groups);
         Store = new ReplicantStore(site, profiles, table);
         Expected = new ExpectedReplicants(profiles);
+        Unverified = new UnverifiedReplicas(table);
         _updater = new RecordUpdater(site, Store, new GroupNotes(table), groups);
     }
 
     public ReplicantStore Store { get; }
 
     public ExpectedReplicants Expected { get; }
+
+    public UnverifiedReplicas Unverified { get; }
 
     /// <summary>Whether the table may hold a replicant; false is certain.</summary>
     public bool Any => _table.Count > 0;

@@ -1,11 +1,12 @@
 using Cheops.Agent.Interception;
+using Cheops.Agent.Replication.Bodies;
 
 namespace Cheops.Agent.Replication.Instance;
 
 /// <summary>Sends the requests of operations to this site's service instances. A failure is reported in the reply, not thrown.</summary>
 internal interface IReplicaService
 {
-    /// <summary>Sends a request, and buffers the whole response.</summary>
+    /// <summary>Sends a request, and buffers the response. One that is too large is lost, unless an outline will do.</summary>
     Task<ServiceReply> SendAsync(InstanceRequest send, CancellationToken cancellation);
 
     /// <summary>Streams the body of a 200, of any size, to <paramref name="take"/>. Other responses' bodies are discarded.</summary>
@@ -28,6 +29,12 @@ internal sealed record InstanceRequest(string Service, string Method, ReadOnlyMe
 
     /// <summary>Whether the request needs a connection that presents the front proxy's certificate.</summary>
     public bool AsFrontProxy { get; init; }
+
+    /// <summary>Whether <see cref="BufferedResponse.IsOutline"/> will do for a response that is too large for memory.</summary>
+    public bool TakesOutline { get; init; }
+
+    /// <summary>Where all of such a response is kept for a client; null when none waits.</summary>
+    public ResponseSpools? Spools { get; init; }
 }
 
 /// <summary>The kinds of <see cref="ServiceReply"/>.</summary>

@@ -4,6 +4,7 @@ using System.Text;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
 using Cheops.Proto.Http;
@@ -44,6 +45,7 @@ internal sealed class InstanceClient(
 
     private readonly CredentialFallback _fallback = new(site, credentials, profiles, time);
     private readonly ConcurrentDictionary<OperationId, FallbackOptions> _fallbackOptions = new();
+    private readonly ConcurrentDictionary<OperationId, ResponseSpools> _spools = new();
 
     /// <summary>Whether an operation is an operator's or the agent's own. A client's operation has the client's address.</summary>
     public static bool IsSiteOperation(Operation operation) =>
@@ -55,6 +57,11 @@ internal sealed class InstanceClient(
     public void SetFallback(OperationId operation, FallbackOptions options) => _fallbackOptions[operation] = options;
 
     public void ClearFallback(OperationId operation) => _fallbackOptions.TryRemove(operation, out _);
+
+    /// <summary>Has a large response to an operation kept whole for its client, until that is cleared.</summary>
+    public void SetSpools(OperationId operation, ResponseSpools spools) => _spools[operation] = spools;
+
+    public void ClearSpools(OperationId operation) => _spools.TryRemove(operation, out _);
 
     /// <summary>Sends a request. The reply's detail explains a 401 for which no fallback helped.</summary>
     /// <param name="operation">Supplies the user.</param>
@@ -72,7 +79,7 @@ internal sealed class InstanceClient(
         var (user, name) = (CallerOf(operation), operation.Replicant.Service);
         if (profiles.For(name).Resources.GetValueOrDefault(operation.Resource)?.Copy.Headers is { Length: > 0 } lines && operation.IsCopy())
             build = WithHeaders(build, lines);
-        var reply = await SendAsAsync(user, build, receive, cancellation);
+        var reply = await SendAsAsync(operation.Id, user, build, receive, cancellation);
 
         // Some services hide a resource from a stranger instead of asking for a credential.
         if (reply.Response is { Status: 403 or 404 } && mayFallBack && HasSiteCredential(name) && IsSiteOperation(operation))
@@ -83,7 +90,7 @@ internal sealed class InstanceClient(
         var options = _fallbackOptions.GetValueOrDefault(operation.Id);
         var (found, reason) = await _fallback.FindAsync(operation, user, options, CallerOf, cancellation);
         if (found is not { } fallback) return reply with { Detail = reason };
-        reply = await SendAsAsync(fallback, build, receive, cancellation);
+        reply = await SendAsAsync(operation.Id, fallback, build, receive, cancellation);
         return reply.Response is not { Status: 401 } ? reply : reply with
         {
             Detail = fallback.IsOwn ? SiteCredentialRefused : profiles.For(operation.Replicant.Service).Rules.Identity!.DelegationAdvice,
@@ -123,7 +130,7 @@ internal sealed class InstanceClient(
                 return reply with { Detail = e.Message };
             }
 
-            reply = await SendAsAsync(Caller.Site(credential), build, receive, cancellation);
+            reply = await SendAsAsync(operation.Id, Caller.Site(credential), build, receive, cancellation);
             if (reply.Response is not { Status: 401 }) return reply;
         }
 
@@ -131,6 +138,7 @@ internal sealed class InstanceClient(
     }
 
     private async Task<ServiceReply> SendAsAsync(
+        OperationId operation,
         Caller caller,
         Func<Caller, Task<(InstanceRequest Request, IAsyncDisposable? Body)>> build,
         Func<ReadOnlyMemory<byte>, ValueTask>? receive,
@@ -139,6 +147,10 @@ internal sealed class InstanceClient(
     {
         ServiceReply reply;
         var (request, body) = await build(caller);
+
+        // A change is executed whatever the size of its response, so that response must never count as lost.
+        if (request.Method != "GET")
+            request = request with { TakesOutline = true, Spools = request.Spools ?? _spools.GetValueOrDefault(operation) };
         await using (body)
         {
             if (needsSlash || TrailingSlash.IsInProfile(profiles.For(request.Service), request.Target.Span))
@@ -150,7 +162,7 @@ internal sealed class InstanceClient(
         }
 
         return TrailingSlash.IsAskedFor(reply.Response, request.Target.Span)
-            ? await SendAsAsync(caller, build, receive, cancellation, needsSlash: true)
+            ? await SendAsAsync(operation, caller, build, receive, cancellation, needsSlash: true)
             : reply;
     }
 

@@ -14,8 +14,18 @@ internal sealed class PooledReplicaService(string site, FrozenDictionary<string,
     private readonly Passages _passages = new(site, services.Keys);
 
     /// <inheritdoc/>
-    public Task<ServiceReply> SendAsync(InstanceRequest send, CancellationToken cancellation) =>
-        OverConnectionAsync(send, connection => connection.AskAsync(WithVia(send), Limits), cancellation);
+    public Task<ServiceReply> SendAsync(InstanceRequest send, CancellationToken cancellation)
+    {
+        return OverConnectionAsync(
+            send, send.TakesOutline ? CollectAsync : connection => connection.AskAsync(WithVia(send), Limits), cancellation);
+
+        async Task<BufferedResponse> CollectAsync(UpstreamConnection connection)
+        {
+            await using var collector = new ResponseCollector(services[send.Service].Profile, send.Spools);
+            await connection.AskAsync(WithVia(send), Limits.TimeMaxMs, collector.TakeAsync);
+            return await collector.CompleteAsync(connection.Answer.Status, BufferedResponse.HeadersOf(connection.Answer));
+        }
+    }
 
     /// <inheritdoc/>
     public Task<ServiceReply> ReadAsync(InstanceRequest send, Func<ReadOnlyMemory<byte>, ValueTask> take, CancellationToken cancellation)

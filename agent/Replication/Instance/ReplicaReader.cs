@@ -26,6 +26,9 @@ internal enum ReadOptions
 
     /// <summary>By a HEAD, which only asks whether the resource exists.</summary>
     HeadOnly = 16,
+
+    /// <summary>Of a body that is too large for memory, an outline will do (<see cref="BufferedResponse.IsOutline"/>).</summary>
+    Outline = 4,
 }
 
 /// <summary>The resources that have a natural key.</summary>
@@ -56,6 +59,7 @@ internal sealed class ReplicaReader(ReplicationContext context, InstanceClient c
         target = WithLocalParents(onBehalfOf.Replicant, target);
         target = ResourcePaths.ReadPathOf(context.ProfileOf(onBehalfOf.Replicant).Paths.Match(Encoding.UTF8.GetBytes(target))) ?? target;
         var address = HeaderLines.Pick(onBehalfOf.Headers, OperationHeaders.Address);
+        var takesOutline = options.HasFlag(ReadOptions.Outline);
         var accept = options.HasFlag(ReadOptions.InBodyEncoding) && context.BinaryFormatOf(onBehalfOf) is { } format
             ? Encoding.ASCII.GetBytes($"Accept: {format.MediaType}, application/json\r\n")
             : context.ResourceOf(onBehalfOf) is { IsVerbatim: true } kind ? Encoding.ASCII.GetBytes($"Accept: {kind.Verbatim}\r\n")
@@ -68,7 +72,8 @@ internal sealed class ReplicaReader(ReplicationContext context, InstanceClient c
             var withCredentials = Encoding.ASCII.GetBytes(QueryCredentials.Add(target, caller.Query));
             byte[] headers = [.. address, .. accept, .. caller.Headers.Span];
             var request = new InstanceRequest(onBehalfOf.Replicant.Service, method, withCredentials, headers);
-            return Task.FromResult((request with { AsFrontProxy = caller.AsFrontProxy }, (IAsyncDisposable?)null));
+            request = request with { AsFrontProxy = caller.AsFrontProxy, TakesOutline = takesOutline };
+            return Task.FromResult((request, (IAsyncDisposable?)null));
         }
     }
 
@@ -91,10 +96,11 @@ internal sealed class ReplicaReader(ReplicationContext context, InstanceClient c
         ServiceReply reply = default;
         for (var pages = 0; pages < Bounds.LookupPagesMax && !(stopsAtFirst && ids.Count > 0); pages++)
         {
-            reply = await GetAsync(onBehalfOf, target, options, cancellation);
+            reply = await GetAsync(onBehalfOf, target, options | ReadOptions.Outline, cancellation);
             if (reply.Response is not { Status: 200 } list) break;
             var found = search.Key.Search(isExcluded);
-            found.Feed(list.Body.Span);
+            if (!list.IsOutline) found.Feed(list.Body.Span);
+            else if ((reply = await StreamAsync(found)).Response is not { Status: 200 }) break;
             ids.AddRange(found.Ids.Except(ids));
             listed += found.Count;
             isUnderstood &= found.IsWhole && found.Ids.Count < NaturalKeySearch.IdsMax;
@@ -105,6 +111,13 @@ internal sealed class ReplicaReader(ReplicationContext context, InstanceClient c
         }
 
         return new(ids, false, false, reply);
+
+        // The outline of a large page says how the list goes on. Its elements are searched in a second read.
+        Task<ServiceReply> StreamAsync(NaturalKeySearch found) => GetAsync(onBehalfOf, target, options, cancellation, piece =>
+        {
+            found.Feed(piece.Span);
+            return default;
+        });
     }
 
     // Only a unique id is certainly a meta-id. A name may be both one replicant's meta-id and another's local id.

@@ -72,6 +72,16 @@ internal interface ISiteGroup : IOperationBacklog
     /// <summary>Records which sites have a replica of a resource. The other sites execute the copies.</summary>
     Task AdoptAsync(ReplicantRecord record, ImmutableArray<Operation> copies, CancellationToken cancellation);
 
+    /// <summary>Takes the removed sites back that are in the mesh again, and waits until operations reach them.</summary>
+    /// <returns>The sites that stay removed, each with the reason for a person.</returns>
+    Task<ImmutableArray<(string Site, string Reason)>> ReadmitAsync(CancellationToken cancellation);
+
+    /// <summary>Records that this site's replica lacks changes, or is gone. All members need <see cref="PeerFeature.Returns"/>.</summary>
+    /// <param name="read">A read of the replicant, which becomes the operation that stands for the changes.</param>
+    /// <param name="found">What is wrong, as <see cref="LapseEntry.Answer"/> says it.</param>
+    /// <param name="cancellation">Ends the wait.</param>
+    Task ReportLapseAsync(Operation read, ServiceResult found, CancellationToken cancellation);
+
     /// <summary>Records how an operation goes on at a site where it has failed or is in doubt.</summary>
     Task ResolveAsync(OperationResolution resolution, CancellationToken cancellation);
 

@@ -96,6 +96,9 @@ public sealed record OperationView
     /// <summary>Whether some site's service has refused the operation after it was accepted.</summary>
     public bool IsDiverged => Steps.Contains(SiteStep.Failed);
 
+    /// <summary>Whether the operation is no request, and only stands for changes that a site lacks (<see cref="LapseEntry"/>).</summary>
+    public bool IsLapse => Kind == OperationKind.Update && Method == "GET" && RetrySafety == RetrySafety.Idempotent;
+
     /// <summary>The state at a site; a site outside the group has skipped it.</summary>
     public SiteStep StepAt(string site) => Sites.IndexOf(site) is >= 0 and var at ? Steps[at] : SiteStep.Skipped;
 

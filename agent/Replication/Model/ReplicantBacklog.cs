@@ -8,6 +8,9 @@ namespace Cheops.Agent.Replication.Model;
 /// <param name="MovingTo">The sites that it is moving to; empty when no move is under way.</param>
 internal readonly record struct ReplicantBacklog(ImmutableArray<OperationView> Queue, ImmutableArray<string> MovingTo)
 {
+    /// <summary>Its operations that have failed at some site, and are not resolved.</summary>
+    public ImmutableArray<OperationView> Failed { get; init; } = [];
+
     /// <summary>Whether no operation and no move is under way.</summary>
     public bool IsSettled => Queue.IsEmpty && MovingTo.IsEmpty;
 
@@ -16,6 +19,12 @@ internal readonly record struct ReplicantBacklog(ImmutableArray<OperationView> Q
 
     /// <summary>The number of operations that a site has left.</summary>
     public int OpenAt(string site) => Queue.Count(operation => operation.IsOpenAt(site));
+
+    /// <summary>Whether a site's replica lacks an operation that has failed there.</summary>
+    public bool HasFailedAt(string site) => Failed.Any(operation => operation.StepAt(site) == SiteStep.Failed);
+
+    /// <summary>Whether a site has told that its replica lacks changes, and nobody has repaired it since.</summary>
+    public bool HasLapsedAt(string site) => Failed.Any(operation => operation.IsLapse && operation.StepAt(site) == SiteStep.Failed);
 
     /// <summary>Whether a site is still to create its replica.</summary>
     public bool IsAwaitedAt(string site) => Queue.Any(operation => operation.Kind == OperationKind.Create && operation.IsOpenAt(site));

@@ -62,6 +62,18 @@ internal sealed record WritersConflict(ReplicantKey Key, ImmutableArray<string> 
 /// <summary>A comparison of all replicants has found replicas that are missing or differ.</summary>
 internal sealed record DriftDetected(int Compared, ImmutableArray<(string Site, int Missing, int Different)> Sites) : Notice;
 
+/// <summary>This site has started with a copy of its data directory.</summary>
+internal sealed record DataAreCopy : Notice;
+
+/// <summary>A group's log shows that this site has executed operations which its data do not know.</summary>
+internal sealed record DataAreOlder(ImmutableArray<string> Sites) : Notice;
+
+/// <summary>A replica here is missing or behind, although the group has nothing left for this site to do.</summary>
+internal sealed record ReplicaLapsed(ReplicantKey Key, string Reason) : Notice;
+
+/// <summary>This site is a member again of a group from which it was removed.</summary>
+internal sealed record SiteIsBack(ImmutableArray<string> Sites) : Notice;
+
 /// <summary>The other sites have taken over the shares of silent sites.</summary>
 internal sealed record SharesTakenOver(ReplicantKey Key, ImmutableArray<string> Sites, TimeSpan Silence, Division Now) : Notice;
 

@@ -1,4 +1,5 @@
 using Cheops.Agent.Interception;
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Proto.Problems;
 using Cheops.Store.Contents;
@@ -38,6 +39,22 @@ internal static class ReplicationProblems
         RetrySafe = error.SurelyNotCommitted,
         Members = [("operation", operation.ToString()), ("reason", error.Error.ToString())],
     };
+
+    /// <summary>The service has responded, and its response is too large to be passed on.</summary>
+    public static Problem ResponseNotKept(string site, string service, int status) => new()
+    {
+        Kind = "response-not-kept",
+        Title = "The service's response cannot be passed on",
+        Status = 502,
+        Detail = $"{service} at {site} has {(status < 400 ? "executed" : "refused")} the request ({status}), and its response of more "
+            + $"than {Bounds.OperationResponseSizeMax >> 20} MiB could not be kept: is the disk full? Read the resource instead",
+        Stage = Stage.Apply,
+        RetrySafe = false,
+    };
+
+    /// <summary>Says why a site that a scope or a command names gets nothing.</summary>
+    public static string StaysRemoved(string site, IEnumerable<string> sites, string reason) =>
+        $"{site} was removed from the group of {string.Join(" & ", sites)}, and is not taken back: {reason}";
 
     public static Problem Undecided(OperationId operation, string detail, int status) => new()
     {

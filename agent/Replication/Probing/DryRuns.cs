@@ -34,7 +34,7 @@ internal sealed class DryRuns(ReplicationContext context, LocalInstance instance
     /// <param name="operation">The request.</param>
     /// <param name="asSent">Whether the service gets it as the client sent it. Otherwise it gets what a following site would.</param>
     /// <param name="timeMaxMs">The time bound.</param>
-    /// <returns>Null when the service has no dry run for the request, or does not respond in time.</returns>
+    /// <returns>Null when the service has no dry run for the request, or does not respond in time and in bounds.</returns>
     public async Task<BufferedResponse?> RunAsync(Operation operation, bool asSent, int timeMaxMs = Bounds.PreflightTimeMaxMs)
     {
         if (context.ProfileOf(operation.Replicant).Trial is not { } profile) return null;
@@ -43,7 +43,8 @@ internal sealed class DryRuns(ReplicationContext context, LocalInstance instance
         {
             if (!await IsSupportedAsync(operation, deadline.Token)) return null;
             var job = ExecutionJob.Direct(operation, context.Site, null, asSent);
-            return (await sender.SendAsync(job, request => AsDryRun(request, profile), deadline.Token)).Response;
+            var response = (await sender.SendAsync(job, request => AsDryRun(request, profile), deadline.Token)).Response;
+            return response is { IsOutline: true } ? null : response;
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {

@@ -26,7 +26,7 @@ internal sealed class NameConflictCheck(ReplicationContext context, ResourceInde
         {
             // A resource that is the replicant already is changed with it.
             if (index.Find(key.Service, Encoding.ASCII.GetBytes(key.ItemPath()))?.Record is not null) return null;
-            if ((await reader.GetAsync(create, key.ItemPath(), ReadOptions.None, cancellation)).Response is { Status: 200 })
+            if ((await reader.GetAsync(create, key.ItemPath(), ReadOptions.Outline, cancellation)).Response is { Status: 200 })
                 return new PreflightRefusal(site, 409, $"{site} has a {key.MetaId} of its own already", AlreadyExists: true);
         }
 

@@ -134,6 +134,6 @@ internal sealed class PendingDeletions
         return ResourceIdentity.AreSame(record.Identities.GetValueOrDefault(_context.Site, ""), identity) == false;
 
         Task<ServiceReply> ReadAsync(Operation onBehalfOf) =>
-            _instance.Reader.GetAsync(onBehalfOf, path, ReadOptions.WithFallback, _context.Closing);
+            _instance.Reader.GetAsync(onBehalfOf, path, ReadOptions.WithFallback | ReadOptions.Outline, _context.Closing);
     }
 }

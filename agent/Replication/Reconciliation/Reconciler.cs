@@ -39,6 +39,14 @@ internal sealed class Reconciler(
         // An unfinished operation may be the very one that creates a replica.
         if (known?.LocalIds.ContainsKey(_site) == false || !group.BacklogOf(known?.Key ?? request.Key).IsSettled) return new(known);
 
+        // A replica that is behind would take the others back with it.
+        if (known is not null && (group.BacklogOf(known.Key).HasLapsedAt(_site) || index.Unverified.Find(known.Key) is { HasLapsed: true }))
+        {
+            return new(null, ReplicationProblems.NotAdopted(
+                $"the replica of {known.Key} at {_site} is behind: run this at another site, "
+                + "or, if this one is right, skip the operation that says so ('cheops operations')", 409));
+        }
+
         // Observe. Only failures from before the read are made up for by what is read.
         var principal = PrincipalFor(request, policy);
         var key = request.Key;
@@ -64,6 +72,7 @@ internal sealed class Reconciler(
         var taken = observations.RemoveAll(site => !(replaces && site is { IsInTheWay: true, IsOfOldAgent: false }));
         var seen = ImmutableArray.CreateRange(observations, site => taken.Contains(site) ? site with { IsReplica = true } : site);
         string[] refusing = [.. group.Sites.Where(site => request.Refused.Any(operation => operation.StepAt(site) == SiteStep.Failed))];
+        if (request.Trigger == RepairTrigger.ReturnCommand) refusing = [.. request.Added];
         var plan = RepairPlanner.Plan(_site, record, seen, policy, request.ReplacesOthers, refusing);
         var refusal = WhyNotAdded(request, original, observations, isNew: known is null) ?? plan.Refusal
             ?? await WhyNotCopiedAsync(original, principal, observations.RemoveAll(site => !plan.CopyTo.Contains(site.Site)))
@@ -90,6 +99,10 @@ internal sealed class Reconciler(
             var repair = await OverwriteAsync(group, original, principal, differing, recreates, Bounds.OperationWaitMaxMs, cancellation);
             result = result with { Repair = repair };
             upToDate = upToDate.Concat(differing.Select(site => site.Site).Where(site => repair.StepAt(site) == SiteStep.Applied));
+
+            // A site that has just come back tells that it is behind before it executes the repair.
+            failed = failed.AddRange(group.BacklogOf(record.Key).Failed.Where(lapse =>
+                lapse.IsLapse && repair.StepAt(lapse.Origin) == SiteStep.Applied && failed.All(other => other.Id != lapse.Id)));
 
             // The next repair reads anew, so nobody is to retry this one.
             await SkipAsync(group, [repair], group.Sites, cancellation);

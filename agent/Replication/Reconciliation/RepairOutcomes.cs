@@ -1,3 +1,4 @@
+using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Json;
@@ -23,6 +24,7 @@ internal sealed class RepairOutcomes(ReplicationContext context, ResourceIndex i
     /// <exception cref="CommandException">Nothing was done.</exception>
     public async Task<RepairResult> RunAsync(RepairRequest request, CancellationToken cancellation)
     {
+        await ReadmitAsync(request, cancellation);
         var others = string.Join(" or ", request.Record?.LocalIds.Keys.Where(site => site != _site) ?? []);
         var advice = others.Length > 0
             ? $"run it at {others}, whose state the others are to get"
@@ -38,6 +40,18 @@ internal sealed class RepairOutcomes(ReplicationContext context, ResourceIndex i
         return result.Record is null && request.Record is not null
             ? throw new CommandException(404, $"{_site} has no {request.Key} any more: {advice}")
             : result;
+    }
+
+    /// <summary>Takes the removed sites of a command's group back. One that is gone stays out, unless the command names it.</summary>
+    /// <exception cref="CommandException">A site that is named, or is there, stays removed.</exception>
+    public async Task ReadmitAsync(RepairRequest request, CancellationToken cancellation)
+    {
+        foreach (var (site, reason) in await request.Group.ReadmitAsync(cancellation))
+        {
+            var isThere = context.Mesh.Sites.Any(known => known.Name == site && (known.IsSelf || known.State == SiteState.Up));
+            if (request.Added.IsEmpty ? isThere : site == _site || request.Added.Contains(site))
+                throw new CommandException(503, ReplicationProblems.StaysRemoved(site, request.Group.Sites, reason));
+        }
     }
 
     /// <summary>Waits for the copies of a result, and lists the other sites that do not have this site's state then.</summary>

@@ -17,6 +17,9 @@ internal enum RepairTrigger
 
     /// <summary><c>cheops replicants repair</c>, or <c>add-site</c> of a site that has lost its replica.</summary>
     RepairCommand,
+
+    /// <summary><c>cheops replicants add-site</c> of a site that was removed, or has told that its replica is behind.</summary>
+    ReturnCommand,
 }
 
 /// <summary>On whose behalf a repair reads and compares.</summary>
@@ -40,7 +43,7 @@ internal enum Overwriting
 {
     None,
 
-    /// <summary>Those at the sites that have refused the changes, and only if no other replica differs.</summary>
+    /// <summary>Those at the sites that have refused or missed the changes, and only if no other replica differs.</summary>
     RefusingSites,
 
     All,
@@ -64,6 +67,7 @@ internal sealed record RepairPolicy(RepairActor Actor, Overwriting Replicas, boo
         RepairTrigger.RefusedChange => new(RepairActor.RefusedUser, Overwriting.RefusingSites, MayReplaceOthers: false),
         RepairTrigger.AdoptCommand => new(RepairActor.Operator, Overwriting.None, MayReplaceOthers: true),
         RepairTrigger.RepairCommand => new(RepairActor.Creator, Overwriting.All, MayReplaceOthers: true),
+        RepairTrigger.ReturnCommand => new(RepairActor.Operator, Overwriting.RefusingSites, MayReplaceOthers: true),
         _ => throw new ArgumentOutOfRangeException(nameof(trigger)),
     };
 }

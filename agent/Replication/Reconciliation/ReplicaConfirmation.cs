@@ -17,7 +17,8 @@ internal sealed class ReplicaConfirmation(ReplicationContext context, ResourceIn
             return $"{context.Site} has no replica of {record.Key}; 'cheops replicants add-site' gives it one";
 
         var reader = instance.Operations.Read(Principal.CreatorOf(record), record);
-        var reply = await instance.Reader.GetAsync(reader, record.Key.ItemPath(localId), ReadOptions.WithFallback, cancellation);
+        var reply = await instance.Reader.GetAsync(
+            reader, record.Key.ItemPath(localId), ReadOptions.WithFallback | ReadOptions.Outline, cancellation);
         if (reply.Response is not { Status: 200 } item) return $"it cannot be read here: {reply.Describe()}";
 
         var identity = ResourceIdentity.Of(context.ResourceOf(record), item.Body.Span);

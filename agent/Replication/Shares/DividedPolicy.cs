@@ -80,7 +80,9 @@ internal sealed class DividedPolicy(
         var fields = context.ResourceOf(operation.Key, operation.Resource)?.Divisible ?? [];
         var body = DividedNumbers.Change(
             response.Body, fields, (field, share) => division.Totals.Any(total => total.Name == field) ? division.TotalOf(field) : share);
-        return response with { Body = body };
+
+        // All of a large response has this site's share in the place of the totals, so the client must not get it.
+        return response with { Body = body, Whole = null };
     }
 
     private bool IsContainer(WriteContext write) => context.ResourceOf(write.Operation) is { HoldsOthers: true };

@@ -72,7 +72,8 @@ internal sealed class LocalShareReporter
     {
         if (!record.LocalIds.TryGetValue(_context.Site, out var localId)) return null;
         var reader = _instance.Operations.Read(Principal.Operator(record.Key.Service, _context.ProfileOf(record.Key)), record);
-        var reply = await _instance.Reader.GetAsync(reader, record.Key.ItemPath(localId), ReadOptions.WithFallback, cancellation);
+        var reply = await _instance.Reader.GetAsync(
+            reader, record.Key.ItemPath(localId), ReadOptions.WithFallback | ReadOptions.Outline, cancellation);
         if (reply.Response is not { } item || ServiceStatus.IsBusy(item.Status))
             throw new IOException($"{record.Key} cannot be read: {reply.Describe()}");
         return item.Status == 200 ? DividedNumbers.In(item.Body, [FieldPath.Parse(field)!]).FirstOrDefault()?.Number : null;

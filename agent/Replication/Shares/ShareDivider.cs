@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Json;
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Shares;
@@ -48,6 +49,15 @@ internal sealed class ShareDivider(ReplicationContext context, GroupRegistry gro
             ? operation.ResultAt(operation.Decider)?.Excerpt
             : ResponseText.MessageIn(Encoding.UTF8.GetString(response.Body.Span));
         throw new CommandException(502, $"it was not changed at {operation.Decider}: {reason}");
+    }
+
+    /// <summary>Has every site execute the share that it has by the record. Work that is done once is left alone.</summary>
+    /// <exception cref="IOException">The operation is not recorded, or not known to be.</exception>
+    public async Task RestoreAsync(ReplicantRecord record)
+    {
+        if (Division.Parse(record.Shares) is not { } division || context.ResourceOf(record) is not { Divisible: [_] }) return;
+        using var deadline = context.DeadlineIn(Bounds.OperationWaitMaxMs, context.Closing);
+        await ChangeAsync(record, division.Since(division), deadline.Token);
     }
 
     private static ReadOnlyMemory<byte> TotalsPatch(Division division)

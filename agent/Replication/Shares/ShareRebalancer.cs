@@ -104,7 +104,13 @@ internal sealed class ShareRebalancer
             return null;
         }
 
-        var wanted = division.For(group.RemainingSites);
+        // A share at a site without a replica would be missing from the sum. A site that has refused its copy is asked again.
+        var backlog = group.BacklogOf(key);
+        var sharing = group.RemainingSites.RemoveAll(site =>
+            !record.LocalIds.ContainsKey(site) && !backlog.IsAwaitedAt(site) && !backlog.HasFailedAt(site));
+        if (sharing.IsEmpty) return null;
+
+        var wanted = division.For(sharing);
         ImmutableArray<string> away =
             [.. wanted.Sites.Where(site => wanted.Away.Contains(site) ? !IsBack(group, key, site) : IsLost(site))];
         if (!away.SequenceEqual(wanted.Away)) wanted = wanted.ByWeights() with { Away = away };

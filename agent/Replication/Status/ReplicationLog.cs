@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Support;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
@@ -39,6 +40,13 @@ internal static class ReplicationLog
             + string.Join("; ", e.Sites.Select(drift => $"{drift.Site}: {drift.Missing} missing, {drift.Different} different"))
             + ". Was an application put back to a backup? 'cheops replicants check' lists them, "
             + "and 'cheops replicants repair', at a site that is right, brings the others to what that has",
+        DataAreCopy => $"the data directory of {site} is a copy, perhaps a backup: the site takes part in a group when the other members "
+            + $"have told what it may lack. If it is the latest state, delete its file '{DataOrigin.FileName}' and restart the agent",
+        DataAreOlder e => $"the data of {site} are older than what it has done in the group of {Group(e.Sites)}: "
+            + "it was put back to a backup, and compares the replicas that were changed since",
+        ReplicaLapsed e => $"{e.Key}: {e.Reason}",
+        SiteIsBack e => $"{site} is a member of the group of {Group(e.Sites)} again; "
+            + "'cheops replicants check' at another site lists what it lacks",
         SharesTakenOver e =>
             $"{string.Join(" and ", e.Sites)} has been silent for {WrittenTime.Of(e.Silence)}: "
             + $"the other sites have taken over its share of {e.Key}, now {Shares(e.Now)}",

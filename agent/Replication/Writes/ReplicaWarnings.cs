@@ -31,6 +31,14 @@ internal static class ReplicaWarnings
         return warnings;
     }
 
+    /// <summary>The warning about a replica that is behind. A change that its site applies does not make it complete.</summary>
+    public static List<byte[]> OfLapses(ReplicantBacklog backlog) =>
+    [
+        .. from lapse in backlog.Failed
+           where lapse.IsLapse
+           select WarningHeader.Unattributed($"{NameOf(lapse.Key)} at {lapse.Origin}: behind{Quote(lapse.ResultAt(lapse.Origin))}"),
+    ];
+
     private static string NameOf(ReplicantKey key)
     {
         var kind = key.Collection[(key.Collection.LastIndexOf('/') + 1)..];

@@ -1,10 +1,12 @@
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Replication.Writes.Steps;
 using Cheops.Agent.Replication.Writes.Verbatim;
 using Cheops.Proto.Operations;
+using Cheops.Store.Bodies;
 
 namespace Cheops.Agent.Replication.Writes;
 
@@ -15,6 +17,7 @@ namespace Cheops.Agent.Replication.Writes;
 internal sealed class WritePipeline
 {
     private readonly WriteResponder _responder;
+    private readonly IBodyStore _bodies;
 
     // Makes one operation of a request, and finds its sites.
     private readonly Step[] _capture;
@@ -24,7 +27,7 @@ internal sealed class WritePipeline
 
     private readonly record struct Step(Func<WriteContext, bool> When, Func<WriteContext, ValueTask<WriteOutcome?>> Run);
 
-    public WritePipeline(WriteParts parts, VerbatimParts verbatim, WriteResponder responder)
+    public WritePipeline(WriteParts parts, VerbatimParts verbatim, WriteResponder responder, IBodyStore bodies)
     {
         var (context, site, instance, deletions) = (parts.Context, parts.Context.Site, parts.Instance, parts.Deletions);
         var capture = new OperationCapture(context, parts.Credentials, instance);
@@ -33,7 +36,7 @@ internal sealed class WritePipeline
         var moves = new MovesAndLocks(parts.Index);
         var awaitReplicas = new AwaitReplicas(context);
         var (openGroup, siteBound) = (new OpenGroup(context, parts.Groups), parts.SiteBound);
-        _responder = responder;
+        (_responder, _bodies) = (responder, bodies);
 
         _capture =
         [
@@ -59,7 +62,7 @@ internal sealed class WritePipeline
             When(w => w.Source == SiteSource.Collection, new DeleteCollection(context, instance, parts.Policies, capture, CommitAsync)),
 
             // What is stored byte for byte is never adopted, filtered or repaired, so it has steps of its own.
-            When(w => w.Shape.Resource.IsVerbatim, new VerbatimWrites(verbatim, openGroup, new Submit(capture))),
+            When(w => w.Shape.Resource.IsVerbatim, new VerbatimWrites(verbatim, openGroup, new Submit(capture, instance.Client))),
             new(_ => siteBound.MayHaveAny, async w => await siteBound.WhyNotWithContentAsync(w, verbatim)),
             When(w => !w.Shape.Resource.Places.IsEmpty, new PlacesOfData(context, instance)),
         ];
@@ -84,7 +87,7 @@ internal sealed class WritePipeline
                 new PreflightCreate(parts.Preflight, parts.DryRuns, parts.Reconciler)),
 
             // Commit.
-            When(Always, new Submit(capture)),
+            When(Always, new Submit(capture, instance.Client)),
 
             // After the decision.
             Then(w => IsAccepted(w) && IsDeletion(w), RememberDeletion),
@@ -124,6 +127,7 @@ internal sealed class WritePipeline
     /// <summary>Runs a write and responds to its client.</summary>
     public async Task HandleAsync(WriteContext write)
     {
+        await using var spools = write.Spools = new ResponseSpools(_bodies);
         using (write) await _responder.RespondAsync(write, RunAsync(write));
     }
 

@@ -1,4 +1,5 @@
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Bodies;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Replication.Execution;
@@ -6,7 +7,9 @@ using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Requests;
+using Cheops.Agent.Translation.Changes;
 using Cheops.Proto;
+using Cheops.Proto.Http;
 using Cheops.Proto.Operations;
 using Cheops.Proto.Problems;
 using Cheops.Proto.Scopes;
@@ -70,7 +73,7 @@ internal sealed class WriteResponder(ReplicationContext context, IdTranslation t
 
     private async Task<WriteOutcome> SendCapturedAsync(WriteContext write, ReplicantRecord? replicant)
     {
-        var (reply, service) = (await sender.SendAsync(write.Operation, replicant), write.Request.Service);
+        var (reply, service) = (await sender.SendAsync(write.Operation, replicant, write.Spools), write.Request.Service);
         if (reply.Response is { } response) return new WriteOutcome.Relay(response);
         return new WriteOutcome.Reject(reply.Kind == ReplyKind.Lost
             ? CallProblems.Lost() with { Detail = $"{service} at {_site} may have carried the request out: {reply.Detail}" }
@@ -97,6 +100,7 @@ internal sealed class WriteResponder(ReplicationContext context, IdTranslation t
             .Add("Cheops-Replicas"u8, shown.Describe())
             .Add("Cheops-Plan"u8, string.Join($" {ScopePrinter.PrintOperator(decided.Policy.Operator)} ", operation.Sites));
         if (decided.RepairWarning is { } warning) AddWarnings(exchange, [WarningHeader.Unattributed(warning)]);
+        AddWarnings(exchange, ReplicaWarnings.OfLapses(submission.Group.BacklogOf(operation.Key)));
         AddWarnings(exchange, ReplicaWarnings.Of(shown, context.Mesh.Sites, submission.Group.BacklogOf(operation.Key).Queue));
 
         return ProblemOf(operation, hasResponse: submission.Response is not null) is { } problem
@@ -104,8 +108,21 @@ internal sealed class WriteResponder(ReplicationContext context, IdTranslation t
             : RelayAsync(write, decided.Policy.Present(submission.Response!, submission), operation.Key);
     }
 
-    private ValueTask RelayAsync(WriteContext write, BufferedResponse response, ReplicantKey key) =>
-        write.Request.Exchange.RespondAsync(translation.ToMeta(response, write.Operation with { Replicant = key }, write.Request.Profile));
+    private ValueTask RelayAsync(WriteContext write, BufferedResponse response, ReplicantKey key)
+    {
+        var (exchange, operation, profile) = (write.Request.Exchange, write.Operation with { Replicant = key }, write.Request.Profile);
+        response = translation.ToMeta(response, operation, profile);
+        if (!response.IsOutline) return exchange.RespondAsync(response);
+        if (response.Whole is not { } whole || write.Spools?.Open(whole) is not { } body)
+            return exchange.RespondAsync(ReplicationProblems.ResponseNotKept(_site, key.Service, response.Status));
+
+        var headers = new FieldLines().AddEncoded(response.Headers.Span);
+        var isJson = RequestBodies.IsJson(HeaderLines.MediaType(response.Header("Content-Type")))
+            && response.Header("Content-Encoding") is "";
+        return isJson && translation.TranslatorFor(operation, profile) is { IsNeeded: true } translator
+            ? exchange.RespondAsync(response.Status, headers, new TranslatedBody(body, translator))
+            : exchange.RespondAsync(response.Status, headers, body, whole.Length);
+    }
 
     private static void AddWarnings(Exchange exchange, IReadOnlyList<byte[]> warnings)
     {

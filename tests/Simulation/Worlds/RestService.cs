@@ -48,6 +48,19 @@ internal sealed class RestService(World world, string site, int number)
     /// <summary>Whether something was put below a thing of this key.</summary>
     public bool HasFile(string key) => Of(key).Any(one => one.Thing.File is not null);
 
+    /// <summary>Takes a backup of its things and of the numbers that it has counted.</summary>
+    /// <returns>Puts the backup back.</returns>
+    public Action Backup()
+    {
+        var (things, counts) = (_things.ToDictionary(all => all.Key, all => all.Value.ToArray()), _counts.ToArray());
+        return () =>
+        {
+            foreach (var (collection, held) in things) _things[collection] = new(held.ToDictionary(), StringComparer.Ordinal);
+            _counts.Clear();
+            foreach (var (name, count) in counts) _counts[name] = count;
+        };
+    }
+
     /// <summary>Lets it misbehave until the mishap is ended.</summary>
     public Action Misbehave(Mishap mishap)
     {

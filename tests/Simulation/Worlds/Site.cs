@@ -15,9 +15,11 @@ using Cheops.Agent.Replication.Consensus;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Transport;
 using Cheops.Agent.Workflows;
+using Cheops.Proto.Operations;
 using Cheops.Raft;
 using Cheops.Raft.Simulated;
 using Cheops.Store.Bodies;
+using Cheops.Store.Table;
 
 namespace Cheops.Tests.Simulation.Worlds;
 
@@ -31,12 +33,16 @@ internal sealed partial class Site
     private readonly int _number;
     private readonly SiteDisk _disk;
     private Agent? _agent;
+    private readonly SiteBackup _empty;
+    private SiteBackup? _atFirstCrash;
+    private bool _isCopy;
 
     public Site(World world, string name, int number)
     {
         (_world, Name, _number) = (world, name, number);
         Service = new RestService(world, name, number);
         _disk = new SiteDisk(world, world.ChanceFor($"disk of {name}"));
+        _empty = new SiteBackup(new MemoryReplicantTable(), new Dictionary<GroupId, long>(), Service.Backup());
     }
 
     public string Name { get; }
@@ -47,6 +53,9 @@ internal sealed partial class Site
 
     /// <summary>Whether it never comes back.</summary>
     public bool IsLost { get; private set; }
+
+    /// <summary>The site as it was when its agent first ended; else as it was before its first start.</summary>
+    public SiteBackup Backup => _atFirstCrash ?? _empty;
 
     public SiteReplication? Replication => _agent?.Replication;
 
@@ -70,6 +79,29 @@ internal sealed partial class Site
         IsLost = true;
     }
 
+    /// <summary>A site that was gone for good is there again: the same machine, or an empty one of its name.</summary>
+    public void Rejoin(bool isEmpty)
+    {
+        IsLost = false;
+        if (isEmpty)
+        {
+            _disk.Crash(DataLoss.Everything);
+            _empty.RestoreService();
+        }
+
+        Start();
+    }
+
+    /// <summary>Starts the agent, which is down, with the table of a backup.</summary>
+    /// <param name="table">The table.</param>
+    /// <param name="isCopy">Whether the agent sees that its data are a copy.</param>
+    public void Restore(MemoryReplicantTable table, bool isCopy)
+    {
+        _disk.Restore(table);
+        _isCopy = isCopy;
+        Start();
+    }
+
     /// <summary>Ends the agent without a word, wherever it is.</summary>
     public void Crash() => Crash(null);
 
@@ -80,6 +112,7 @@ internal sealed partial class Site
         _world.Tell(Name, null, $"the agent ends without a word{(loss is null ? "" : $"; lost: {loss}")}");
         _world.Reachability.OnSite(Name, false, _world.Now);
         _agent.End();
+        if (!_world.IsJudged) _atFirstCrash ??= new SiteBackup(_disk.Table, _world.Groups.Backup(Name), Service.Backup());
         _disk.Crash(loss);
         _agent = null;
     }
@@ -223,7 +256,7 @@ internal sealed partial class Site
                 Time = Clock,
                 Random = bytes => _chance.NextBytes(bytes),
                 Protocol = parts => new RaftProtocol(
-                    parts,
+                    parts with { AcceptCopy = _site._isCopy ? () => _site._isCopy = false : null },
                     machines => new(_siteGroups = new SiteGroups(_world.Life, Join(founding => Life.Make(() => machines(founding))), LogOf)),
                     static () => []),
                 Warn = Warn,

@@ -49,6 +49,13 @@ internal sealed class SiteDisk(World world, Random chance)
         if (loss is DataLoss.Everything or DataLoss.EndOfLog) _log = null;
     }
 
+    /// <summary>The disk is put back to a backup: a table as of its last checkpoint, and nothing that the agent has noted since.</summary>
+    public void Restore(MemoryReplicantTable table)
+    {
+        (Table, _log) = (table.Crash(), null);
+        Fill(false);
+    }
+
     // What is appended is durable some time later, together with all before it.
     private sealed class SyncedLog(MemoryOperationLog inner, TimeProvider clock, Random chance) : IOperationLog
     {

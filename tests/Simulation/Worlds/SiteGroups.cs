@@ -41,6 +41,9 @@ internal sealed class SiteGroups(Life world, IGroupHost inner, Func<GroupId, Sit
     public async ValueTask<ImmutableArray<SiteRemoval>> RemoveSiteAtAsync(string at, string site, bool evenIfUp, CancellationToken cancellation = default) =>
         await world.Begin(() => inner.RemoveSiteAtAsync(at, site, evenIfUp, cancellation).AsTask());
 
+    public async ValueTask ReadmitAsync(GroupId id, string site, CancellationToken cancellation = default) =>
+        await world.Begin(() => Done(inner.ReadmitAsync(id, site, cancellation)));
+
     public Task ReclaimAsync() => inner.ReclaimAsync();
 
     public ValueTask DisposeAsync() => inner.DisposeAsync();

@@ -61,7 +61,7 @@ internal sealed class StatusWatch : IReplicationTruth
     /// <summary>Looks at what a site tells at this moment.</summary>
     public void Look(Site site)
     {
-        if (Judge(site, isAtRest: false)) Looks++;
+        if (!_world.IsJudged && Judge(site, isAtRest: false)) Looks++;
     }
 
     /// <summary>Looks once at each site, when all has come to rest.</summary>

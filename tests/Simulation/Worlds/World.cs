@@ -237,6 +237,7 @@ internal sealed partial class World
         _violations.AddRange(Farms?.Judge() ?? []);
         _violations.AddRange(Markets?.Judge.Judge() ?? []);
         foreach (var broken in _atOne.Values.Select(one => one.Broken).OfType<string>()) Violate("at one of the sites", broken);
+        if (_violations.Count == 0) ComeBack();
         if (_scheduler.Escape is { } escape) Violate("one thread", escape);
         foreach (var site in _sites.Values) site.Crash();
         return new Outcome(

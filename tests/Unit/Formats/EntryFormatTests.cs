@@ -146,6 +146,17 @@ public sealed class EntryFormatTests
     }
 
     [Fact]
+    public void A_return_and_a_lapse_have_version_4()
+    {
+        Pin(new ReturnedEntry("Site3", KeepsReplicas: true), [4, 32, .. Text("Site3"), 1]);
+
+        var read = Change with { Kind = OperationKind.Update, Method = "GET", RetrySafety = RetrySafety.Idempotent };
+        byte[] operation = [.. new ProposedEntry(read).Encode().Span[2..]];
+        Pin(new LapseEntry(read, new ServiceResult(410, "", "gone")), [4, 33, .. operation, .. Int(410), .. Text("gone")]);
+        Assert.Null(GroupEntry.Decode(new LapseEntry(read with { Method = "PUT" }, new ServiceResult(0, "", "")).Encode()));
+    }
+
+    [Fact]
     public void Other_versions_and_tags_are_not_read()
     {
         Assert.NotNull(GroupEntry.Decode((byte[])[3, 9, .. Text("Site3")]));

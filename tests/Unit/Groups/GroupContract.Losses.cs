@@ -103,6 +103,33 @@ public abstract partial class GroupContract
         Assert.Contains("removed", e.Message, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(false, "A", "B", "C")]
+    [InlineData(true, "A", "B", "C")]
+    [InlineData(true, "A", "C")]
+    public async Task A_removed_site_is_taken_back_and_counts_again(bool isWiped, params string[] sites)
+    {
+        var group = await Cluster.FoundAsync(sites);
+        var id = group.Founding.Id;
+        await Cluster.FindAsync("C", id);
+        await Cluster.ProposeAsync(group, "one");
+        await Cluster.CrashAsync("C");
+        Assert.True(Assert.Single(await Cluster.RunAsync(Cluster.Host("A").RemoveSiteAsync("C").AsTask())).IsDone);
+        await Cluster.InsistAsync(() => group, "two");
+        await Assert.ThrowsAsync<GroupException>(() => Cluster.RunAsync(Cluster.Host("A").ReadmitAsync(id, "C").AsTask()));
+
+        if (isWiped) Cluster.Wipe("C");
+        await Cluster.StartAsync("C");
+        await Cluster.RunAsync(Cluster.Host(sites[^2]).ReadmitAsync(id, "C").AsTask());
+        await Cluster.FindAsync("C", id);
+        await Cluster.UntilAsync(() => Cluster.Machine("C", id).Entries.Contains("two"), "C has all");
+        Assert.True(Cluster.Machine("C", id).ForgottenUntil > Cluster.Machine("C", id).Applied[^1].Index);
+
+        if (sites.Length == 3) await Cluster.CrashAsync("B");
+        await Cluster.InsistAsync(() => Cluster.Host("C").Find(id)!, "three");
+        Assert.Empty(Cluster.Host("C").Find(id)!.Status.Removed);
+    }
+
     [Fact]
     public async Task A_site_is_not_removed_without_a_majority()
     {

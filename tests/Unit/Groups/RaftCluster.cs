@@ -15,6 +15,7 @@ public sealed class RaftCluster(int seed) : GroupCluster
     private readonly Dictionary<string, MemoryOperationLog> _logs = [];
     private readonly Dictionary<string, GroupHost> _hosts = [];
     private readonly Dictionary<string, string> _incarnations = [];
+    private readonly HashSet<string> _copies = [];
     private readonly ConcurrentDictionary<(string, GroupId), ListMachine> _machines = new();
     private long _beatAt = TimeProvider.System.GetTimestamp();
 
@@ -44,7 +45,7 @@ public sealed class RaftCluster(int seed) : GroupCluster
         var transport = Network.Join(site, incarnation);
         _hosts[site] = new GroupHost(
             _logs[site], recovery, transport, founding => _machines[(site, founding.Id)] = new ListMachine(),
-            new LogRetention(), Time, new Random(_chance.Next()), Options);
+            new LogRetention(), Time, new Random(_chance.Next()), Options, isCopy: _copies.Remove(site));
         return Task.CompletedTask;
     }
 
@@ -62,6 +63,16 @@ public sealed class RaftCluster(int seed) : GroupCluster
     {
         _logs.Remove(site);
         _incarnations.Remove(site);
+    }
+
+    /// <summary>The log of a site that is down.</summary>
+    public MemoryOperationLog Backup(string site) => _logs[site].Crash(_chance, static (_, in _, _) => { });
+
+    /// <summary>Gives a site that is down the log of a backup. With <paramref name="isNoticed"/> it sees that this is a copy.</summary>
+    public void Restore(string site, MemoryOperationLog backup, bool isNoticed)
+    {
+        _logs[site] = backup;
+        if (isNoticed) _copies.Add(site);
     }
 
     public override void CutOff(string site, bool isCut) => Network.CutOff(site, isCut);

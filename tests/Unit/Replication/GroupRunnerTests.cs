@@ -394,7 +394,7 @@ public sealed class GroupRunnerTests(ITestOutputHelper output)
         await all.UntilAsync("it has caught up", () => all.Sites[0].Runner!.AppliedIndex == all.Sites[1].Runner!.AppliedIndex && all.Sites[0].Runner!.Read(state => state.OpenCount == 0));
         var submitted = all.Sites[0].Runner!.Proposer.SubmitAsync(all.Create(2, "Site1", "b"), CancellationToken.None);
         await all.CompleteAsync(submitted);
-        await all.UntilAsync("it is done at the others", () => all.Sites[1].Runner!.Read(now => now.OpenCount == 0));
+        await all.UntilAsync("it is done", () => all.Sites.Take(2).All(site => site.Runner!.Read(now => now.OpenCount == 0)));
         Assert.Equal("Site1=applied; Site2=applied; Site3=removed", all.Sites[0].Runner!.Read(_ => submitted.Result.State.View.Describe()));
     }
 

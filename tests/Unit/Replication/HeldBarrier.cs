@@ -19,7 +19,7 @@ internal sealed class HeldBarrier : IGroupHost, IReplicaGroup
 
     public GroupFounding Founding { get; } = new() { Sites = SimulatedReplicas.Names };
 
-    public GroupStatus Status => throw new NotSupportedException();
+    public GroupStatus Status { get; } = new(null, IsAwake: true, 1, 1, 0, 0, 0, "");
 
     /// <summary>All that was committed is applied.</summary>
     public void Pass() => _passed.SetResult();
@@ -33,6 +33,8 @@ internal sealed class HeldBarrier : IGroupHost, IReplicaGroup
     public bool IsRoomShort => false;
 
     public string DiskProblem => "";
+
+    public ValueTask ReadmitAsync(GroupId id, string site, CancellationToken cancellation = default) => throw new NotSupportedException();
 
     public Task ReclaimAsync() => Task.CompletedTask;
 

@@ -72,10 +72,11 @@ public sealed class RepairPlannerTests
 
     // These two restate the table of who may repair what, so that a change of RepairPolicy fails here.
     private static bool MayOverwrite(RepairTrigger trigger, Other other) =>
-        trigger == RepairTrigger.RepairCommand || (trigger == RepairTrigger.RefusedChange && other.HasRefusedChange);
+        trigger == RepairTrigger.RepairCommand
+        || (trigger is RepairTrigger.RefusedChange or RepairTrigger.ReturnCommand && other.HasRefusedChange);
 
     private static bool MayReplace(RepairTrigger trigger, Situation situation) =>
-        situation.SaysReplace && trigger is RepairTrigger.AdoptCommand or RepairTrigger.RepairCommand;
+        situation.SaysReplace && trigger is RepairTrigger.AdoptCommand or RepairTrigger.RepairCommand or RepairTrigger.ReturnCommand;
 
     [Theory]
     [MemberData(nameof(Triggers))]

@@ -187,7 +187,7 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
         await AskAsync("Site1", "POST", Pods, Both + Json, """{"metadata":{"name":"first"}}""");
         await QuietAsync();
         _clusters["Site2"].Refuses = why == "refuses";
-        _clusters["Site2"].IsBusy = why == "busy";
+        _clusters["Site2"].IsBusy = why is "busy" or "away";
         if (why == "away") _sites.Down.Add("Site2");
         var answer = await AskAsync("Site1", "POST", Pods, Both + Json, Kept);
         Assert.Equal(("201", warning, $"Site1=applied; Site2={step}"), (Status(answer), answer.Field("Warning"), answer.Field("Cheops-Replicas")));

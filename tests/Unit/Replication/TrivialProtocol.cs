@@ -184,6 +184,12 @@ internal sealed class TrivialProtocol(SharedOrder order, ProtocolParts parts) : 
         public Task AdoptAsync(ReplicantRecord record, ImmutableArray<Operation> copies, CancellationToken cancellation) =>
             throw new NotSupportedException();
 
+        public Task<ImmutableArray<(string Site, string Reason)>> ReadmitAsync(CancellationToken cancellation) =>
+            Task.FromResult(ImmutableArray<(string, string)>.Empty);
+
+        public Task ReportLapseAsync(Operation read, ServiceResult found, CancellationToken cancellation) =>
+            throw new NotSupportedException();
+
         public Task ResolveAsync(OperationResolution resolution, CancellationToken cancellation) => throw new NotSupportedException();
 
         public Task<bool> TryResolveWaitingAsync(OperationResolution resolution, CancellationToken cancellation) =>

@@ -48,8 +48,13 @@ internal sealed class EffectHandler(
                 parts.Index.SaveMoves(founding.Id, marked.Moves);
                 WakeAll();
                 break;
-            case SiteRemoved removed:
-                parts.Notes.SaveRemoved(founding.Id, removed.Site, removed.Index);
+            case SiteRemoved:
+                parts.Notes.SaveRemoved(founding.Id, group.Now.Removed, group.Now.Absences);
+                break;
+            case SiteReturned returned:
+                if (_hasReplicas && !returned.KeepsReplicas) replicas.DropAllAt(returned.Site);
+                parts.Notes.SaveRemoved(founding.Id, group.Now.Removed, group.Now.Absences);
+                WakeAll();
                 break;
             case ReplicantHandedOver { Move: var move } handed:
                 var to = GroupId.Of(move.To.AsSpan());

@@ -19,15 +19,18 @@ internal sealed class GroupMember(GroupFounding founding, GroupRunnerParts parts
     /// <summary>The Raft group; null before it is open.</summary>
     public IReplicaGroup? Group => _group ??= parts.Groups.Host.IsCompletedSuccessfully ? parts.Groups.Host.Result.Find(founding.Id) : null;
 
-    /// <summary>The last result of <see cref="IsRemoved"/>.</summary>
-    public bool WasRemoved => _isRemoved;
+    /// <summary>Whether <see cref="IsRemoved"/> has found this site removed, and the site has not come back.</summary>
+    public bool WasRemoved => _isRemoved && IsRemoved();
+
+    /// <summary>The index up to which entries were applied when this site last caught up.</summary>
+    public long CaughtUpAt { get; private set; }
 
     /// <summary>Why the last attempt to catch up failed; null when it succeeded, or there was none.</summary>
     public string? WhyBehind => _whyBehind;
 
     /// <summary>Whether this site is removed from the group.</summary>
     /// <remarks>A removed site executes none of the group's operations: no site waits for them, and it could record no result.</remarks>
-    public bool IsRemoved() => _isRemoved |= Group?.Status.Removed.Contains(parts.Site) == true;
+    public bool IsRemoved() => _isRemoved = Group?.Status.Removed.Contains(parts.Site) == true;
 
     // Raft makes a state machine, and may apply entries to it, a moment before the group can be used.
     private async ValueTask<IReplicaGroup> GroupAsync()
@@ -89,6 +92,9 @@ internal sealed class GroupMember(GroupFounding founding, GroupRunnerParts parts
         lock (group.Gate) return _caughtUp ??= CatchUpAsync();
     }
 
+    /// <summary>An entry that this run has proposed is applied, and so all before it. The caller holds the group's lock.</summary>
+    public void NoteCaughtUp() => _caughtUp ??= Task.CompletedTask;
+
     /// <summary>Makes the next <see cref="CaughtUpAsync"/> ask a quorum anew. The caller holds the group's lock.</summary>
     public void FallBehind() => _caughtUp = null;
 
@@ -99,6 +105,7 @@ internal sealed class GroupMember(GroupFounding founding, GroupRunnerParts parts
             try
             {
                 await BarrierAsync(parts.Closing);
+                CaughtUpAt = Group!.Status.AppliedIndex;
                 _whyBehind = null;
                 return;
             }

@@ -50,6 +50,12 @@ internal sealed class GroupProposer(
     /// <inheritdoc cref="ISiteGroup.ResolveAsync"/>
     public Task ResolveAsync(OperationResolution resolution, CancellationToken cancellation)
     {
+        if (resolution.How == Resolve.Retry && ViewOf(resolution.Id) is { IsLapse: true } lapse)
+        {
+            throw new CommandException(
+                409, $"operation {lapse.Id} is no request that can be repeated: {lapse.ResultAt(resolution.Site)?.Excerpt}");
+        }
+
         var entry = new ResolvedEntry(resolution.Id, resolution.Site, resolution.How, resolution.LocalId);
         if (resolution.LocalId.Length > 0 && ViewOf(resolution.Id) is { Key.MetaId: "" } create)
             entry = entry with { MetaId = parts.Shared.Instance.Ids.NewMetaId(create.Key, create.Resource, resolution.LocalId) };

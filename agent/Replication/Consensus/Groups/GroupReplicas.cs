@@ -29,7 +29,7 @@ internal sealed class GroupReplicas(GroupFounding founding, GroupRunnerParts par
     /// <inheritdoc cref="ISiteGroup.MembersLacking"/>
     public string[] MembersLacking(PeerFeature feature) =>
     [
-        .. founding.Sites.Append(founding.Witness).OfType<string>().Where(member =>
+        .. founding.Sites.Append(parts.Groups.WitnessOf(founding)).OfType<string>().Where(member =>
             member != parts.Site && !PeerFeatures.Includes(parts.Shared.EntryVersionOf(member), feature)
             && !IsRemoved(founding, parts, member)),
     ];
@@ -65,13 +65,22 @@ internal sealed class GroupReplicas(GroupFounding founding, GroupRunnerParts par
             parts.Index.Remove(founding.Id, key);
     }
 
+    /// <summary>Forgets the replicas of a site that has come back with other data. Its ids mean other resources from now on.</summary>
+    public void DropAllAt(string site)
+    {
+        foreach (var record in parts.Index.Store.FindAll(record => record.Group == founding.Id && record.LocalIds.ContainsKey(site)))
+            parts.Index.DropReplica(founding.Id, record.Key, site, static _ => false);
+    }
+
     /// <summary>Takes a deleted replicant out of the index, or marks it as terminating while its replica still exists.</summary>
     /// <param name="deletion">The deletion. If this site has skipped it, the replica is the site's own resource from now on.</param>
     /// <param name="isTerminating">Whether the replica still exists; null when the agent has restarted since the deletion.</param>
     /// <param name="request">The deletion's request; null when it is not in memory.</param>
     public void DropDeleted(OperationState deletion, bool? isTerminating, Operation? request)
     {
-        var record = deletion.StepAt(parts.Site) == SiteStep.Skipped ? null : parts.Index.Find(founding.Id, deletion.Key);
+        var record = deletion.StepAt(parts.Site) is SiteStep.Skipped or SiteStep.Removed
+            ? null
+            : parts.Index.Find(founding.Id, deletion.Key);
         var remains = record is not null && (isTerminating ?? parts.Index.EndsLater(deletion.Key, deletion.View.Resource));
         if (remains) parts.Index.MarkTerminating(founding.Id, deletion.Key, record!.CreatedBy);
         else parts.Index.Remove(founding.Id, deletion.Key);

@@ -21,6 +21,7 @@ internal sealed class GroupRunner : IGroupMachine
     private readonly GroupStart _start;
     private readonly OperationDispatcher _dispatcher;
     private readonly EffectHandler _handler;
+    private readonly LapseDetector _lapses;
     private readonly List<Effect> _effects = [];
 
     // Effects without an entry: those of operations that were held until an earlier group was done.
@@ -37,13 +38,15 @@ internal sealed class GroupRunner : IGroupMachine
         (_founding, _parts, _replayFrom) = (founding, parts, replayFrom);
         Func<ReplicantKey, ReplicantMoves?>? storedMoves =
             parts.Notes.HasMoves(founding.Id) ? key => parts.Notes.MovesOf(founding.Id, key) : null;
-        _state = new GuardedState(new GroupState(parts.Site, founding.Sites, storedMoves, parts.Notes.RemovedFrom(founding.Id)));
+        var (removed, absences) = (parts.Notes.RemovedFrom(founding.Id), parts.Notes.AbsencesFrom(founding.Id));
+        _state = new GuardedState(new GroupState(parts.Site, founding.Sites, storedMoves, removed, absences));
         _member = new GroupMember(founding, parts, _state);
         _payloads = new OperationPayloadCache(founding, parts, _state, _member);
         _snapshots = new GroupSnapshots(founding, parts, _state, _payloads);
         _start = new GroupStart(founding, parts, _state, _member);
         Replicas = new GroupReplicas(founding, parts, _state);
-        _dispatcher = new OperationDispatcher(founding, parts, _state, _member, _payloads, Replicas);
+        _dispatcher = new OperationDispatcher(founding, parts, _state, _member, _payloads, Replicas) { Created = OnCreated };
+        _lapses = new LapseDetector(founding, parts, _state, _dispatcher);
         _handler = new EffectHandler(founding, parts, _state, _payloads, Replicas, _dispatcher);
         Proposer = new GroupProposer(founding, parts, _state, _member, Replicas, _dispatcher);
         _snapshots.LoadStored(replayFrom);
@@ -74,6 +77,9 @@ internal sealed class GroupRunner : IGroupMachine
 
     /// <inheritdoc cref="OperationDispatcher.Problem"/>
     public string Problem => _dispatcher.Problem;
+
+    /// <inheritdoc cref="LapseDetector.HasInherited"/>
+    public bool HasInherited => _lapses.HasInherited;
 
     /// <summary>Completes when every entry is applied that was known as committed at the start.</summary>
     public Task Replayed => _start.Replayed;
@@ -110,7 +116,7 @@ internal sealed class GroupRunner : IGroupMachine
             var isRepeated = index == _stateIndex;
             if (!isRepeated) ApplyToState(index, decoded);
             _state.IsAheadOfTable = true;
-            for (; _effectsDone < _effects.Count; _effectsDone++) _handler.Handle(_effects[_effectsDone], index);
+            HandleEffects(index);
             (AppliedIndex, _state.IsAheadOfTable) = (index, false);
             if (isRepeated) _state.Wake();
         }
@@ -131,9 +137,48 @@ internal sealed class GroupRunner : IGroupMachine
 
         if (entry is ProposedEntry proposed && !_state.Now.TryFind(proposed.Operation.Id, out _)) _payloads.Add(proposed.Operation);
         if (entry is ResolvedEntry { How: Resolve.Retry } retry && retry.Site == _parts.Site) _dispatcher.Retry(retry.Id, index);
+        _lapses.Before(index, entry);
         _state.Now.Apply(index, entry, _effects);
         if (entry is OpeningEntry opening) _payloads.AddCopies(opening.Copies, index);
         if (entry is AdoptedEntry adopted) _payloads.AddCopies(adopted.Copies, index);
+    }
+
+    private void HandleEffects(long index)
+    {
+        try
+        {
+            // The suspicions come first, since the effects begin operations that have to wait for them.
+            if (_effectsDone == 0) _lapses.After(index, _effects);
+            for (; _effectsDone < _effects.Count; _effectsDone++) _handler.Handle(_effects[_effectsDone], index);
+        }
+        catch (IOException) when (_founding.Sites.Contains(_parts.Site))
+        {
+            // The table lacks what this entry makes a replicant, and what this site has created for the entries after it.
+            foreach (var effect in _effects.Skip(_effectsDone))
+            {
+                if (effect is ReplicantCreated { Operation: var create }) ExpectCreated(create);
+                if (((effect as ReplicantAdopted)?.Record ?? (effect as ReplicantOpened)?.Record) is { } record)
+                    _start.ExpectUnrecorded(record.Key, record.LocalIds.GetValueOrDefault(_parts.Site, ""));
+            }
+
+            foreach (var create in _state.Now.Open.Where(static open => open.Kind == OperationKind.Create)) ExpectCreated(create);
+            throw;
+        }
+    }
+
+    private void OnCreated(OperationState create)
+    {
+        lock (_state.Gate)
+        {
+            if (_state.IsAheadOfTable) ExpectCreated(create);
+        }
+    }
+
+    private void ExpectCreated(OperationState create)
+    {
+        var outcome = _dispatcher.OutcomeOf(create.Id);
+        var key = create.Key.MetaId.Length > 0 ? create.Key : create.Key with { MetaId = outcome?.MetaId ?? "" };
+        _start.ExpectUnrecorded(key, (create.ResultAt(_parts.Site) ?? outcome?.Result)?.LocalId ?? "");
     }
 
     // ---- operations that wait for the group that their replicant has come from ----
@@ -249,7 +294,7 @@ internal sealed class GroupRunner : IGroupMachine
         lock (_state.Gate)
         {
             // Effects that the table lacks can only be made again from everything that the log holds now.
-            if (_effectsDone < _effects.Count || _released.Count > 0) return _replayFrom;
+            if (_state.IsAheadOfTable || _released.Count > 0) return _replayFrom;
             var oldest = _state.Now.OldestNeeded;
             _payloads.ForgetRestored(oldest);
             return Math.Max(Math.Max(oldest ?? AppliedIndex + 1, _replayFrom), _payloads.RestoredAt + 1);
@@ -280,6 +325,7 @@ internal sealed class GroupRunner : IGroupMachine
             // The table comes first, since it may be full. The state is replaced only when the table has everything.
             HandleReleased();
             _snapshots.WriteToTable(snapshot);
+            _lapses.AfterSnapshot(hadNothing: Position == 0);
             (AppliedIndex, _state.IsAheadOfTable) = (index, false);
             _effects.Clear();
             _payloads.Restored(index, snapshot.PieceNumbers);

@@ -61,7 +61,7 @@ internal sealed class GroupSnapshots(GroupFounding founding, GroupRunnerParts pa
     {
         var records = new List<ReplicantRecord>();
         var notes = parts.Notes;
-        var state = new GroupState(parts.Site, founding.Sites, key => notes.MovesOf(founding.Id, key), notes.RemovedFrom(founding.Id));
+        var state = new GroupState(parts.Site, founding.Sites, key => notes.MovesOf(founding.Id, key));
         var pieceNumbers = new Dictionary<OperationId, int>();
         var count = 0;
         await foreach (var piece in pieces.WithCancellation(cancellation))
@@ -91,6 +91,7 @@ internal sealed class GroupSnapshots(GroupFounding founding, GroupRunnerParts pa
         });
         foreach (var key in deleted) parts.Index.Remove(founding.Id, key);
         foreach (var record in snapshot.Records) parts.Index.Import(record);
+        parts.Notes.SaveRemoved(founding.Id, snapshot.State.Removed, snapshot.State.Absences);
         parts.Notes.SaveRestored(founding.Id, snapshot.Index, snapshot.StoredPieces);
     }
 
@@ -121,7 +122,6 @@ internal sealed class GroupSnapshots(GroupFounding founding, GroupRunnerParts pa
                 state.Import(marks.Moves);
                 return null;
             case SnapshotPiece.Removed removed:
-                parts.Notes.SaveRemoved(founding.Id, removed.Site, removed.Index);
                 state.ImportRemoved(removed.Site, removed.Index);
                 return null;
             case SnapshotPiece.OpenMove move:

@@ -7,7 +7,7 @@ namespace Cheops.Agent.Replication.Consensus.Groups;
 
 /// <summary>
 /// Handles the end of a group's log after a start: the entries that are not known to be committed. The index expects the replicants that
-/// they may have created, until a quorum has reported how far the log is committed.
+/// they may have created, until a quorum has reported how far the log is committed. It does the same for those that a full table lacks.
 /// </summary>
 internal sealed class GroupStart(GroupFounding founding, GroupRunnerParts parts, GuardedState group, GroupMember member)
 {
@@ -15,7 +15,7 @@ internal sealed class GroupStart(GroupFounding founding, GroupRunnerParts parts,
     private readonly Dictionary<OperationId, ReplicantKey> _creates = [];
 
     // It is incomplete from the beginning, so that an early request does not take "not asked yet" for "nothing to ask".
-    private readonly TaskCompletionSource _recovered = GuardedState.NewSignal();
+    private TaskCompletionSource _recovered = GuardedState.NewSignal();
 
     /// <summary>Completes when every entry is applied that was known as committed at the start.</summary>
     public Task Replayed => _replayed.Task;
@@ -81,19 +81,37 @@ internal sealed class GroupStart(GroupFounding founding, GroupRunnerParts parts,
         if (!isRecovered) _ = AskQuorumAsync();
     }
 
+    /// <summary>
+    /// Expects a replicant that the table cannot take now, until the site has caught up. Otherwise a change without a scope would reach
+    /// this site's replica alone. The caller holds the group's lock.
+    /// </summary>
+    public void ExpectUnrecorded(ReplicantKey key, string localId)
+    {
+        if (key.MetaId.Length == 0) return;
+        parts.Index.Expected.Expect(founding.Id, key, localId);
+        if (!_recovered.Task.IsCompleted) return;
+        _recovered = GuardedState.NewSignal();
+        member.FallBehind();
+        _ = AskQuorumAsync();
+    }
+
     private async Task AskQuorumAsync()
     {
         try
         {
             await member.CaughtUpAsync();
+            await group.TableCaughtUpAsync(parts.Closing);
         }
         catch (Exception) when (parts.Closing.IsCancellationRequested)
         {
             return;
         }
 
-        parts.Index.Expected.Forget(founding.Id);
-        _recovered.TrySetResult();
+        lock (group.Gate)
+        {
+            parts.Index.Expected.Forget(founding.Id);
+            _recovered.TrySetResult();
+        }
     }
 
     /// <summary>Waits until it is known which entries that the log held at the start are committed.</summary>
@@ -101,11 +119,13 @@ internal sealed class GroupStart(GroupFounding founding, GroupRunnerParts parts,
     /// <exception cref="OperationCanceledException">The agent shuts down.</exception>
     public async Task<string?> WhyNotRecoveredAsync(TimeSpan bound)
     {
-        if (_recovered.Task.IsCompleted) return null;
+        var (recovered, isTableBehind) = group.Read(_ => (_recovered.Task, group.IsAheadOfTable));
+        if (recovered.IsCompleted) return null;
+        if (isTableBehind) return $"{parts.Site} cannot write its table of replicants: is its disk full?";
         if (member.WhyBehind is { } reason) return reason;
         try
         {
-            await _recovered.Task.OrCancelled(bound, parts.Time, parts.Closing);
+            await recovered.OrCancelled(bound, parts.Time, parts.Closing);
             return null;
         }
         catch (TimeoutException)

@@ -37,6 +37,7 @@ internal sealed class OperationDispatcher
     private readonly ConcurrentDictionary<OperationId, string> _waits = new();
     private readonly ConcurrentDictionary<OperationId, string> _problems = new();
     private bool _isReplayed;
+    private bool _hasOlderData;
     private long _seenUntil;
     private long _forgottenUntil;
 
@@ -57,6 +58,9 @@ internal sealed class OperationDispatcher
     /// <summary>The exception that interrupted an open operation, for a person; empty when there is none.</summary>
     public string Problem => _problems.Values.FirstOrDefault("");
 
+    /// <summary>Called when this site has an outcome of a create, before that is recorded.</summary>
+    public Action<OperationState>? Created { get; set; }
+
     /// <summary>Why the last attempt of an operation did not succeed; null when nothing is wrong.</summary>
     public string? WhyWaiting(OperationId id) => _waits.GetValueOrDefault(id);
 
@@ -64,6 +68,9 @@ internal sealed class OperationDispatcher
 
     /// <summary>Whether this site knows at first hand that it has executed an open operation, and not only from the log.</summary>
     public bool HasExecuted(OperationId id) => _outcomes.ContainsKey(id) || _parts.Journal.Find(id) is not null;
+
+    /// <summary>The outcome of an open operation that this run has executed; null for none.</summary>
+    public ExecutionOutcome? OutcomeOf(OperationId id) => _outcomes.GetValueOrDefault(id);
 
     /// <summary>Whether the replica that a deletion has deleted here still exists; null when that is not remembered.</summary>
     public bool? IsTerminating(OperationId id) => _outcomes.TryGetValue(id, out var outcome) ? outcome.IsTerminating : null;
@@ -94,6 +101,15 @@ internal sealed class OperationDispatcher
 
     /// <summary>This site has lost its journal for the operations up to an index.</summary>
     public void Forgot(long until) => _forgottenUntil = Math.Max(until, _forgottenUntil);
+
+    /// <summary>This site's data are older than they have been, so its journal is incomplete for all that it catches up with.</summary>
+    public void NoteOlderData() => _hasOlderData = true;
+
+    /// <summary>Whether this site's log lacked an entry at the start.</summary>
+    public bool IsNew(long index) => _isReplayed && index > _seenUntil;
+
+    /// <summary>Whether this site is known to have lost its journal for an entry.</summary>
+    public bool IsForgotten(long index) => !_hasOlderData && index <= _forgottenUntil;
 
     /// <summary>A person retries an operation at this site.</summary>
     public void Retry(OperationId id, long index)
@@ -142,6 +158,8 @@ internal sealed class OperationDispatcher
         var id = next.Operation.Id;
         if (!_isReplayed || _parts.Closing.IsCancellationRequested || _member.WasRemoved || !_running.Add(id)) return;
 
+        if (IsAwaited(id)) _member.NoteCaughtUp();
+
         // After a crash the commit index is not known, so the end of the log is applied as if it were new. It may have been executed.
         var mayBeExecuted = !_begun.Add(id) || next.Operation.Index <= Math.Max(_seenUntil, _forgottenUntil);
         _ = RunAsync(new Run(this, next.Operation, next.Decides, mayBeExecuted));
@@ -158,11 +176,10 @@ internal sealed class OperationDispatcher
         try
         {
             // This site's own result may be committed and not applied yet, and a service may still work on a request of the earlier run.
-            if (run.MayBeExecuted)
-            {
-                await _member.CaughtUpAsync();
-                await _parts.EarlierRunOver;
-            }
+            // Data from a backup lack the operation too, so even one that is new here waits for the rest of the log, once after a start.
+            if (run.MayBeExecuted || !IsAwaited(state.Id)) await _member.CaughtUpAsync();
+            if (run.MayBeExecuted) await _parts.EarlierRunOver;
+            await _parts.Index.Unverified.LookedAtAsync(state.Key).OrCancelled(_parts.Closing);
 
             // A replica that the table could not take yet would pass for missing.
             await _group.TableCaughtUpAsync(_parts.Closing);
@@ -170,7 +187,9 @@ internal sealed class OperationDispatcher
             // An outcome that an earlier run has proposed must not count once this run has read the service anew.
             if (run.Decides && run.MayBeExecuted) await ClaimAsync(state);
             var claim = _group.Read(_ => state.Claim);
-            if (run.IsDue)
+
+            // An operation that turns out to be forgotten is begun anew, as one that may have been executed.
+            if (run.IsDue && (!TurnsOutForgotten(state) || run.MayBeExecuted))
             {
                 if (state.IsRefused) await ReportRefusedAsync(run);
                 else await RecordAsync(state, run.Decides, await ExecuteAsync(run), claim);
@@ -198,6 +217,15 @@ internal sealed class OperationDispatcher
         BeginNext(state);
     }
 
+    private bool TurnsOutForgotten(OperationState state)
+    {
+        lock (_group.Gate)
+        {
+            if (_hasOlderData) Forgot(_member.CaughtUpAt);
+            return state.Index <= _forgottenUntil;
+        }
+    }
+
     // The next may be the same operation: this site may have been replaced as its decider, or a snapshot may have replaced its state.
     private void BeginNext(OperationState previous)
     {
@@ -219,7 +247,9 @@ internal sealed class OperationDispatcher
         _waits.TryRemove(id, out _);
 
         // The outcome is kept until all sites are done, which may take days. The response is not.
-        return _outcomes[id] = outcome with { Response = null };
+        _outcomes[id] = outcome = outcome with { Response = null };
+        if (run.State.Kind == OperationKind.Create) Created?.Invoke(run.State);
+        return outcome;
     }
 
     // ---- recording ----
@@ -287,6 +317,7 @@ internal sealed class OperationDispatcher
         public async Task<ExecutionJob> NextAttemptAsync()
         {
             var replicant = dispatcher._replicas.Of(state);
+            var mayHaveReplica = state.Kind == OperationKind.Create || replicant?.LocalIds.ContainsKey(dispatcher._parts.Site) != false;
             var operation = await dispatcher._payloads.ReadAsync(state);
             return Group.Read(now =>
             {
@@ -299,7 +330,8 @@ internal sealed class OperationDispatcher
                     BodyHolders = state.Sites.RemoveAll(now.Removed.ContainsKey),
 
                     // After a person's retry the journal is complete again.
-                    IsForgotten = mayBeExecuted && Math.Max(state.Index, dispatcher._retried.GetValueOrDefault(state.Id)) <= forgottenUntil,
+                    IsForgotten = mayBeExecuted && mayHaveReplica
+                        && Math.Max(state.Index, dispatcher._retried.GetValueOrDefault(state.Id)) <= forgottenUntil,
                 };
             });
         }

@@ -67,6 +67,7 @@ internal sealed class OperationPayloadCache(GroupFounding founding, GroupRunnerP
         var found = GroupEntry.Decode(await member.ReadAsync(operation.Index)) switch
         {
             ProposedEntry proposed => proposed.Operation,
+            LapseEntry lapse => lapse.Operation,
             ClosingEntry closing => closing.Deletion,
             OpeningEntry opening => opening.Copies.FirstOrDefault(copy => copy.Id == operation.Id),
             AdoptedEntry adopted => adopted.Copies.FirstOrDefault(copy => copy.Id == operation.Id),

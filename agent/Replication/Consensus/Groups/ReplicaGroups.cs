@@ -65,9 +65,17 @@ internal sealed class ReplicaGroups(string site, IMesh mesh, IReplicantTable tab
     {
         if (Find(GroupId.Of(sites.AsSpan())) is { Group: not null } runner) return runner;
         await mesh.ReachAllAsync(sites);
-        var group = await Host.Result.FoundAsync(sites, await WitnessForAsync(sites, cancellation), cancellation);
-        if (sites.Length == 2 && group.Founding.Witness is null) events.Publish(new WitnessMissing(sites));
-        return RunnerOf(group.Founding);
+        try
+        {
+            var group = await Host.Result.FoundAsync(sites, await WitnessForAsync(sites, cancellation), cancellation);
+            if (sites.Length == 2 && group.Founding.Witness is null) events.Publish(new WitnessMissing(sites));
+            return RunnerOf(group.Founding);
+        }
+        catch (GroupException) when (Find(GroupId.Of(sites.AsSpan())) is { Group: { } told } known && told.Status.Removed.Contains(site))
+        {
+            // The others have just told that the group exists, and that a site of this name was removed from it.
+            return known;
+        }
     }
 
     // A pair has no quorum in a partition, so the nearest third site votes with it. A witness that is away votes when it is back.
@@ -81,14 +89,14 @@ internal sealed class ReplicaGroups(string site, IMesh mesh, IReplicantTable tab
 
     /// <summary>Makes the table durable, so that the logs can drop the entries that it covers.</summary>
     /// <exception cref="IOException">The table cannot be written.</exception>
-    public async Task CheckpointAsync()
+    public async Task CheckpointAsync(bool evenIfUnchanged = false)
     {
         await _checkpointing.WaitAsync();
         try
         {
             // The mark names every group, also one that is not ready or not open yet. A start must not ask for entries that are gone.
             var indices = All.ToDictionary(runner => runner, runner => runner.ReplayFromNow());
-            if (indices.All(pair => pair.Key.ReplayFrom == pair.Value)) return;
+            if (!evenIfUnchanged && indices.All(pair => pair.Key.ReplayFrom == pair.Value)) return;
             var unopened = _replayFrom.Where(pair => !_runners.ContainsKey(pair.Key)).Select(pair => (pair.Key, pair.Value));
             var mark = CheckpointMark.Write(indices.Select(pair => (pair.Key.Founding.Id, pair.Value)).Concat(unopened));
             await table.CheckpointAsync(mark, _parts!.Closing);

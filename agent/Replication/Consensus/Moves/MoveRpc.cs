@@ -48,6 +48,9 @@ internal sealed class MoveRpc(ReplicationContext context, ReplicaGroups groups, 
     private readonly string _site = context.Site;
     private readonly AgentClient _client = context.ClientOf(LinkService, new(Bounds.MoveCallSizeMax, Bounds.MoveCallTimeMaxMs));
 
+    /// <summary>Takes a group's removed sites back. A site that was removed asks for that by having another one found the group.</summary>
+    public Func<GroupRunner, CancellationToken, Task<ImmutableArray<(string Site, string Reason)>>>? Readmit { get; set; }
+
     /// <summary>Waits until a replicant's move is over, and finds the group that is to decide an operation on it.</summary>
     /// <exception cref="ReplicantMovedException">The operation cannot be decided at this site any more.</exception>
     /// <exception cref="GroupException">The replicant's whereabouts are not known now.</exception>
@@ -82,12 +85,12 @@ internal sealed class MoveRpc(ReplicationContext context, ReplicaGroups groups, 
         return from;
     }
 
-    /// <summary>Has a set of sites that excludes this one found its group.</summary>
+    /// <summary>Has another site of a set found its group, and take the removed sites back that it reaches.</summary>
     /// <exception cref="GroupException">None of the sites could.</exception>
     public async Task FoundElsewhereAsync(ImmutableArray<string> sites, CancellationToken cancellation)
     {
         var failures = await AskInTurnAsync(
-            sites,
+            sites.Remove(_site),
             FoundPath,
             new EntryWriter().Texts(sites).Written,
             (site, response) => response.Status == 200 ? null : $"{site}: {Encoding.UTF8.GetString(response.Body.Span)}",
@@ -253,7 +256,11 @@ internal sealed class MoveRpc(ReplicationContext context, ReplicaGroups groups, 
         if (!reader.IsWhole || !sites.Contains(_site)) return AgentResponse.Text(400, $"{_site} is none of them");
         try
         {
-            await groups.FoundAsync(sites, context.Closing);
+            var runner = await groups.FoundAsync(sites, context.Closing);
+
+            // Two sites that are both removed must not ask each other in turn.
+            if (runner.Group!.Status.Removed.Contains(_site)) return AgentResponse.Text(503, $"{_site} was removed from it");
+            if (Readmit is not null) await Readmit(runner, context.Closing);
             return new(200);
         }
         catch (GroupException e)

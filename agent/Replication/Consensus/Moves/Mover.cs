@@ -23,14 +23,15 @@ internal sealed class Mover
 {
     private readonly GroupRunnerParts _parts;
     private readonly MoveRpc _rpc;
+    private readonly SiteReturns _returns;
     private readonly WorkQueue<(GroupId From, OperationId Move)> _queue;
     private readonly ConcurrentDictionary<OperationId, long> _firstSeen = new();
     private readonly ConcurrentDictionary<OperationId, string> _reasons = new();
     private readonly ConcurrentDictionary<OperationId, bool> _cancelled = new();
 
-    public Mover(GroupRunnerParts parts, MoveRpc rpc)
+    public Mover(GroupRunnerParts parts, MoveRpc rpc, SiteReturns returns)
     {
-        (_parts, _rpc) = (parts, rpc);
+        (_parts, _rpc, _returns) = (parts, rpc, returns);
         _queue = parts.Shared.Context.NewQueue<(GroupId, OperationId)>(CompleteAsync, isConcurrent: true, onError: Report);
     }
 
@@ -65,7 +66,7 @@ internal sealed class Mover
 
         // The new group is founded before anything is closed. A group that cannot be founded then blocks nobody, and a site that is lost
         // later can be removed from it. A site that leaves has another one found it.
-        if (to.Contains(_parts.Site)) await _parts.Groups.FoundAsync(to, cancellation);
+        if (to.Contains(_parts.Site)) await FoundWithAddedAsync(from, to, cancellation);
         else await _rpc.FoundElsewhereAsync(to, cancellation);
 
         var operation = _parts.Shared.Instance.Operations.Read(Principal.CreatorOf(record), record) with
@@ -116,6 +117,16 @@ internal sealed class Mover
             _firstSeen.TryRemove(ended, out _);
             _reasons.TryRemove(ended, out _);
             _cancelled.TryRemove(ended, out _);
+        }
+    }
+
+    // The new group may be an old one, from which the added site was removed. It would skip that site's copy.
+    private async Task FoundWithAddedAsync(GroupRunner from, ImmutableArray<string> to, CancellationToken cancellation)
+    {
+        foreach (var (site, reason) in await _returns.ReadmitAsync(await _parts.Groups.FoundAsync(to, cancellation), cancellation))
+        {
+            if (site == _parts.Site || !from.Founding.Sites.Contains(site))
+                throw new CommandException(503, ReplicationProblems.StaysRemoved(site, to, reason));
         }
     }
 
@@ -267,10 +278,12 @@ internal sealed class Mover
             : await _parts.Shared.Instance.Copier.CopyAsync(move.Closing.Move with { Origin = _parts.Site }, record, lease, _parts.Closing);
         if (copy.Refusal.Length > 0) return Cancellation(copy.Refusal);
 
+        // The new group may have another machine of a removed site's name, where the old ids mean nothing.
+        var staying = from.Read(state => move.Staying.RemoveRange(state.Removed.Keys));
         var moved = record with
         {
             Group = GroupId.Of(move.To.AsSpan()),
-            LocalIds = record.LocalIds.RemoveRange([.. record.LocalIds.Keys.Except(move.Staying)]),
+            LocalIds = record.LocalIds.RemoveRange([.. record.LocalIds.Keys.Except(staying)]),
             Shares = Division.Parse(record.Shares) is { } division
                 ? added.Aggregate(division, static (now, site) => now.AddedAgain(site)).ToString()
                 : record.Shares,

@@ -73,3 +73,6 @@ public sealed record ReplicantLeft(ReplicantKey Key) : Effect;
 
 /// <summary>A site was removed from the group. The table stores that with the entry's index.</summary>
 public sealed record SiteRemoved(string Site, long Index) : Effect;
+
+/// <summary>A site that was removed is back. The table stores that, and forgets its replicas unless it has kept them.</summary>
+public sealed record SiteReturned(string Site, bool KeepsReplicas) : Effect;

@@ -36,15 +36,17 @@ public sealed class GroupState
     /// <param name="sites">The sites that hold replicas.</param>
     /// <param name="storedMoves">Finds a replicant's move marks in the table; null when no replicant has ever moved.</param>
     /// <param name="removed">The sites that the table knows as removed, each with the index of its removal; null for none.</param>
+    /// <param name="absences">The removals that the table knows as ended; null for none.</param>
     public GroupState(
         string self,
         ImmutableArray<string> sites,
         Func<ReplicantKey, ReplicantMoves?>? storedMoves = null,
-        IReadOnlyDictionary<string, long>? removed = null)
+        IReadOnlyDictionary<string, long>? removed = null,
+        IEnumerable<Absence>? absences = null)
     {
         (_self, _sites) = (self, sites);
         _history = new MoveHistory(storedMoves ?? (static _ => null));
-        _removed = new RemovedSites(sites, removed);
+        _removed = new RemovedSites(sites, removed, absences);
         _holds = new MoveHolds(self, sites, _history, _queues);
         _progress = new LocalProgress(self, _queues);
         _invariants = new GroupInvariants(self, _queues, _progress);
@@ -69,6 +71,9 @@ public sealed class GroupState
 
     /// <summary>The removed sites, each with the index of its removal.</summary>
     public IReadOnlyDictionary<string, long> Removed => _removed.Indices;
+
+    /// <inheritdoc cref="RemovedSites.Past"/>
+    public IReadOnlyList<Absence> Absences => _removed.Past;
 
     /// <inheritdoc cref="LocalProgress.DoneCount"/>
     public long DoneHere => _progress.DoneCount;
@@ -120,6 +125,12 @@ public sealed class GroupState
             case RemovedEntry removed:
                 _operations.RemoveSite(index, removed.Site, effects);
                 break;
+            case ReturnedEntry returned:
+                _operations.ReturnSite(index, returned, effects);
+                break;
+            case LapseEntry lapse:
+                _operations.NoteLapse(index, lapse, effects);
+                break;
             case ClosingEntry closing:
                 _moves.Close(index, closing, effects);
                 break;
@@ -169,6 +180,11 @@ public sealed class GroupState
 
     /// <summary>A replicant's unfinished operations, in order.</summary>
     public IReadOnlyList<OperationState> QueueOf(ReplicantKey key) => _queues.Of(key);
+
+    /// <summary>A replicant's operations that have failed at some site, and are not resolved.</summary>
+    public OperationState[] FailedOf(ReplicantKey key) => OpenCount == 0
+        ? []
+        : [.. _queues.DivergedBefore(key, long.MaxValue).Concat(QueueOf(key)).Where(static operation => operation.IsDiverged).Distinct()];
 
     /// <inheritdoc cref="OperationTransitions.NextHere"/>
     public Execute? NextHere(OperationState onReplicant) => _operations.NextHere(onReplicant);

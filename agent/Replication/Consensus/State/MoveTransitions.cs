@@ -109,6 +109,7 @@ internal sealed class MoveTransitions(
         foreach (var staying in move.Staying) deletion.Set(staying, SiteStep.Skipped, null);
         if (deletion.IsFinished) return;
         operations.Add(deletion, index);
+        if (deletion.StepAt(self) == SiteStep.Removed) effects.Add(new ReplicantLeft(move.Key));
         if (deletion.IsFinished) operations.Finish(deletion, effects);
     }
 

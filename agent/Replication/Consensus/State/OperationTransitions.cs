@@ -205,7 +205,7 @@ internal sealed class OperationTransitions(
         if (operation.StepAt(resolved.Site) is not (SiteStep.Failed or SiteStep.InDoubt)) return;
         if (resolved.How == Resolve.Retry)
         {
-            Retry(operation, resolved.Site, effects);
+            if (!operation.View.IsLapse) Retry(operation, resolved.Site, effects);
             return;
         }
 
@@ -259,6 +259,31 @@ internal sealed class OperationTransitions(
         }
     }
 
+    /// <summary>Makes later operations wait for a removed site again. Earlier ones stay removed there.</summary>
+    public void ReturnSite(long index, ReturnedEntry returned, List<Effect> effects)
+    {
+        if (!removed.IsRemoved(returned.Site, index)) return;
+        removed.End(returned.Site, index);
+        effects.Add(new SiteReturned(returned.Site, returned.KeepsReplicas));
+    }
+
+    /// <summary>Adds the operation that stands for the changes that a site's replica lacks. It is finished from the start.</summary>
+    public void NoteLapse(long index, LapseEntry lapse, List<Effect> effects)
+    {
+        var site = lapse.Operation.Origin;
+        if (queues.Contains(lapse.Operation.Id) || !sites.Contains(site) || removed.IsRemoved(site, index)) return;
+        var operation = new OperationState(lapse.Operation, index, site, sites) { Decision = Decision.Accepted };
+        removed.ExcludeFrom(operation, index);
+        operation.Set(site, lapse.Answer.Status == ServiceResult.NoReplica ? SiteStep.Skipped : SiteStep.Failed, lapse.Answer);
+        foreach (var other in sites.Where(other => operation.StepAt(other) == SiteStep.Pending))
+            operation.Set(other, SiteStep.Applied, null);
+
+        if (operation.IsDiverged) queues.ImportDiverged(operation);
+        else queues.AddFinished(operation);
+        NoteMissingReplica(operation, site, lapse.Answer, effects);
+        effects.Add(new Finished(operation));
+    }
+
     // ---- the end of an operation ----
 
     /// <summary>Takes an operation that is finished at all sites out of its queue, and lets the next one go on.</summary>
@@ -277,11 +302,13 @@ internal sealed class OperationTransitions(
     {
         effects.Add(new StepChanged(operation));
         progress.Track(operation);
-        if (site == self && operation is { Kind: OperationKind.Delete, Decision: Decision.Accepted }
-            && operation.StepAt(self) is SiteStep.Applied or SiteStep.Skipped)
-        {
+
+        // A site that was removed has no step of its own. It reads such a deletion when it comes back.
+        var isDoneHere = operation.StepAt(self) == SiteStep.Removed
+            ? site == self || site == operation.Decider
+            : site == self && operation.StepAt(self) is SiteStep.Applied or SiteStep.Skipped;
+        if (isDoneHere && operation is { Kind: OperationKind.Delete, Decision: Decision.Accepted })
             effects.Add(IsRecreatedAfter(operation) ? new ReplicaLost(operation, self) : new ReplicantDeleted(operation));
-        }
 
         if (operation.IsFinished)
         {

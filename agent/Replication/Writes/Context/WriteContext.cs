@@ -48,6 +48,9 @@ internal sealed class WriteContext(PlannedRequest request, AllPlan plan, Operato
     /// <summary>Holds a large body until the group does.</summary>
     public BlobLease Lease => lease;
 
+    /// <summary>Holds a large response until the client has it; null for a write whose response no client gets.</summary>
+    public ResponseSpools? Spools { get; set; }
+
     public AllPlan Plan { get; private set; } = plan;
 
     public OperatorPolicy Policy { get; private set; } = policy;

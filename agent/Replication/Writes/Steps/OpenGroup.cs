@@ -19,6 +19,16 @@ internal sealed class OpenGroup(ReplicationContext context, GroupRegistry groups
                 GroupError.NotFounded,
                 $"{context.Site} has lost what it knew of the group of {record.Key.MetaId}, "
                 + "and no other member has told it yet; try again");
+
+        // A write that names no sites is for the replicas that there are.
+        if (!write.NamesSites && write.Operation.Kind != OperationKind.Create) return null;
+        foreach (var (site, reason) in await write.Group.ReadmitAsync(write.Cancellation))
+        {
+            var text = ReplicationProblems.StaysRemoved(site, write.Group.Sites, reason);
+            if (site == context.Site) throw new GroupException(GroupError.NotMember, text);
+            write.Warn($"left out: {text}");
+        }
+
         return null;
     }
 }

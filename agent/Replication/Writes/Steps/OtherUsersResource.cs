@@ -16,7 +16,7 @@ internal sealed class OtherUsersResource(ReplicationContext context, ReplicaRead
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
         if (write.Replicant is not { } record || !record.LocalIds.TryGetValue(context.Site, out var localId)) return null;
-        var item = (await reader.GetAsync(write.Operation, record.Key.ItemPath(localId), ReadOptions.None, context.Closing)).Response;
+        var item = (await reader.GetAsync(write.Operation, record.Key.ItemPath(localId), ReadOptions.Outline, context.Closing)).Response;
         var known = record.Identities.GetValueOrDefault(context.Site, "");
         var isOthers = item?.Status == 404
             || (item?.Status == 200 && ResourceIdentity.AreSame(known, ResourceIdentity.Of(write.Shape.Resource, item.Body.Span)) == false);

@@ -12,7 +12,7 @@ internal sealed class OwnResources(ReplicationContext context, ReplicaReader rea
 {
     /// <summary>Whether this site has a resource under an operation's name; null when its service does not say.</summary>
     public async Task<bool?> ExistsAsync(Operation operation) =>
-        (await reader.GetAsync(operation, operation.Replicant.ItemPath(), ReadOptions.None, context.Closing)).Response?.Status switch
+        (await reader.GetAsync(operation, operation.Replicant.ItemPath(), ReadOptions.Outline, context.Closing)).Response?.Status switch
         {
             200 => true,
             404 or 410 => false,

@@ -69,7 +69,7 @@ internal sealed class RecentDeletions(ReplicationContext context, ResourceIndex 
         try
         {
             var path = instance.Ids.LocalPath(deletion);
-            return (await instance.Reader.GetAsync(deletion, path, ReadOptions.None, deadline.Token)).Response is { Status: 200 } item
+            return (await instance.Reader.GetAsync(deletion, path, ReadOptions.Outline, deadline.Token)).Response is { Status: 200 } item
                 ? NameAddressOf(write, instance.Ids.ToMeta(deletion.Replicant, path, item.Body))
                 : null;
         }

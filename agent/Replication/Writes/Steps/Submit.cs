@@ -1,15 +1,39 @@
+using System.Collections.Immutable;
+using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Writes.Steps;
 
 /// <summary>Hands the operation to the group, and waits for the decision. The protocol has the deciding site execute it.</summary>
-internal sealed class Submit(OperationCapture capture) : IWriteStep
+internal sealed class Submit(OperationCapture capture, InstanceClient client) : IWriteStep
 {
     /// <inheritdoc/>
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
-        var submission = await write.Group.SubmitAsync(write.Operation, sites => capture.ReissueAsync(write, sites), write.Cancellation);
-        (write.Group, write.Result) = (submission.Group, new WriteOutcome.Decided(submission, write.Policy));
-        return null;
+        try
+        {
+            AwaitResponse();
+            var submission = await write.Group.SubmitAsync(write.Operation, ReissueAsync, write.Cancellation);
+            (write.Group, write.Result) = (submission.Group, new WriteOutcome.Decided(submission, write.Policy));
+            return null;
+        }
+        finally
+        {
+            client.ClearSpools(write.Operation.Id);
+        }
+
+        void AwaitResponse()
+        {
+            if (write.Spools is { } spools) client.SetSpools(write.Operation.Id, spools);
+        }
+
+        async Task<Operation> ReissueAsync(ImmutableArray<string> sites)
+        {
+            client.ClearSpools(write.Operation.Id);
+            var operation = await capture.ReissueAsync(write, sites);
+            AwaitResponse();
+            return operation;
+        }
     }
 }

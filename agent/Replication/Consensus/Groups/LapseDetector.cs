@@ -1,0 +1,117 @@
+using Cheops.Agent.Replication.Consensus.State;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Model;
+using Cheops.Proto.Operations;
+using Cheops.Raft;
+
+namespace Cheops.Agent.Replication.Consensus.Groups;
+
+/// <summary>Finds the replicas here that a group's log takes for complete, while this site's data do not show that.</summary>
+/// <remarks>
+/// A site holds an operation's entry durably before it executes the operation. So its own report of an operation that its log lacked at
+/// the start, and that it has not executed since, proves that its data are older than they have been. The proof needs nothing of the other
+/// members but their log. The group's lock guards this class too.
+/// </remarks>
+internal sealed class LapseDetector(GroupFounding founding, GroupRunnerParts parts, GuardedState group, OperationDispatcher dispatcher)
+{
+    private readonly string _site = parts.Site;
+
+    // What the entry that is being applied has shown. It is stored with the entry's effects, since the table may refuse it.
+    private readonly List<(OperationState Operation, string LocalId, bool IsInherited)> _found = [];
+
+    private bool _isReported;
+
+    private UnverifiedReplicas Unverified => parts.Index.Unverified;
+
+    /// <summary>Whether the replicas that the group knows at this site were made with other data than the site has now.</summary>
+    public bool HasInherited => Unverified.All().Any(one => one.Group == founding.Id && one.Suspicion.HasFlag(Suspicion.Inherited));
+
+    /// <summary>Looks at an entry before it is applied.</summary>
+    public void Before(long index, GroupEntry entry)
+    {
+        _found.Clear();
+        if (!dispatcher.IsNew(index)) return;
+        switch (entry)
+        {
+            case OutcomeEntry { Decision: Decision.Accepted } outcome when outcome.Site == _site:
+                NoteOwnReport(outcome.Id, outcome.Answer);
+                break;
+            case AppliedEntry { Result: SiteResult.Applied } applied when applied.Site == _site:
+                NoteOwnReport(applied.Id, applied.Answer);
+                break;
+            case AppliedManyEntry many when many.Site == _site:
+                foreach (var (id, result) in many.Applied) NoteOwnReport(id, result);
+                break;
+        }
+    }
+
+    /// <summary>Stores the suspicions that an applied entry raises. It may be repeated.</summary>
+    /// <exception cref="IOException">The table cannot be written.</exception>
+    public void After(long index, List<Effect> effects)
+    {
+        foreach (var (operation, localId, isInherited) in _found)
+        {
+            if (!isInherited) Add(operation.View, localId, SuspicionOf(operation.View));
+            else if (operation.Kind != OperationKind.Delete) Add(operation.View, "", Suspicion.Inherited);
+        }
+
+        if (!dispatcher.IsNew(index)) return;
+        foreach (var effect in effects)
+        {
+            if (effect is SiteReturned { KeepsReplicas: true } returned && returned.Site == _site) SuspectAll(Suspicion.None);
+
+            // The site has missed the change while it was removed.
+            if (effect is StepChanged { Operation.View: { Kind: OperationKind.Update, Decision: Decision.Accepted } missed }
+                && missed.StepAt(_site) == SiteStep.Removed)
+            {
+                Add(missed, "", SuspicionOf(missed));
+            }
+        }
+    }
+
+    /// <summary>A snapshot has taken the place of entries, so it is not known what this site has reported in them.</summary>
+    /// <param name="hadNothing">Whether this site had no entry of the group before.</param>
+    /// <exception cref="IOException">The table cannot be written.</exception>
+    public void AfterSnapshot(bool hadNothing) => SuspectAll(hadNothing ? Suspicion.Inherited : Suspicion.None);
+
+    // A result without a status is a person's word, not the site's.
+    private void NoteOwnReport(OperationId id, ServiceResult result)
+    {
+        if (result.Status == 0 || dispatcher.HasExecuted(id) || !group.Now.TryFind(id, out var operation)) return;
+        if (operation.StepAt(_site) != SiteStep.Pending) return;
+
+        // The result of an operation that the log held may have been on its way at a crash.
+        var isCopy = parts.Shared.AcceptCopy is not null;
+        if (!dispatcher.IsNew(operation.Index) && !isCopy) return;
+
+        // A site that was let in with other data has lost its agent's state. Its service has usually lost nothing.
+        var isInherited = !isCopy && dispatcher.IsForgotten(operation.Index);
+        var localId = operation.Kind == OperationKind.Delete ? parts.Index.Find(operation.Key)?.LocalIds.GetValueOrDefault(_site) : "";
+        _found.Add((operation, localId ?? "", isInherited));
+        if (isInherited) return;
+
+        dispatcher.NoteOlderData();
+        if (!_isReported) parts.Events.Publish(new DataAreOlder(founding.Sites));
+        _isReported = true;
+    }
+
+    private void Add(OperationView operation, string localId, Suspicion suspicion)
+    {
+        if (operation.Key.MetaId.Length > 0) Unverified.Add(new(operation.Key, founding.Id, operation.Resource, localId, suspicion));
+    }
+
+    private void SuspectAll(Suspicion suspicion)
+    {
+        foreach (var record in parts.Index.Store.FindAll(record => record.Group == founding.Id && record.LocalIds.ContainsKey(_site)))
+            Unverified.Add(new(record.Key, founding.Id, record.Resource, "", suspicion));
+    }
+
+    private static Suspicion SuspicionOf(OperationView operation) => operation.Kind switch
+    {
+        OperationKind.Create => Suspicion.Created,
+        OperationKind.Delete => Suspicion.Deleted,
+        _ when operation.Target.Split('?')[0].TrimEnd('/').EndsWith($"/{operation.Key.MetaId}", StringComparison.Ordinal) =>
+            Suspicion.Changed,
+        _ => Suspicion.Changed | Suspicion.Unseen,
+    };
+}

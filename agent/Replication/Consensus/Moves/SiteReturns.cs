@@ -1,0 +1,112 @@
+using System.Collections.Immutable;
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Replication.Consensus.Groups;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Support;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Consensus.Moves;
+
+/// <summary>Takes a site back into a group from which it was removed, when a machine of its name is in the mesh again.</summary>
+/// <remarks>
+/// Only a scope or a command that names the site brings it back, so a site that was removed while it was up stays out by itself.
+/// A member first adds the site to Raft's roster. The site then catches up, with every earlier operation marked as removed for it. Last it
+/// records its own return, since it alone knows whether it has its former data.
+/// </remarks>
+internal sealed class SiteReturns
+{
+    private readonly GroupRunnerParts _parts;
+    private readonly MoveRpc _rpc;
+    private readonly WorkQueue<GroupId> _own;
+
+    public SiteReturns(GroupRunnerParts parts, MoveRpc rpc)
+    {
+        (_parts, _rpc) = (parts, rpc);
+        _own = parts.Shared.Context.NewQueue<GroupId>(RecordOwnReturnAsync, isConcurrent: true);
+    }
+
+    /// <summary>Records this site's return in the groups whose rosters have it again.</summary>
+    public void Tick()
+    {
+        _own.Sync(_parts.Groups.Where(IsReturning).Select(runner => runner.Founding.Id));
+        _own.Tick();
+    }
+
+    /// <inheritdoc cref="ISiteGroup.ReadmitAsync"/>
+    public async Task<ImmutableArray<(string Site, string Reason)>> ReadmitAsync(GroupRunner runner, CancellationToken cancellation)
+    {
+        if (!runner.Founding.Sites.Any(site => IsOut(runner, site))) return [];
+        var left = ImmutableArray.CreateBuilder<(string, string)>();
+
+        // This site can do nothing for others before it is a member itself.
+        foreach (var site in runner.Founding.Sites.OrderBy(site => site != _parts.Site))
+        {
+            if (IsOut(runner, site) && await WhyNotReadmittedAsync(runner, site, cancellation) is { } reason) left.Add((site, reason));
+        }
+
+        return left.ToImmutable();
+    }
+
+    private static bool IsOut(GroupRunner runner, string site) =>
+        runner.Group?.Status.Removed.Contains(site) == true || runner.Read(state => state.Removed.ContainsKey(site));
+
+    private bool IsReturning(GroupRunner runner) =>
+        runner.Read(state => state.Removed.ContainsKey(_parts.Site)) && !runner.Group!.Status.Removed.Contains(_parts.Site);
+
+    private async Task<string?> WhyNotReadmittedAsync(GroupRunner runner, string site, CancellationToken cancellation)
+    {
+        var context = _parts.Shared.Context;
+        if (context.Mesh.Sites.Any(known => known.Name == site && known.IsIdle)) await context.Mesh.ReachAllAsync([site]);
+        var status = context.Mesh.Sites.FirstOrDefault(known => known.Name == site);
+        if (status is not ({ IsSelf: true } or { State: SiteState.Up })) return "it is not reached";
+
+        // An old member would go on leaving the site out.
+        string[] old = [.. runner.Replicas.MembersLacking(PeerFeature.Returns)];
+        if (!status.IsSelf && !status.Has(PeerFeature.Returns)) old = [.. old.Union([site])];
+        if (old.Length > 0) return $"{string.Join(" and ", old)} would not understand that it is back: upgrade that first";
+
+        using var deadline = context.DeadlineIn(Bounds.ReturnTimeMaxMs, cancellation);
+        try
+        {
+            if (runner.Group!.Status.Removed.Contains(site)) await AddToRosterAsync(runner, site, deadline.Token);
+            for (var changed = runner.Changed; IsOut(runner, site); changed = runner.Changed) await changed.OrCancelled(deadline.Token);
+            return null;
+        }
+        catch (GroupException e)
+        {
+            return e.Message;
+        }
+        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
+        {
+            return "it has not caught up yet; try again";
+        }
+    }
+
+    private async Task AddToRosterAsync(GroupRunner runner, string site, CancellationToken cancellation)
+    {
+        var (founding, group) = (runner.Founding, runner.Group!);
+        if (site == _parts.Site)
+        {
+            await _rpc.FoundElsewhereAsync(founding.Sites, cancellation);
+            if (group.Status.Removed.Contains(site)) throw new GroupException(GroupError.NotMember, "no other member has taken it back");
+            await group.BarrierAsync(cancellation);
+            return;
+        }
+
+        // The removal ends what was asked of the site before. It must be in the log before the site gets the log.
+        await runner.Proposer.RecordRemovedAsync(cancellation);
+        await _parts.Groups.Host.Result.ReadmitAsync(founding.Id, site, cancellation);
+    }
+
+    private async Task<WorkResult> RecordOwnReturnAsync(GroupId id)
+    {
+        var runner = _parts.Groups.Find(id)!;
+        await runner.Group!.BarrierAsync(_parts.Closing);
+        if (!IsReturning(runner)) return WorkResult.Done;
+        if (runner.Replicas.MembersLacking(PeerFeature.Returns).Length > 0) return WorkResult.Poll;
+        await runner.Proposer.ProposeAsync(new ReturnedEntry(_parts.Site, KeepsReplicas: !runner.HasInherited), _parts.Closing);
+        _parts.Events.Publish(new SiteIsBack(runner.Founding.Sites));
+        return WorkResult.Done;
+    }
+}

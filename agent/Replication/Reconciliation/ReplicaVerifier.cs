@@ -1,0 +1,176 @@
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
+using Cheops.Agent.Interception;
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Probing;
+using Cheops.Agent.Support;
+using Cheops.Agent.Translation.Resources;
+using Cheops.Proto.Http;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Reconciliation;
+
+/// <summary>Looks at each of this site's <see cref="UnverifiedReplicas"/>, and tells its group when it is missing or behind.</summary>
+/// <remarks>
+/// Nothing is executed again: the service may have kept what its agent has lost. A replica that is known to have lapsed is behind unless a
+/// comparison shows it equal. Any other one is left alone unless two comparisons show it missing or different.
+/// </remarks>
+internal sealed class ReplicaVerifier
+{
+    private readonly ReplicationContext _context;
+    private readonly GroupRegistry _groups;
+    private readonly ResourceIndex _index;
+    private readonly LocalInstance _instance;
+    private readonly ReplicaProbe _probe;
+    private readonly Func<ReplicantRecord, Task> _restoreShare;
+    private readonly WorkQueue<ReplicantKey> _lapsed;
+    private readonly WorkQueue<ReplicantKey> _others;
+    private readonly ConcurrentDictionary<ReplicantKey, bool> _foundWrong = new();
+    private int _added;
+
+    /// <summary>Makes the verifier. <paramref name="restoreShare"/> has all sites execute their shares of a divided replicant.</summary>
+    public ReplicaVerifier(
+        ReplicationContext context,
+        GroupRegistry groups,
+        ResourceIndex index,
+        LocalInstance instance,
+        ReplicaProbe probe,
+        Func<ReplicantRecord, Task> restoreShare)
+    {
+        (_context, _groups, _index, _instance, _probe, _restoreShare) = (context, groups, index, instance, probe, restoreShare);
+
+        // Operations wait for the replicas that have lapsed, so those do not queue behind the others.
+        (_lapsed, _others) = (context.NewQueue<ReplicantKey>(VerifyAsync), context.NewQueue<ReplicantKey>(VerifyAsync));
+    }
+
+    private string Site => _context.Site;
+
+    public void Tick()
+    {
+        if (_index.Unverified.Added is var added && added != _added)
+        {
+            _added = added;
+            var all = _index.Unverified.All();
+            _others.Sync(all.Where(static replica => !replica.HasLapsed).Select(static replica => replica.Key));
+            foreach (var replica in all.Where(static replica => replica.HasLapsed)) _lapsed.Add(replica.Key);
+        }
+
+        _lapsed.Tick();
+        _others.Tick();
+    }
+
+    private async Task<WorkResult> VerifyAsync(ReplicantKey key)
+    {
+        if (_index.Unverified.Find(key) is not { } known) return WorkResult.Done;
+        if (_groups.Find(_index.Find(key)?.Group ?? known.Group) is not { IsReady: true } group || !group.RemainingSites.Contains(Site))
+            return WorkResult.Poll;
+
+        // The rest of the log may raise further suspicions, or show that the site was removed.
+        await group.BarrierAsync(_context.Closing);
+        if (_index.Unverified.Find(key) is not { } replica) return WorkResult.Done;
+        var record = _index.Find(key);
+        if ((record is not null && record.Group != group.Id) || !group.RemainingSites.Contains(Site)) return WorkResult.Poll;
+
+        // An operation that is under way makes replicas differ for a moment.
+        if (!replica.HasLapsed && !group.BacklogOf(key).IsSettled) return WorkResult.Retry;
+        var found = record?.LocalIds.GetValueOrDefault(Site) is { } localId
+            ? await CompareAsync(group, replica, record, localId)
+            : await FindDeletedAsync(replica);
+        if (found is not null && !replica.HasLapsed && (!group.BacklogOf(key).IsSettled || _foundWrong.TryAdd(key, true)))
+            return WorkResult.Retry;
+        if (found is not null && !await TryReportAsync(group, replica, found)) return WorkResult.Retry;
+
+        // The comparison leaves shares out. The operation that restores this site's share must not wait for this verification.
+        _index.Unverified.NoteLookedAt(replica);
+        if (replica.HasLapsed && found?.Status != ServiceResult.NoReplica && record is { Shares.Length: > 0 }) await _restoreShare(record);
+
+        _foundWrong.TryRemove(key, out _);
+        return _index.Unverified.Remove(replica) ? WorkResult.Done : WorkResult.Poll;
+    }
+
+    // Null when nothing is wrong with the replica, as far as that has to be shown.
+    private async Task<ServiceResult?> CompareAsync(ISiteGroup group, UnverifiedReplica replica, ReplicantRecord record, string localId)
+    {
+        var (resource, key) = (_context.ResourceOf(record), record.Key);
+        var reader = _instance.Operations.Read(Principal.CreatorOrOperator(record, _context.ProfileOf(key)), record);
+        var query = new ContentQuery(reader, localId) { OfUser = _instance.Contents.UserQuery(resource, record), WithData = true };
+        var own = ReplicaContents.WhyNoPath(localId) is null ? await _instance.Contents.ReadAsync(query, _context.Closing) : null;
+        if (own is not null && FinalResponse(own.Reply) is { Status: 404 or 410 })
+            return NoReplica("its service does not have the replica");
+
+        ImmutableArray<ReplicaObservation> others = [];
+        if (own?.Content is { } content)
+        {
+            if (own.IsOtherThan(record, Site)) return NoReplica("another resource has the replica's id there");
+            var described = (reader with { Replicant = own.Key }).WithBody(ResourceContent.BytesOf(content.Item));
+            var holders = group.RemainingSites.Where(site => site != Site && record.LocalIds.ContainsKey(site));
+            others = await _probe.ObserveAsync(new ContentProbe(described, Comparison.Whole, content) { IsPatient = true }, holders);
+
+            // Agents of earlier releases take each site's own values for differences.
+            if (!replica.HasLapsed) others = others.RemoveAll(static other => other.IsOfOldAgent);
+        }
+
+        var differing = others.FirstOrDefault(static other => other is { Condition: ReplicaCondition.Differs, IsReplica: true });
+        var isEqual = differing is null && others.Any(static other => other.Condition == ReplicaCondition.Same);
+        if (isEqual && !replica.Suspicion.HasFlag(Suspicion.Unseen)) return null;
+        if (!replica.HasLapsed && differing is null) return null;
+
+        // A service that is put back to a backup counts its ids up again from there.
+        var isIdentified = AdoptedRecord.IsNamedByClients(resource, key.MetaId) || ReplicaIds.IsUnique(resource, localId)
+            || (own is { Identity: not ("" or ResourceIdentity.ByName) } && own.Identity == record.Identities.GetValueOrDefault(Site));
+        if (replica.Suspicion.HasFlag(Suspicion.Created) && !isIdentified && !isEqual)
+            return NoReplica("what has the replica's id there may be another resource");
+
+        var evidence = differing is null ? "it may lack changes" : $"it differs from that of {differing.Site} ({differing.Detail})";
+        return Behind($"{evidence}; 'cheops replicants repair {key.DisplayPath()}' at another site brings it up to date");
+    }
+
+    private async Task<ServiceResult?> FindDeletedAsync(UnverifiedReplica replica)
+    {
+        if (!replica.Suspicion.HasFlag(Suspicion.Deleted) || replica.LocalId.Length == 0) return null;
+        if (ReplicaContents.WhyNoPath(replica.LocalId) is not null) return Behind("it was deleted, and may exist there again");
+        var path = replica.Key.ItemPath(replica.LocalId);
+        var reply = await _instance.Reader.GetAsync(
+            ReadOf(replica), path, ReadOptions.WithFallback | ReadOptions.Outline, _context.Closing);
+        return FinalResponse(reply) is { Status: 404 or 410 }
+            ? null
+            : Behind($"it was deleted, and {path} may exist there again: delete that there, then skip this operation");
+    }
+
+    // False when the group cannot record it. This site then goes on showing the replica as unverified.
+    private async Task<bool> TryReportAsync(ISiteGroup group, UnverifiedReplica replica, ServiceResult found)
+    {
+        var isMissing = found.Status == ServiceResult.NoReplica;
+        if (!isMissing && group.BacklogOf(replica.Key).HasLapsedAt(Site)) return true;
+        if (group.MembersLacking(PeerFeature.Returns).Length == 0)
+        {
+            await group.ReportLapseAsync(ReadOf(replica), found, _context.Closing);
+            _context.Events.Publish(new ReplicaLapsed(replica.Key, found.Excerpt));
+            return true;
+        }
+
+        // The group learns of a missing replica with its next operation.
+        if (isMissing) _index.DropReplica(group.Id, replica.Key, Site, static _ => false);
+        if (!_index.Unverified.LookedAtAsync(replica.Key).IsCompleted || isMissing)
+            _context.Events.Publish(new ReplicaLapsed(replica.Key, found.Excerpt));
+        _index.Unverified.NoteLookedAt(replica);
+        return isMissing;
+    }
+
+    private Operation ReadOf(UnverifiedReplica replica) =>
+        _instance.Operations.Read(Principal.Operator(replica.Key.Service, _context.ProfileOf(replica.Key)), replica.Key, replica.Resource);
+
+    // Null when the response could not be read, such as a very large one. Asking again would not change that.
+    private static BufferedResponse? FinalResponse(ServiceReply reply) =>
+        reply.Kind == ReplyKind.Unreachable || (reply.Response is { } response && ServiceStatus.IsBusy(response.Status))
+            ? throw new IOException(reply.Describe())
+            : reply.Response;
+
+    private ServiceResult NoReplica(string reason) => Behind(reason) with { Status = ServiceResult.NoReplica };
+
+    private ServiceResult Behind(string reason) =>
+        new(0, "", Excerpts.Of($"{Site} was put back to a backup, has lost its data or was removed for a while, and {reason}"));
+}

@@ -1,0 +1,160 @@
+using static Cheops.Tests.Unit.Replication.RestorableShops;
+
+namespace Cheops.Tests.Unit.Replication;
+
+/// <summary>A machine that has the name of a site which was removed.</summary>
+[InSimulatedTime]
+public sealed class RejoinedSiteTests
+{
+    private const string Old = "/v1/names/old";
+
+    [Theory]
+    [InlineData("Site1")]
+    [InlineData("Site2")]
+    public async Task An_empty_machine_gets_new_creates_and_nothing_from_before_until_a_repair(string entry)
+    {
+        await using var shops = await StartAsync();
+        await shops.ChangeAsync("POST", "/v1/names", """{"name":"old","n":0}""", All);
+        var number = IdIn(await shops.ChangeAsync("POST", "/v1/numbers", """{"n":1}""", All));
+        await shops.StopAsync("Site2");
+        await shops.ChangeAsync("POST", "/v1/names", """{"name":"missed"}""", All);
+        await RemoveAsync(shops);
+        await ReplaceAsync(shops);
+
+        var made = await shops.ChangeAsync("POST", "/v1/numbers", """{"n":2}""", All, entry);
+        Assert.Equal(("Site1=applied; Site2=applied; Site3=applied", null), (made.Field("Cheops-Replicas"), made.Field("Warning")));
+        Assert.Equal(["POST /v1/numbers"], shops["Site2"].Changes);
+
+        // The new resource has the id that the lost machine had given to another one.
+        var changed = await shops.ChangeAsync("PATCH", $"/v1/numbers/{number}", """{"n":9}""");
+        Assert.Equal("2", shops["Site2"].ValueOf("/v1/numbers/200", "n"));
+        Assert.Contains("Site2", changed.Field("Warning"), StringComparison.Ordinal);
+        Assert.Equal("Site1=applied; Site2=missing; Site3=applied", await shops.ReplicasAsync("Site3", Old));
+
+        Assert.Equal(200, (await shops.RepairAsync("Site1", Old)).Status);
+        await shops.Sites.UntilAsync("Site2 has it", () => shops["Site2"].Held.ContainsKey(Old));
+    }
+
+    [Fact]
+    public async Task Add_site_takes_the_site_back_and_a_restart_changes_nothing()
+    {
+        await using var shops = await StartAsync();
+        await shops.ChangeAsync("POST", "/v1/names", """{"name":"old","n":0}""", All);
+
+        // An operation that stays open makes each start replay the removal and the return.
+        shops["Site3"].RefusesDeletions = true;
+        await shops.ChangeAsync("POST", "/v1/names", """{"name":"open"}""", All);
+        await shops.ChangeAsync("DELETE", "/v1/names/open");
+        await shops.StopAsync("Site2");
+        await RemoveAsync(shops);
+        await shops.ChangeAsync("PATCH", Old, """{"n":1}""");
+        await ReplaceAsync(shops);
+
+        Assert.InRange((await shops.AddSiteAsync("Site1", Old, "Site2")).Status, 200, 202);
+        await shops.Sites.UntilAsync("Site2 has it", () => shops["Site2"].Held.ContainsKey(Old));
+        await shops.Sites.PassAsync(100);
+        foreach (var site in new[] { "Site1", "Site2" }) await shops.StartAsync(site, await shops.StopAsync(site));
+        var changed = await shops.ChangeAsync("PATCH", Old, """{"n":2}""");
+        Assert.Equal("Site1=applied; Site2=applied; Site3=applied", changed.Field("Cheops-Replicas"));
+        Assert.Equal(["POST /v1/names", $"PATCH {Old}"], shops["Site2"].Changes);
+    }
+
+    [Fact]
+    public async Task A_machine_with_its_old_data_keeps_its_replicas_and_is_behind_on_what_it_missed()
+    {
+        await using var shops = await StartAsync();
+        foreach (var name in new[] { "old", "same", "gone" })
+            await shops.ChangeAsync("POST", "/v1/names", $$"""{"name":"{{name}}"}""", All);
+        var data = await shops.StopAsync("Site2");
+        await shops.ChangeAsync("PATCH", Old, """{"n":1}""");
+        await RemoveAsync(shops);
+        await shops.ChangeAsync("DELETE", "/v1/names/gone");
+        shops["Site2"].Changes.Clear();
+        await shops.StartAsync("Site2", data);
+
+        await shops.ChangeAsync("POST", "/v1/names", """{"name":"new"}""", All);
+        await shops.Sites.PassAsync(3_000);
+        Assert.Equal(["POST /v1/names"], shops["Site2"].Changes);
+        Assert.Equal("Site1=applied; Site2=behind; Site3=applied", await shops.ReplicasAsync("Site1", Old));
+        Assert.Equal("Site1=applied; Site2=applied; Site3=applied", await shops.ReplicasAsync("Site1", "/v1/names/same"));
+        Assert.Null(await shops.ReplicasAsync("Site2", "/v1/names/gone"));
+
+        Assert.Equal(200, (await shops.RepairAsync("Site1", Old)).Status);
+        await shops.Sites.PassAsync(1_000);
+        Assert.Equal("1", shops["Site2"].ValueOf(Old, "n"));
+        Assert.Equal("Site1=applied; Site2=applied; Site3=applied", await shops.ReplicasAsync("Site1", Old));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task One_command_takes_a_machine_with_its_old_data_back_and_brings_it_up_to_date(bool isRepair)
+    {
+        await using var shops = await StartAsync();
+        var path = $"/v1/numbers/{IdIn(await shops.ChangeAsync("POST", "/v1/numbers", """{"n":0}""", All))}";
+        var data = await shops.StopAsync("Site2");
+        await RemoveAsync(shops);
+        await shops.ChangeAsync("PATCH", path, """{"n":1}""");
+        await shops.StartAsync("Site2", data);
+
+        var (status, body) = isRepair ? await shops.RepairAsync("Site1", path) : await shops.AddSiteAsync("Site1", path, "Site2");
+        Assert.True(status == 200, body);
+        await shops.Sites.PassAsync(3_000);
+        Assert.Equal(("1", 1), (shops["Site2"].ValueOf("/v1/numbers/200", "n"), shops["Site2"].Held.Count));
+        Assert.Equal("Site1=applied; Site2=applied; Site3=applied", await shops.ReplicasAsync("Site1", path));
+    }
+
+    [Fact]
+    public async Task A_divided_resource_keeps_its_sum()
+    {
+        const string Herd = "/v1/herds/h";
+        await using var shops = await StartAsync();
+        await shops.ChangeAsync("POST", "/v1/herds", """{"name":"h","heads":6}""", "Site1 % Site2 % Site3");
+        await shops.StopAsync("Site2");
+        await RemoveAsync(shops);
+        await ReplaceAsync(shops);
+        await shops.ChangeAsync("POST", "/v1/names", """{"name":"new"}""", All);
+        await shops.Sites.PassAsync(5_000);
+        Assert.Equal(("3", "3"), (shops["Site1"].ValueOf(Herd, "heads"), shops["Site3"].ValueOf(Herd, "heads")));
+
+        Assert.InRange((await shops.AddSiteAsync("Site1", Herd, "Site2")).Status, 200, 202);
+        await shops.Sites.UntilAsync(
+            "each has a third",
+            () => shops["Site2"].Held.ContainsKey(Herd) && All.Split(" & ").All(site => shops[site].ValueOf(Herd, "heads") == "2"));
+    }
+
+    [Theory]
+    [InlineData(null, "not reached")]
+    [InlineData("Site2", "upgrade")]
+    [InlineData("Site3", "upgrade")]
+    public async Task A_site_that_cannot_be_taken_back_is_named_to_clients_and_operators(string? old, string reason)
+    {
+        await using var shops = await StartAsync();
+        await shops.ChangeAsync("POST", "/v1/names", """{"name":"old"}""", All);
+        var data = await shops.StopAsync("Site2");
+        await RemoveAsync(shops);
+        if (old is not null)
+        {
+            shops.Sites.Old.Add(old);
+            await shops.StartAsync("Site2", data);
+            await shops.Sites.PassAsync(2_000);
+        }
+
+        var made = await shops.ChangeAsync("POST", "/v1/names", """{"name":"new"}""", All);
+        Assert.Matches($"Site2 was removed.*{reason}", made.Field("Warning"));
+        var (status, body) = await shops.AddSiteAsync("Site1", Old, "Site2");
+        Assert.Equal(503, status);
+        Assert.Contains(reason, body, StringComparison.Ordinal);
+        if (old is null) await shops.StartAsync("Site2", data);
+    }
+
+    private static async Task RemoveAsync(RestorableShops shops) =>
+        Assert.Equal(200, (await shops.CommandAsync("Site1", "removed-sites/Site2")).Status);
+
+    private static async Task ReplaceAsync(RestorableShops shops)
+    {
+        shops["Site2"].Held = shops["Site2"].Held.Clear();
+        shops["Site2"].Changes.Clear();
+        await shops.StartAsync("Site2", null);
+    }
+}

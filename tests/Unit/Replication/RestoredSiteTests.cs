@@ -1,0 +1,162 @@
+using static Cheops.Tests.Unit.Replication.RestorableShops;
+
+namespace Cheops.Tests.Unit.Replication;
+
+/// <summary>A site that is put back to a backup, and other replicas that must not pass for complete.</summary>
+[InSimulatedTime]
+public sealed class RestoredSiteTests
+{
+    private const string X = "/v1/names/x";
+    private const string Complete = "Site1=applied; Site2=applied; Site3=applied";
+    private const string Behind = "Site1=applied; Site2=applied; Site3=behind";
+
+    [Fact]
+    public async Task Every_site_tells_it_as_behind_until_another_one_repairs_it()
+    {
+        await using var shops = await StartAsync();
+        foreach (var name in new[] { "x", "same" }) await shops.ChangeAsync("POST", "/v1/names", $$"""{"name":"{{name}}","n":0}""", All);
+        await RestoreAroundAsync(shops, () => shops.ChangeAsync("PATCH", X, """{"n":5}"""));
+
+        foreach (var site in All.Split(" & ")) Assert.Equal(Behind, await shops.ReplicasAsync(site, X));
+        Assert.Equal(Complete, await shops.ReplicasAsync("Site3", "/v1/names/same"));
+        Assert.Contains(shops.Sites["Site3"].Warnings, line => line.Contains("backup", StringComparison.Ordinal));
+        Assert.Contains("behind", (await shops.ChangeAsync("PATCH", X, """{"m":1}""")).Field("Warning"), StringComparison.Ordinal);
+
+        // Neither a restart, nor a retry, nor a repair from the old state ends it.
+        await shops.StartAsync("Site3", await shops.StopAsync("Site3"));
+        await shops.Sites.PassAsync(1_000);
+        var lapse = shops.Sites["Site1"].Replication!.Protocol.Groups.Single().Open(operation => operation.IsLapse).Single();
+        Assert.Equal(409, (await shops.CommandAsync("Site3", $"operations/{lapse.Id}/retry")).Status);
+        Assert.InRange((await shops.RepairAsync("Site3", X)).Status, 400, 499);
+        Assert.Equal(("5", Behind), (shops["Site1"].ValueOf(X, "n"), await shops.ReplicasAsync("Site3", X)));
+
+        Assert.Equal(200, (await shops.RepairAsync("Site1", X)).Status);
+        await shops.Sites.PassAsync(1_000);
+        Assert.Equal(("5", Complete), (shops["Site3"].ValueOf(X, "n"), await shops.ReplicasAsync("Site3", X)));
+    }
+
+    [Fact]
+    public async Task An_id_that_the_restored_service_gives_again_is_not_the_replica()
+    {
+        await using var shops = await StartAsync();
+        await shops.ChangeAsync("POST", "/v1/names", """{"name":"x"}""", All);
+        var id = "";
+        await RestoreAroundAsync(
+            shops,
+            async () => id = IdIn(await shops.ChangeAsync("POST", "/v1/numbers", """{"n":1}""", All)),
+            async () =>
+            {
+                shops["Site3"].Held = shops["Site3"].Held.Add("/v1/numbers/300", """{"id":300,"n":"own"}""");
+                await shops.ChangeAsync("PATCH", $"/v1/numbers/{id}", """{"n":2}""");
+            });
+
+        Assert.Equal("own", shops["Site3"].ValueOf("/v1/numbers/300", "n"));
+        Assert.Equal("Site1=applied; Site2=applied; Site3=missing", await shops.ReplicasAsync("Site1", $"/v1/numbers/{id}"));
+    }
+
+    [Fact]
+    public async Task A_deleted_resource_that_is_back_is_told()
+    {
+        await using var shops = await StartAsync();
+        await shops.ChangeAsync("POST", "/v1/names", """{"name":"x"}""", All);
+        await RestoreAroundAsync(shops, () => shops.ChangeAsync("DELETE", X));
+
+        var lapse = shops.Sites["Site1"].Replication!.Protocol.Groups.Single().Open(operation => operation.IsLapse).Single();
+        Assert.Contains($"{X} may exist there again", lapse.ResultAt("Site3")!.Excerpt, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_share_is_put_right()
+    {
+        await using var shops = await StartAsync();
+        await shops.ChangeAsync("POST", "/v1/herds", """{"name":"h","heads":3}""", "Site1 % Site2 % Site3");
+        await RestoreAroundAsync(shops, () => shops.ChangeAsync("PATCH", "/v1/herds/h", """{"heads":9}"""));
+        Assert.All(All.Split(" & "), site => Assert.Equal("3", shops[site].ValueOf("/v1/herds/h", "heads")));
+    }
+
+    [Fact]
+    public async Task A_service_that_has_lost_nothing_executes_nothing_twice()
+    {
+        await using var shops = await StartAsync();
+        await shops.ChangeAsync("POST", "/v1/names", """{"name":"x"}""", All);
+        var backup = await shops.StopAsync("Site3");
+        await shops.StartAsync("Site3", backup);
+        var id = IdIn(await shops.ChangeAsync("POST", "/v1/numbers", """{"n":1}""", All));
+        await shops.ChangeAsync("PATCH", X, """{"n":5}""");
+        await shops.StopAsync("Site3");
+        await shops.StartAsync("Site3", backup);
+        await shops.Sites.PassAsync(10_000);
+
+        Assert.Equal(["POST /v1/names", "POST /v1/numbers", $"PATCH {X}"], shops["Site3"].Changes);
+        foreach (var path in new[] { X, $"/v1/numbers/{id}" }) Assert.Equal(Complete, await shops.ReplicasAsync("Site3", path));
+    }
+
+    [Fact]
+    public async Task With_an_old_member_the_restored_site_tells_it_alone()
+    {
+        await using var shops = await StartAsync();
+        shops.Sites.Old.Add("Site2");
+        await shops.ChangeAsync("POST", "/v1/names", """{"name":"x","n":0}""", All);
+        await RestoreAroundAsync(shops, () => shops.ChangeAsync("PATCH", X, """{"n":5}"""));
+        await shops.StartAsync("Site3", await shops.StopAsync("Site3"));
+        await shops.Sites.PassAsync(3_000);
+        Assert.Equal(Behind, await shops.ReplicasAsync("Site3", X));
+
+        await shops.ChangeAsync("PATCH", X, """{"n":6}""");
+        await shops.Sites.UntilAsync("it is found equal", () => shops.Sites["Site3"].Replication!.Index.Unverified.All().Length == 0);
+        Assert.Equal(Complete, await shops.ReplicasAsync("Site3", X));
+    }
+
+    [Fact]
+    public async Task A_machine_that_was_emptied_without_a_removal_is_told_as_missing()
+    {
+        await using var shops = await StartAsync();
+        await shops.ChangeAsync("POST", "/v1/names", """{"name":"x"}""", All);
+        await shops.StopAsync("Site3");
+        shops["Site3"].Held = shops["Site3"].Held.Clear();
+        await shops.StartAsync("Site3", null);
+        await shops.Sites.PassAsync(5_000);
+        Assert.Equal("Site1=applied; Site2=applied; Site3=missing", await shops.ReplicasAsync("Site1", X));
+    }
+
+    [Fact]
+    public async Task A_read_tells_that_a_deletion_has_failed()
+    {
+        await using var shops = await StartAsync();
+        await shops.ChangeAsync("POST", "/v1/names", """{"name":"x"}""", All);
+        shops["Site3"].RefusesDeletions = true;
+        await shops.ChangeAsync("DELETE", X);
+        Assert.Equal("Site1=applied; Site2=applied; Site3=failed", await shops.ReplicasAsync("Site3", X));
+    }
+
+    [Fact]
+    public async Task A_replicant_that_a_full_table_lacks_is_not_changed_at_one_site()
+    {
+        await using var shops = await StartAsync();
+        await shops.ChangeAsync("POST", "/v1/names", """{"name":"first"}""", All);
+        shops.Sites["Site1"].Table.Capacity = shops.Sites["Site1"].Table.DiskBytes;
+        _ = shops.Sites["Site1"].AskAsync(
+            "shop", "POST", "/v1/names", $"Scope: {All}\r\nContent-Type: application/json\r\n", """{"name":"x"}""");
+        await shops.Sites.UntilAsync("Site2 has it", () => shops["Site2"].Held.ContainsKey(X));
+        await shops.Sites.PassAsync(100);
+
+        Assert.Equal((503, 200), (Status(await shops.AskAsync("Site1", "DELETE", X)), Status(await shops.AskAsync("Site1", "GET", X))));
+        shops.Sites["Site1"].Table.Capacity = long.MaxValue;
+        await shops.Sites.PassAsync(1_000);
+        await shops.ChangeAsync("DELETE", X);
+        Assert.All(All.Split(" & "), site => Assert.False(shops[site].Held.ContainsKey(X)));
+    }
+
+    // Takes a backup of Site3's agent and shop, lets something happen, and puts both back.
+    private static async Task RestoreAroundAsync(RestorableShops shops, Func<Task> lost, Func<Task>? whileDown = null)
+    {
+        var (agent, shop) = (await shops.StopAsync("Site3"), shops["Site3"].Held);
+        await shops.StartAsync("Site3", agent);
+        await lost();
+        await shops.StopAsync("Site3");
+        shops["Site3"].Held = shop;
+        if (whileDown is not null) await whileDown();
+        await shops.StartAsync("Site3", agent);
+        await shops.Sites.PassAsync(10_000);
+    }
+}
