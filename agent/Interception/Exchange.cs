@@ -104,6 +104,8 @@ public sealed class Exchange : ITimed, IInputOwner
     /// <summary>Whether an answer was begun that the client sees to be incomplete, through no doing of its own.</summary>
     public bool IsCut => Failure is not null && AnswerStarted && _aborted;
 
+    private IErrorFormat ErrorForm => (_errors is ProblemErrors ? _context.ErrorsExpectedBy(Request) : null) ?? _errors.For(Request);
+
     internal InputWatch Input { get; }
 
     internal HttpBody RequestBody { get; }
@@ -219,7 +221,8 @@ public sealed class Exchange : ITimed, IInputOwner
     /// <param name="body">Its body.</param>
     /// <param name="isFromAgent">Whether another site's agent sent it.</param>
     internal ValueTask<BodySource> FitAsync(ResponseHead head, BodySource body, bool isFromAgent) =>
-        isFromAgent && RelayedErrors.NeedsForm(head, _errors) ? RelayedErrors.InFormAsync(body, _errors, ResponseEdits)
+        isFromAgent && RelayedErrors.IsProblem(head) && ErrorForm is not ProblemErrors
+            ? RelayedErrors.InFormAsync(body, ErrorForm, Request, ResponseEdits)
         : Links is { ReadsBody: true } links ? links.EditAsync(head, body, ResponseEdits)
         : new(body);
 
@@ -249,7 +252,7 @@ public sealed class Exchange : ITimed, IInputOwner
     internal BodyFraming StartAnswer(ResponseHead head, BodyFraming framing, bool isFromAgent)
     {
         AnswerStarted = true;
-        Status = head.Status;
+        Status = ResponseEdits.Status ?? head.Status;
         Links?.EditHead(head.Status, head, ResponseEdits);
         if (framing == BodyFraming.UntilClose) framing = BodyFraming.Chunked;
         if (framing == BodyFraming.Chunked && Request.MinorVersion == 0) framing = BodyFraming.UntilClose;
@@ -325,7 +328,7 @@ public sealed class Exchange : ITimed, IInputOwner
 
     private void WriteProblem(Problem problem)
     {
-        var errors = (_errors is ProblemErrors ? _context.ErrorsExpectedBy(Request) : null) ?? _errors.For(Request);
+        var errors = ErrorForm;
         var body = errors.Write(problem).Span;
         WriteProblemHead(problem with { Status = errors.StatusFor(Request, problem) }, errors.MediaType, body.Length);
         if (Request.Method != Proto.Http.HttpMethod.Head) Output.Write(body);

@@ -17,14 +17,14 @@ internal static class RelayedErrors
     private static readonly byte[] ContentType = [.. "Content-Type"u8];
     private static readonly string[] Own = ["type", "title", "status", "detail", "site", "service", "stage", "retrySafe"];
 
-    /// <summary>Whether another agent's response is an error of its own, in another form than <paramref name="form"/>.</summary>
-    public static bool NeedsForm(ResponseHead head, IErrorFormat form) =>
-        head is { Status: >= 400, Framing: BodyFraming.Length, ContentLength: <= Bounds.BodyMemorySizeMax } && form is not ProblemErrors
+    /// <summary>Whether another agent's response is an error of its own, as <c>application/problem+json</c>.</summary>
+    public static bool IsProblem(ResponseHead head) =>
+        head is { Status: >= 400, Framing: BodyFraming.Length, ContentLength: <= Bounds.BodyMemorySizeMax }
         && head.TryGet("cheops-error"u8, out _)
         && head.TryGet(KnownField.ContentType, out var type) && head.Value(type).SequenceEqual("application/problem+json"u8);
 
-    /// <summary>The body in that form. A failure to read it comes from the body that is returned.</summary>
-    public static async ValueTask<BodySource> InFormAsync(BodySource body, IErrorFormat form, HeadEdits edits)
+    /// <summary>The body in another form. A failure to read it comes from the body that is returned.</summary>
+    public static async ValueTask<BodySource> InFormAsync(BodySource body, IErrorFormat form, RequestHead request, HeadEdits edits)
     {
         ReadOnlyMemory<byte> text;
         try
@@ -38,6 +38,7 @@ internal static class RelayedErrors
 
         if (Read(text) is not { } problem) return new MemoryBody(text);
         var written = form.Write(problem);
+        edits.Status = form.StatusFor(request, problem);
         edits.Removed |= KnownField.ContentLength.Bit();
         edits.RemovedNames.Add(ContentType);
         edits.Added.Add(ContentType, form.MediaType)

@@ -101,6 +101,9 @@ public sealed class HeadEdits
     /// <summary>Fields to take out, as a mask of <see cref="KnownFields.Bit"/>, beyond those that never pass a hop.</summary>
     public ulong Removed { get; set; }
 
+    /// <summary>The status code that a response gets in place of its own; null for none.</summary>
+    public int? Status { get; set; }
+
     /// <summary>Further fields to take out, by name.</summary>
     public List<byte[]> RemovedNames { get; } = [];
 
@@ -111,6 +114,7 @@ public sealed class HeadEdits
     public void Clear()
     {
         Removed = 0;
+        Status = null;
         RemovedNames.Clear();
         Added.Clear();
     }

@@ -97,11 +97,11 @@ public static class HeadWriter
     public static void WriteResponse(
         IBufferWriter<byte> output, ResponseHead head, HeadEdits edits, BodyFraming framing, ReadOnlySpan<byte> connection)
     {
-        var to = new SpanWriter(output.GetSpan(head.Length + edits.Added.Written.Length + 128));
+        var to = new SpanWriter(output.GetSpan(head.Length + edits.Added.Written.Length + 160));
         to.Write("HTTP/1.1 "u8);
-        to.WriteNumber(head.Status);
+        to.WriteNumber(edits.Status ?? head.Status);
         to.Write(" "u8);
-        to.Write(head.Reason);
+        to.Write(edits.Status is { } status ? Reasons.Of(status) : head.Reason);
         to.Write("\r\n"u8);
         var length = head.IsBodiless ? KnownField.ContentLength.Bit() : 0;
         WriteFields(ref to, head, HopByHop | length | edits.Removed, edits.RemovedNames);

@@ -12,7 +12,7 @@ namespace Cheops.Agent.Cli.Running;
 
 /// <summary>One request through <see cref="ScopeProxy"/>: its head is rewritten, everything else passes byte for byte.</summary>
 internal sealed class ProxyExchange(
-    Socket client, string scope, ProxyNotes notes, Func<int, string, IErrorFormat?> errorsOf, TimeProvider time)
+    Socket client, string scope, ProxyNotes notes, Func<int, RequestHead, IErrorFormat?> errorsOf, TimeProvider time)
 {
     private const int BufferSize = 64 * 1024;
     private const byte TlsHandshake = 0x16;
@@ -145,7 +145,7 @@ internal sealed class ProxyExchange(
 
     private Task AnswerUnreachedAsync(HostPort target, string why, CancellationToken cancellation)
     {
-        var form = IsConnect ? null : errorsOf(target.Port, Encoding.ASCII.GetString(TargetParts.PathOf(_head.Target)));
+        var form = IsConnect ? null : errorsOf(target.Port, _head);
         if (form is null) return AnswerAsync(502, why, cancellation);
         var problem = new Problem
         {
@@ -153,10 +153,11 @@ internal sealed class ProxyExchange(
             Title = "cheops run did not reach the agent",
             Status = 502,
             Detail = why,
+            Site = "localhost",
             Stage = Stage.Connect,
             RetrySafe = true,
         };
-        return AnswerAsync(502, why, form.MediaType, form.Write(problem), cancellation);
+        return AnswerAsync(form.StatusFor(_head, problem), why, form.MediaType, form.Write(problem), cancellation);
     }
 
     private Task AnswerAsync(int status, string why, CancellationToken cancellation) =>

@@ -19,7 +19,7 @@ internal static class ProxyRun
     {
         await using var proxy = new ScopeProxy(scope, invocation.Error.WriteLine, invocation.Context.Time)
         {
-            ErrorsOf = (port, path) => ProxyErrors.FormOf(invocation.Context.Environment, port, path),
+            ErrorsOf = (port, request) => ProxyErrors.FormOf(invocation.Context.Environment, port, request),
         };
         proxy.Start();
         var start = new ProcessStartInfo(invocation.Rest[0], invocation.Rest[1..]) { UseShellExecute = false };

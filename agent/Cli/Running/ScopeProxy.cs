@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using Cheops.Agent.Applications;
 using Cheops.Proto;
+using Cheops.Proto.Http;
 
 namespace Cheops.Agent.Cli.Running;
 
@@ -27,8 +28,8 @@ internal sealed class ScopeProxy : IAsyncDisposable
     /// <param name="time">The clock.</param>
     public ScopeProxy(string scope, Action<string> note, TimeProvider time) => (_scope, _notes, _time) = (scope, new(note), time);
 
-    /// <summary>Gives the form of the proxy's own errors for a port and a path; null for plain text.</summary>
-    public Func<int, string, IErrorFormat?> ErrorsOf { get; init; } = static (_, _) => null;
+    /// <summary>Gives the form of the proxy's own errors for a port and a request; null for plain text.</summary>
+    public Func<int, RequestHead, IErrorFormat?> ErrorsOf { get; init; } = static (_, _) => null;
 
     /// <summary>Whether any client has connected.</summary>
     public bool WasUsed => _wasUsed;

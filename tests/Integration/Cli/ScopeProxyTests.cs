@@ -143,7 +143,7 @@ public sealed class ScopeProxyTests : IAsyncDisposable
         var notes = new List<string>();
         await using var proxy = new ScopeProxy("Site2", notes.Add, TimeProvider.System)
         {
-            ErrorsOf = (port, path) => ProxyErrors.FormOf(new Dictionary<string, string>(), port, path),
+            ErrorsOf = (port, request) => ProxyErrors.FormOf(new Dictionary<string, string>(), port, request),
         };
         proxy.Start();
         using var closed = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);

@@ -1,5 +1,7 @@
 using System.Text;
 using Cheops.Agent.Cli.Running;
+using Cheops.Agent.Hosting;
+using Cheops.Proto.Http;
 
 namespace Cheops.Tests.Unit.Cli;
 
@@ -30,15 +32,23 @@ public sealed class ResponseWarningsTests
         }
     }
 
-    [Fact]
-    public void The_environment_tells_the_form_of_the_proxy_s_errors()
+    [Theory]
+    [InlineData(16443, "/", "curl", "kubernetes")]
+    [InlineData(8080, "/", "curl", null)]
+    [InlineData(8080, "/v2/", "docker/28", "oci-registry")]
+    [InlineData(8080, "/api/v2/silences", "amtool", "alertmanager")]
+    [InlineData(8080, "/api/v1/repos/ann/shop/issues", "tea", "gitea")]
+    public void The_environment_or_the_request_tells_the_form_of_the_proxy_s_errors(int port, string path, string client, string? form)
     {
         var environment = new Dictionary<string, string>
         {
             ["CHEOPS_SERVICES"] = "kube@127.0.0.1:16443=http://127.0.0.1:6443",
             ["CHEOPS_PROFILES"] = "kubernetes",
         };
-        Assert.Equal("application/json", ProxyErrors.FormOf(environment, 16443, "/")?.MediaType);
-        Assert.Null(ProxyErrors.FormOf(environment, 8080, "/"));
+        var request = new RequestHead();
+        var head = Encoding.ASCII.GetBytes($"GET {path} HTTP/1.1\r\nHost: a\r\nUser-Agent: {client}\r\n\r\n");
+        new HeadParser().Parse(head, request, out _, out _);
+        var expected = KnownApplications.Catalog.ErrorFormats.FirstOrDefault(one => one.Item1 == form).Item2;
+        Assert.Same(expected, ProxyErrors.FormOf(environment, port, request));
     }
 }

@@ -1,8 +1,10 @@
 using System.Text.Json.Nodes;
+using Cheops.Agent.Hosting;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Settings;
 using Cheops.Proto;
+using Cheops.Store.Bodies;
 using static Cheops.Tests.Unit.Collaboration.SimulatedSites;
 
 namespace Cheops.Tests.Unit.Collaboration;
@@ -129,6 +131,19 @@ public sealed class PrefixedResponseTests : IAsyncLifetime
         Assert.Contains("it hung up", (string)status["message"]!, StringComparison.Ordinal);
         Assert.Contains("\"sites\":[\"Site2\"]", error.Content, StringComparison.Ordinal);
         Assert.Equal("stage=respond;retry-safe=?0", error.Field("Cheops-Error"));
+    }
+
+    [Fact]
+    public async Task Such_an_error_has_the_status_with_which_the_client_shows_it()
+    {
+        await using var sites = new SimulatedSites(BuiltInProfiles.Find("alertmanager")!, new MemoryBodyStore(), "Site1", "Site2")
+        {
+            UsesErrorFormats = true,
+        };
+        sites["Site2"].HandleBy(_ => new WithoutProfile());
+        var error = await sites["Site1"].AskAsync("alertmanager", "GET", "/@Site2/api/v2/silences", "User-Agent: amtool\r\n");
+        Assert.Equal("HTTP/1.1 500 Internal Server Error", error.FirstLine);
+        Assert.Contains("it hung up", (string)JsonNode.Parse(error.Content)!, StringComparison.Ordinal);
     }
 
     private sealed class WithoutProfile : IExchangeHandler
