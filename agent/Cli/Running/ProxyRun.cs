@@ -30,8 +30,8 @@ internal static class ProxyRun
         start.Environment.Remove("NO_PROXY");
         try
         {
-            using var process = Process.Start(start)!;
-            using var signals = new PassedSignals(process.Id);
+            using var signals = new PassedSignals();
+            using var process = signals.Start(start);
             await process.WaitForExitAsync();
             if (!proxy.WasUsed && LooksLikeClient(invocation)) await invocation.Error.WriteLineAsync(Unused);
             return process.ExitCode;
@@ -63,20 +63,35 @@ internal static class ProxyRun
     private sealed class PassedSignals : IDisposable
     {
         private readonly List<PosixSignalRegistration> _registrations = [];
+        private int _process;
 
-        public PassedSignals(int process)
+        public PassedSignals()
         {
             var hasTerminal = Posix.IsTerminal(0) == 1;
-            Pass(PosixSignal.SIGTERM, process, Posix.SignalTerminate);
-            Pass(PosixSignal.SIGHUP, process, Posix.SignalHangUp);
-            Pass(PosixSignal.SIGINT, process, hasTerminal ? 0 : Posix.SignalInterrupt);
-            Pass(PosixSignal.SIGQUIT, process, hasTerminal ? 0 : Posix.SignalQuit);
+            Pass(PosixSignal.SIGTERM, Posix.SignalTerminate);
+            Pass(PosixSignal.SIGHUP, Posix.SignalHangUp);
+            Pass(PosixSignal.SIGINT, hasTerminal ? 0 : Posix.SignalInterrupt);
+            Pass(PosixSignal.SIGQUIT, hasTerminal ? 0 : Posix.SignalQuit);
         }
 
-        private void Pass(PosixSignal signal, int process, int number) => _registrations.Add(PosixSignalRegistration.Create(signal, context =>
+        // A signal that comes while the command starts waits for it: ending here would leave the command without its proxy.
+        public Process Start(ProcessStartInfo start)
         {
-            context.Cancel = true;
-            if (number != 0) _ = Posix.Kill(process, number);
+            lock (_registrations)
+            {
+                var process = Process.Start(start)!;
+                _process = process.Id;
+                return process;
+            }
+        }
+
+        private void Pass(PosixSignal signal, int number) => _registrations.Add(PosixSignalRegistration.Create(signal, context =>
+        {
+            lock (_registrations)
+            {
+                context.Cancel = _process != 0;
+                if (context.Cancel && number != 0) _ = Posix.Kill(_process, number);
+            }
         }));
 
         public void Dispose() => _registrations.ForEach(registration => registration.Dispose());
