@@ -127,17 +127,19 @@ internal sealed class ReplicaContents(ReplicationContext context, ReplicaReader 
         ResourceContent own,
         ResourceContent wanted)
     {
-        if (record?.LocalIds.Values.Any(id => ReplicaAddress.Parse(id).Kind == AddressKind.Elsewhere) == true)
-            ignored = ignored.AddRange(FieldsInPaths(record, own, wanted));
+        if (record is not null && resource.Id is null) ignored = ignored.AddRange(FieldsInPaths(record, own, wanted));
         return new(resource, AdoptedRecord.IsNamedByClients(resource, key.MetaId), ignored, own, wanted);
     }
 
-    // A field that ends the path at both sites is an id as well, although no profile names it.
+    // A field that ends the path at both sites is an id as well, although no profile names it. Where the id itself ends all paths,
+    // an equal amount may be chance, so only a name for a running number counts.
     private IEnumerable<FieldPath> FieldsInPaths(ReplicantRecord record, ResourceContent own, ResourceContent wanted)
     {
         if (!record.LocalIds.TryGetValue(context.Site, out var localId)) yield break;
+        var isElsewhere = record.LocalIds.Values.Any(id => ReplicaAddress.Parse(id).Kind == AddressKind.Elsewhere);
         foreach (var (name, value) in own.Item)
         {
+            if (!isElsewhere && name is not ("number" or "index" or "iid" or "pk")) continue;
             if (Ends(localId, value) && record.LocalIds.Values.Any(other => Ends(other, wanted.Item[name])))
                 yield return new FieldPath(name, [name]);
         }

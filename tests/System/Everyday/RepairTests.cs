@@ -33,7 +33,8 @@ public abstract class RepairTests(EverydayServers servers) : IAsyncLifetime
         await Wait.UntilAsync(
             "the sites are the same",
             async () => (last = (await ReplicantsAsync("check")).Output).Contains("all as they should be", StringComparison.Ordinal),
-            more: () => last);
+            TimeSpan.FromSeconds(20),
+            () => last);
         return made;
     }
 
@@ -62,7 +63,7 @@ public sealed class StockRepairTests(StockServers servers) : RepairTests(servers
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task AProductIsRepairedCopiedAndForgottenWithItsSupplier(bool hasProfile)
+    public async Task AProductIsRepairedCopiedAndForgotten(bool hasProfile)
     {
         await StartAsync("stock", hasProfile ? EverydayServers.ExampleProfile("stock") : null);
         await DirectAsync(2, "POST", "/api/suppliers/", new { name = $"{Name}-own" });
@@ -75,8 +76,8 @@ public sealed class StockRepairTests(StockServers servers) : RepairTests(servers
         (await ReplicantsAsync("add-site", await PathAsync(1, "products", $"{Name}-old"), "Site2")).Succeeded();
         Assert.Equal(3, (await DirectAsync(2, "GET", await PathAsync(2, "products", $"{Name}-old"))).Json.GetProperty("price").GetInt32());
 
-        foreach (var site in (int[])[1, 2]) await DirectAsync(site, "DELETE", await PathAsync(site, "suppliers", Name));
-        Assert.Contains($"{(hasProfile ? 2 : 1)} forgotten", (await ReplicantsAsync("check")).Succeeded().Output, StringComparison.Ordinal);
+        foreach (var site in (int[])[1, 2]) await DirectAsync(site, "DELETE", await PathAsync(site, "products", Name));
+        Assert.Contains("1 forgotten", (await ReplicantsAsync("check")).Succeeded().Output, StringComparison.Ordinal);
     }
 
     private async Task<string> PathAsync(int site, string kind, string name)

@@ -143,6 +143,7 @@ public sealed class RestRepairTests : CommandedSites
 
             var shown = thing.DeepClone().AsObject();
             (shown["id"], shown["html_url"], shown["views_count"]) = (next, $"http://shop{next}/products/{next}", next);
+            shown["number"] = next;
             (shown["listed_at"], shown["owner"]) = ($"2026-01-01T00:00:{next}Z", Parse($"{{'id':{next},'login':'boss'}}"));
             return (method == "POST" ? 201 : 200, shown);
         }
