@@ -76,7 +76,13 @@ internal sealed class GroupStart(GroupFounding founding, GroupRunnerParts parts,
     {
         var isRecovered = _creates.Count == 0;
         _creates.Clear();
-        if (isRecovered) _recovered.TrySetResult();
+        if (isRecovered)
+        {
+            // A table that was full during the replay has everything by now.
+            parts.Index.Expected.Forget(founding.Id);
+            _recovered.TrySetResult();
+        }
+
         _replayed.TrySetResult();
         if (!isRecovered) _ = AskQuorumAsync();
     }
