@@ -259,6 +259,10 @@ internal sealed class RecordUpdater(string site, ReplicantStore store, GroupNote
             return;
         }
 
+        // The id of a site that was removed may mean another resource at the machine that has its name now.
+        var removed = notes.RemovedFrom(from);
+        if (isSame && removed is not null) existing = existing! with { LocalIds = existing.LocalIds.RemoveRange(removed.Keys) };
+
         var localIds = !isSame ? record.LocalIds : record.LocalIds.SetItems(existing!.LocalIds.Where(replica =>
             groups.SitesOf(group).Contains(replica.Key) && (replica.Key == site || !record.LocalIds.ContainsKey(replica.Key))));
 

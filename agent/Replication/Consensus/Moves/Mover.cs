@@ -64,6 +64,9 @@ internal sealed class Mover
         foreach (var added in to.Where(site => !from.Founding.Sites.Contains(site)))
             await WaitForFormerReplicaAsync(key, added, cancellation);
 
+        // A removed site that is there again takes part in the new group. Its return settles which replicas it has.
+        if (from.Read(state => to.Any(state.Removed.ContainsKey))) await _returns.ReadmitAsync(from, cancellation);
+
         // The new group is founded before anything is closed. A group that cannot be founded then blocks nobody, and a site that is lost
         // later can be removed from it. A site that leaves has another one found it.
         if (to.Contains(_parts.Site)) await FoundWithAddedAsync(from, to, cancellation);
