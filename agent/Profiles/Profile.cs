@@ -35,6 +35,9 @@ public sealed record ServiceProfile
     /// <summary>How another site acts for the user; a resource may say otherwise.</summary>
     public IdentityRule Identity { get; init; }
 
+    /// <summary>The schemes of <c>Authorization</c> whose credentials each site issues for itself.</summary>
+    public ImmutableArray<string> SiteTokens { get; init; } = [];
+
     /// <summary>The form in which its clients read errors.</summary>
     public IErrorFormat Errors { get; init; } = ProblemErrors.Instance;
 

@@ -17,7 +17,7 @@ namespace Cheops.Agent.Profiles;
 /// profile  = { "profile": name, "description"?: text, "defaults"?: service, "services": { name: service, … } }
 /// service  = { "description"?, "propagate"?: [field], "correlate"?: { "send"?: { field: format }, "match"?: [field],
 ///              "learn"?: [field], "keep"?: duration }, "ambiguous"?: refuse | local,
-///              "identity"?: passCredential | frontProxy | serviceCredential, "errors"?: problem | application,
+///              "identity"?: passCredential | frontProxy | serviceCredential, "errors"?: problem | application, "siteTokens"?: [scheme],
 ///              "trial"?: { "query": mark, "openApi": path, "unless"?: [text] }, "operators"?: [group], "ownUsers"?: [text], "version"?: { "path": path, "field": field }, "lists"?: lists, "siteField"?: field, "ofEverySite"?: [path], "governs"?: [path],
 ///              "defaults"?: resource, "resources"?: { name: resource, … } }
 /// </code>
@@ -117,6 +117,7 @@ public sealed class ProfileReader
             Ambiguous = document.Choice("ambiguous", defaults.Ambiguous, ("refuse", AmbiguityRule.Refuse), ("local", AmbiguityRule.Local)),
             Identity = ReadIdentity(document, defaults.Identity),
             Errors = document.Choice("errors", defaults.Errors, _applications.ErrorFormats.AsSpan()),
+            SiteTokens = document.Has("siteTokens") ? document.Texts("siteTokens") : defaults.SiteTokens,
             Trial = TrialProfile.Read(document) ?? defaults.Trial,
             Apply = ApplyProfile.Read(document) ?? defaults.Apply,
             Operators = document.Has("operators") ? document.Texts("operators") : defaults.Operators,

@@ -128,7 +128,7 @@ internal sealed class ReplicaChecks(ReplicationContext context, GroupRegistry gr
         var read = await instance.Contents.ReadAsync(query, cancellation);
         if (read.Content is not { } content) return (exists, read.IsGone ? null : $"it cannot be read at {site}: {read.Reply.Describe()}");
         reader = reader with { Replicant = read.Key };
-        if (read.IsOtherThan(record, site) || context.IsTerminating(reader, read.Reply.Response!))
+        if (record.IsTerminating || read.IsOtherThan(record, site) || context.IsTerminating(reader, read.Reply.Response!))
             return (exists with { Described = reader }, null);
 
         // Released agents take each site's own values for differences, so they compare only what clients name and write.

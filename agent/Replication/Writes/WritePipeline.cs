@@ -70,6 +70,7 @@ internal sealed class WritePipeline
         _commit =
         [
             // Admit: everything that can refuse the write before anything is changed.
+            When(w => !w.Request.Profile.SiteTokens.IsEmpty && w.Sites.Length > 1, new RefuseSiteToken()),
             When(Always, openGroup),
             new(Always, w => w.Policy.AdmitAsync(w)),
             When(w => w.Replicant is not null, RefuseUnfitRevision),

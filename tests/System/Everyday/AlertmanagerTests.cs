@@ -25,9 +25,9 @@ public sealed class AlertmanagerTests(AlertmanagerServers servers) : IAsyncLifet
         Assert.Equal(id, await AmtoolAsync(1, Everywhere, "silence", "query", "--quiet", _job));
 
         // No scope is needed from now on. A silence with another start is a new one to Alertmanager, which expires the old one.
-        Assert.Equal(id, await AmtoolAsync(2, "", "silence", "update", "--quiet", id, "--comment", "second"));
+        await UpdateAsync(2, id, "--comment=second");
         await HoldsAsync("second");
-        Assert.Equal(id, await AmtoolAsync(1, "", "silence", "update", "--quiet", id, "--start=2020-01-01T00:00:00Z", "--comment=third"));
+        await UpdateAsync(1, id, "--start=2020-01-01T00:00:00Z", "--comment=third");
         await HoldsAsync("third");
         Assert.Equal(id, await AmtoolAsync(2, Everywhere, "silence", "query", "--quiet", _job));
         (await _sites.Mesh[1].CheopsAsync("replicants", "check")).Succeeded();
@@ -40,6 +40,12 @@ public sealed class AlertmanagerTests(AlertmanagerServers servers) : IAsyncLifet
         await HoldsAsync("");
         var expired = await _sites.SendAsync(1, null, "GET", $"/api/v2/silence/{id}");
         Assert.Equal("expired", expired.Json.GetProperty("status").GetProperty("state").GetString());
+        (await _sites.Mesh[1].CheopsAsync("replicants", "check")).Succeeded();
+
+        // A change with the scope replicates a silence of one site.
+        var own = await AmtoolAsync(1, "", "silence", "add", _job, "--comment", "own");
+        await AmtoolAsync(1, Both, "silence", "update", own, "--comment", "shared");
+        await HoldsAsync("shared");
     }
 
     [Fact]
@@ -69,6 +75,9 @@ public sealed class AlertmanagerTests(AlertmanagerServers servers) : IAsyncLifet
 
     private async Task<string> AmtoolAsync(int site, string scope, params string[] arguments) =>
         (await RunAsync(site, scope, arguments)).Succeeded().Output.Trim();
+
+    private async Task UpdateAsync(int site, string id, params string[] options) =>
+        Assert.Contains(id, await AmtoolAsync(site, "", ["silence", "update", id, .. options]), StringComparison.Ordinal);
 
     // The comments of the test's silences that are not expired, past the agents.
     private Task HoldsAsync(string comments) => Task.WhenAll(Enumerable.Range(1, 2).Select(site => Wait.UntilAsync(

@@ -40,7 +40,8 @@ public sealed class GiteaTests(GiteaServers servers) : IAsyncLifetime
         await SendAsync(2, null, "PATCH", issue, new { state = "closed" });
         await HoldsAsync($"{repo}/issues/comments", all => Each(all, "body"), "second", "own second");
         await HoldsAsync($"{repo}/issues?state=closed&labels=bug", all => Each(all, "title"), "shared");
-        Assert.Equal("own shared", Each(await SendAsync(1, "everywhere", "GET", $"{repo}/issues?state=all"), "title"));
+        foreach (var list in (string[])[$"{repo}/issues?state=all", $"/repos/issues/search?state=all&owner={_name}"])
+            Assert.Equal("own shared", Each(await SendAsync(1, "everywhere", "GET", list), "title"));
         (await _sites.Mesh[1].CheopsAsync("replicants", "check")).Succeeded();
 
         await SendAsync(2, null, "DELETE", $"{issue}/labels/{label}");
@@ -72,6 +73,15 @@ public sealed class GiteaTests(GiteaServers servers) : IAsyncLifetime
         await SendAsync(1, Both, "POST", "/user/repos", new { name = _name });
         await HoldsAsync($"/repos/boss/{_name}", found => found.Text("name"), _name);
         Assert.Equal(_name, Each((await SendAsync(1, "everywhere", "GET", $"/repos/search?q={_name}")).GetProperty("data"), "name"));
+        var token = (await SendAsync(1, null, "POST", "/users/boss/tokens", new { name = _name, scopes = (string[])["all"] })).Text("sha1");
+        var withToken = await Client.PostAsync(
+            _sites.Agent(1), $"/api/v1/repos/boss/{_name}/issues", """{"title": "a"}""", null, ("Authorization", $"token {token}"));
+        Assert.Contains("holds only at the site", withToken.Json.Text("message"), StringComparison.Ordinal);
+
+        // A repository of that name has commits of its own, however equal its fields are.
+        await DirectAsync(2, "POST", "/user/repos", new { name = $"{_name}-own" });
+        Assert.Equal(409, (await _sites.SendAsync(1, Both, "POST", "/api/v1/user/repos", $$"""{"name": "{{_name}}-own"}""")).Status);
+
         await GitAsync("init", "--initial-branch=main", ".");
         await CommitAndPushAsync("first", UrlOf(_sites.Agent(1), ""));
         await HoldsAsync(branches, Messages, "first");

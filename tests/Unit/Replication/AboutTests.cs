@@ -114,7 +114,8 @@ public sealed class AboutTests : IAsyncLifetime
     public async Task A_POST_that_only_reads_its_item_runs_at_one_site()
     {
         var id = await PostAsync("Site1", Both, "", "note");
-        foreach (var scope in (string[])["", Both, "everywhere", "Site1"]) await AskAsync("Site1", "POST", $"/files/{id}/fetch", scope, "{}");
+        foreach (var scope in (string[])["", Both, "everywhere", "Site1"])
+            await AskAsync("Site1", "POST", $"/files/{id}/fetch", scope, "{}");
         Assert.Equal((4, 0), (_one.Posted.Count, _two.Posted.Count));
     }
 

@@ -40,7 +40,10 @@ internal sealed class AdoptExisting(string site, ScopedRepair repair, IdTranslat
         if (write.Plan.Replicant is null && result.Record is { } record)
         {
             var target = translation.Translate(operation.Target, request.Profile, request.Service, Direction.ToMeta);
-            write.Operation = operation with { Kind = OperationKind.Update, Replicant = record.Key, Target = target };
+            operation = operation with { Kind = OperationKind.Update, Replicant = record.Key, Target = target };
+            write.Operation = operation.IsJson() && !operation.Body.IsEmpty
+                ? operation.WithBody(translation.Translate(operation.Body, target, request.Profile, request.Service, Direction.ToMeta))
+                : operation;
         }
 
         return null;

@@ -18,8 +18,9 @@ internal sealed class PreflightCreate(Preflight preflight, DryRuns dryRuns, Reco
         var sites = write.Group.Sites;
 
         // An existing resource is adopted only under an explicit scope. A default scope must never turn one into a replicant.
+        // Where no read gives all of a resource, equal fields do not make two of them equal.
         var adoptsEqual = write.Operation.Replicant.MetaId.Length > 0 && write.NamesSites && write.Policy.MayAdoptEqual(write)
-            && write.Group.MembersLacking(PeerFeature.Adoption).Length == 0;
+            && write.Shape.Resource.Copy.Refused.Length == 0 && write.Group.MembersLacking(PeerFeature.Adoption).Length == 0;
         if (adoptsEqual) write.Operation = write.Operation.With(NameConflictPolicy.AdoptIfEqual);
 
         if (await preflight.AskAsync(write.Operation, sites) is not { } refusal) return null;

@@ -14,7 +14,6 @@ internal sealed class StepFailedException(int status) : Exception($"status {stat
 internal sealed class Caller(Uri address, string? scope, (string Name, string Value)[] credential)
 {
     private const int RequestsMax = 200;
-    private static readonly HttpClient Http = Client.New(TimeSpan.FromSeconds(90));
     private readonly List<string> _transcript = [];
 
     public Uri Address => address;
@@ -42,9 +41,6 @@ internal sealed class Caller(Uri address, string? scope, (string Name, string Va
     {
         Assert.True(Responses.Count < RequestsMax, $"the pages do not end:\n{Transcript}");
         using var request = new HttpRequestMessage(new HttpMethod(method), $"http://{address.Authority}{target}");
-
-        // Radicale closes each connection without saying so.
-        request.Headers.ConnectionClose = true;
         if (scope is not null) request.Headers.Add("Scope", scope);
         foreach (var (name, value) in credential.Concat(headers)) request.Headers.TryAddWithoutValidation(name, value);
         if (body is not null) request.Content = new ByteArrayContent(Encoding.UTF8.GetBytes(body));
@@ -52,7 +48,9 @@ internal sealed class Caller(Uri address, string? scope, (string Name, string Va
         _transcript.Add($"    {method} {target} {Shorten(body)}");
         try
         {
-            using var response = await Http.SendAsync(request);
+            // No connection is used twice, since Radicale closes each without saying so.
+            using var http = Client.New(TimeSpan.FromSeconds(90));
+            using var response = await http.SendAsync(request);
             var all = response.Headers.NonValidated.Concat(response.Content.Headers.NonValidated)
                 .ToDictionary(header => header.Key, header => header.Value.ToString(), StringComparer.OrdinalIgnoreCase);
             var answer = new Answer((int)response.StatusCode, Encoding.UTF8.GetString(await response.Content.ReadAsByteArrayAsync()), all);

@@ -21,10 +21,13 @@ internal abstract class Day
     /// <summary>Whether a change makes what is not there, so that the first site of <c>;</c> accepts any.</summary>
     public virtual bool ChangeCreates => false;
 
+    /// <summary>Whether the profile has the place for the resource, so that <c>&amp;</c> replicates all that is in it.</summary>
+    public bool IsPlaceReplicated { get; init; }
+
     /// <summary>Whether the kind has an action.</summary>
     public virtual bool HasAction => true;
 
-    /// <summary>Makes the day's place at each site, past the agents.</summary>
+    /// <summary>Makes the day's place by each of these callers.</summary>
     public virtual Task PrepareAsync(Caller[] sites) => Task.CompletedTask;
 
     /// <summary>Takes away what would be in the next day's lists.</summary>

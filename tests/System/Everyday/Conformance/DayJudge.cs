@@ -23,11 +23,19 @@ internal sealed class DayJudge(Day day, EverydaySites sites, (string Name, strin
     /// <returns>The day's cell of the table.</returns>
     public async Task<string> RunAsync()
     {
-        // Site2 has more of its own than Site1. So a new resource has another number there, and Site1's number is one of Site2's own.
-        await day.PrepareAsync([Direct(1), Direct(2)]);
-        await day.CreateAsync(Direct(1), new("first", "red"));
         var own = "";
-        foreach (var name in (string[])["second", "third", "fourth"]) own = await day.CreateAsync(Direct(2), new(name, "red"));
+        if (scope == Replicated && day.IsPlaceReplicated)
+        {
+            await IsWarnedAsync((await SendAsync(caller => day.PrepareAsync([caller]))).Caller);
+        }
+        else
+        {
+            // Site2 has more of its own than Site1. So a new resource has another number there, and Site1's is one of Site2's own.
+            await day.PrepareAsync([Direct(1), Direct(2)]);
+            await day.CreateAsync(Direct(1), new("first", "red"));
+            foreach (var name in (string[])["second", "third", "fourth"]) own = await day.CreateAsync(Direct(2), new(name, "red"));
+        }
+
         _held = await HeldAsync();
 
         var (thing, path) = (new Thing("new", "red"), (string?)null);
@@ -39,7 +47,7 @@ internal sealed class DayJudge(Day day, EverydaySites sites, (string Name, strin
         if (scope is Otherwise or Everywhere)
         {
             await ReadAsync(own, new("fourth", "red"));
-            if (!day.ChangeCreates) (thing, path, holders) = (new("fourth", "red"), own, [2]);
+            if (scope == Everywhere || !day.ChangeCreates) (thing, path, holders) = (new("fourth", "red"), own, [2]);
         }
         else if (path is not null)
         {
@@ -88,7 +96,7 @@ internal sealed class DayJudge(Day day, EverydaySites sites, (string Name, strin
     {
         Thing? read = null;
         var (caller, error) = await SendAsync(async caller => read = await day.ReadAsync(caller, path));
-        var verdict = IsHonest(error) ? "refused" : read == thing ? null : "WRONG";
+        var verdict = read == thing ? null : IsHonest(error) ? "refused" : read is null && await IsWarnedAsync(caller) ? "warned" : "WRONG";
         Note(verdict, "read", caller, $"{thing}", $"{read}");
     }
 

@@ -87,7 +87,7 @@ internal sealed class AlertmanagerDay : Day
 
     private static Thing ThingOf(JsonElement silence) => new(silence.Text("comment"), silence.GetProperty("matchers")[1].Text("value"));
 
-    private static object Matcher(string name, string value) => new { name, value, isRegex = false };
+    private static JsonObject Matcher(string name, string value) => new() { ["name"] = name, ["value"] = value, ["isRegex"] = false };
 
     private JsonObject SilenceOf(Thing thing) => JsonSerializer.SerializeToNode(new
     {
@@ -102,6 +102,9 @@ internal sealed class AlertmanagerDay : Day
 /// <summary>Documents with ids and revisions of the service's choice, and a list in them. The action adds an attachment.</summary>
 internal sealed class CouchDay : Day
 {
+    // An attachment makes its document.
+    public override bool ChangeCreates => true;
+
     public override Task PrepareAsync(Caller[] sites) => Task.WhenAll(sites.Select(site => site.SendAsync("PUT", $"/{Place}")));
 
     public override async Task<string> CreateAsync(Caller caller, Thing thing)

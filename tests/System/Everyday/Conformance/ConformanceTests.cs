@@ -1,0 +1,107 @@
+using Cheops.Tests.System.Harness;
+using Xunit.Abstractions;
+
+namespace Cheops.Tests.System.Everyday.Conformance;
+
+/// <summary>
+/// A day's requests with each operator are right or refused, and never wrong. <c>pinned.md</c> has a row for each application with and
+/// without its profile, so nothing that is right becomes refused unnoticed.
+/// </summary>
+public abstract class ConformanceTests(
+    EverydayServers servers, string application, string service, string profile, ITestOutputHelper output)
+{
+    internal static string Pinned => File.ReadAllText(Path.Combine(Places.Repository, "tests/System/Everyday/Conformance/pinned.md"));
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task ADayIsAsPinned(bool withProfile)
+    {
+        var setting = profile.EndsWith(".json", StringComparison.Ordinal) ? EverydayServers.ExampleProfile(profile[..^5]) : profile;
+        await using var sites = await servers.SitesAsync(service, withProfile ? setting : null);
+        var head = $"| {application} | {(withProfile ? $"`{profile}`" : "none")} |";
+        var row = head;
+        foreach (var scope in (string[])[DayJudge.OtherSite, DayJudge.Otherwise, DayJudge.Everywhere, DayJudge.Replicated])
+        {
+            var judge = new DayJudge(NewDay(withProfile), sites, servers.Credential, scope);
+            try
+            {
+                row += $" {await judge.RunAsync()} |";
+            }
+            finally
+            {
+                output.WriteLine(judge.Log);
+            }
+        }
+
+        var pinned = Pinned.Split('\n').SingleOrDefault(line => line.StartsWith(head, StringComparison.Ordinal));
+        Assert.True(row == pinned && !row.Contains("WRONG", StringComparison.Ordinal), $"now:    {row}\npinned: {pinned}");
+    }
+
+    private protected abstract Day NewDay(bool withProfile);
+}
+
+public sealed class ConformanceTableTests
+{
+    [Fact]
+    [Trait("Tier", "first")]
+    public void TheManualHasThePinnedTable() => Assert.Contains(
+        $"\n\n{ConformanceTests.Pinned}\n", File.ReadAllText(Path.Combine(Places.Repository, "docs/applications/conformance.md")),
+        StringComparison.Ordinal);
+}
+
+[Collection(WithRegistry.Name)]
+[Trait("Needs", "everyday")]
+public sealed class RegistryConformanceTests(RegistryServers servers, ITestOutputHelper output)
+    : ConformanceTests(servers, "OCI registry", "registry", "oci-registry", output)
+{
+    private protected override Day NewDay(bool withProfile) => new RegistryDay();
+}
+
+[Collection(WithS3.Name)]
+[Trait("Needs", "everyday")]
+public sealed class S3ConformanceTests(S3Servers servers, ITestOutputHelper output)
+    : ConformanceTests(servers, "MinIO", "s3", "s3.json", output)
+{
+    private protected override Day NewDay(bool withProfile) => new S3Day();
+}
+
+[Collection(WithGitea.Name)]
+[Trait("Needs", "everyday")]
+public sealed class GiteaConformanceTests(GiteaServers servers, ITestOutputHelper output)
+    : ConformanceTests(servers, "Gitea", "gitea", "gitea", output)
+{
+    private protected override Day NewDay(bool withProfile) => new GiteaDay();
+}
+
+[Collection(WithAlertmanager.Name)]
+[Trait("Needs", "everyday")]
+public sealed class AlertmanagerConformanceTests(AlertmanagerServers servers, ITestOutputHelper output)
+    : ConformanceTests(servers, "Alertmanager", "alertmanager", "alertmanager", output)
+{
+    private protected override Day NewDay(bool withProfile) => new AlertmanagerDay();
+}
+
+[Collection(WithCouch.Name)]
+[Trait("Needs", "everyday")]
+public sealed class CouchConformanceTests(CouchServers servers, ITestOutputHelper output)
+    : ConformanceTests(servers, "PouchDB", "couch", "couch.json", output)
+{
+    private protected override Day NewDay(bool withProfile) => new CouchDay();
+}
+
+[Collection(WithStock.Name)]
+[Trait("Needs", "everyday")]
+public sealed class StockConformanceTests(StockServers servers, ITestOutputHelper output)
+    : ConformanceTests(servers, "Django REST Framework", "stock", "stock.json", output)
+{
+    private protected override Day NewDay(bool withProfile) => new StockDay();
+}
+
+[Collection(WithDav.Name)]
+[Trait("Needs", "everyday")]
+public sealed class DavConformanceTests(DavServers servers, ITestOutputHelper output)
+    : ConformanceTests(servers, "Radicale", "dav", "dav.json", output)
+{
+    private protected override Day NewDay(bool withProfile) => new DavDay { IsPlaceReplicated = withProfile };
+}
