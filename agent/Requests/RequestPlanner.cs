@@ -86,7 +86,7 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
         {
             // A list of what several sites have is theirs together; one resource is read at one of them, unless that may have only a part.
             var isJoined = planned.Replicant is null && (profile.KindOf(exchange.ResourcePath) is ReadKind.List or ReadKind.Unknown
-                || profile.IsDiscovery(exchange.Path) || Composition.Spreads(all));
+                || IsQuery(exchange.Request) || profile.IsDiscovery(exchange.Path) || Composition.Spreads(all));
             planned = planned with { Plan = isJoined ? new SpreadPlan(all.Replicas) : ReplicaSites.ForReading(all, planner.Site, mesh.Sites, mayNameReplicant ? planner.SitesInstead(service, path) : []) };
         }
 

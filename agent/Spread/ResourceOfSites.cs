@@ -5,6 +5,7 @@ using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Requests;
 using Cheops.Agent.Spread.Fetching;
+using Cheops.Agent.Spread.Merging;
 using Cheops.Proto.Http;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
@@ -20,7 +21,7 @@ internal sealed class ResourceOfSites(string site, Places places, IReplicantInde
     /// <param name="request">The request.</param>
     /// <param name="sites">The sites.</param>
     /// <param name="make">Answers a request that makes the resource, where none has it; null to have the first site answer.</param>
-    /// <param name="parent">The path of the resource below which the request acts, where no profile says so; null for none.</param>
+    /// <param name="parent">The path of the resource below which the request acts (<see cref="ParentOf"/>); null for none.</param>
     public async ValueTask<bool> TryAsync(PlannedRequest request, SitesAsked sites, Func<ValueTask>? make = null, byte[]? parent = null)
     {
         var exchange = request.Exchange;
@@ -33,6 +34,7 @@ internal sealed class ResourceOfSites(string site, Places places, IReplicantInde
         isWhole &= exchange.About is null;
 
         var mayBeMade = make is not null && (parent is not null || (sites.Names.Length > 1 && RequestPlanner.MayCreate(exchange, match)));
+        var isPlace = parent is not null && mayBeMade && !ListSigns.IsId(Encoding.UTF8.GetString(match.Id));
         var mayBeSeveral = isRead && match.Resource?.HoldsOthers == true;
 
         // The answer to a plain GET is that of the site which is chosen; else all are asked for the resource first.
@@ -44,8 +46,18 @@ internal sealed class ResourceOfSites(string site, Places places, IReplicantInde
 
         // Without a scope this site has said that it has none, and that will do.
         var asked = await AskedSites.AskAsync(places, request, sites.Names, sites.Known, _ => question, mayBeNone: sites.Shown is not null);
-        asked.AddTo(sites.Trail);
         var chosen = asked.Nearest(one => one.Has);
+
+        // What no site has belongs where its parent is. A name that several sites have is one place to make something in.
+        if (chosen is null && !isRead && parent is null && asked.All.All(static one => one.HasNone)
+            && ParentOf(request.Profile, path) is { } above)
+        {
+            asked.Release();
+            return await TryAsync(request, sites, null, above);
+        }
+
+        asked.AddTo(sites.Trail);
+        if (isPlace && asked.All.Count(one => one.Has) > 1) chosen = null;
         if (exchange.ClientGone || (chosen is null && !sites.IsLast))
         {
             if (!exchange.ClientGone && sites.Shown?.Away is { } away && await away.TryAnswerAsync(request, asked)) return true;
@@ -114,6 +126,21 @@ internal sealed class ResourceOfSites(string site, Places places, IReplicantInde
         var call = isWhole ? chosen.Call : await places.TryAsync(request with { Replicate = isMembers }, chosen.Site);
         await call.AnswerClientAsync();
         return true;
+    }
+
+    /// <summary>
+    /// The resource to which a path's last segment belongs: the parent that a profile names, else an id, as in <c>/products/31/sell</c>.
+    /// </summary>
+    public static byte[]? ParentOf(ServiceProfile profile, ReadOnlySpan<byte> path)
+    {
+        var segments = Encoding.ASCII.GetString(path).TrimEnd('/').Split('/');
+        var match = profile.Paths.Match(path);
+        if (segments is not [_, _, .., var id, _]) return null;
+        var parent = Encoding.ASCII.GetBytes(string.Join('/', segments[..^1]) + (path.EndsWith("/"u8) ? "/" : ""));
+        var isParent = match is { Kind: PathKind.Collection, Resource.IsOfParent: true }
+            ? profile.Paths.Match(parent).Kind == PathKind.Item
+            : match.Kind == PathKind.Convention && ListSigns.IsId(id);
+        return isParent ? parent : null;
     }
 
     // A replicant is one resource, wherever its replicas are, and what only holds others is meant at all sites.

@@ -5,7 +5,6 @@ using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Requests;
-using Cheops.Agent.Spread.Merging;
 using Cheops.Store.Bodies;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
@@ -70,8 +69,9 @@ internal sealed class SpreadRequests(
             return;
         }
 
-        var parent = !isRead && request.Profile.Paths.Match(exchange.Path).Kind == PathKind.Convention && kind == ReadKind.Unknown
-            ? ParentOf(exchange.Path) : null;
+        var parent = !isRead && !isDeletion && kind is ReadKind.List or ReadKind.Unknown
+            ? ResourceOfSites.ParentOf(request.Profile, exchange.Path)
+            : null;
         if (parent is not null) kind = ReadKind.One;
         if (!isRead && !isDeletion && kind != ReadKind.One && request.Profile.Paths.Match(exchange.Path).Resource?.Visibility != Visibility.None)
         {
@@ -115,15 +115,6 @@ internal sealed class SpreadRequests(
     private static bool IsSearch(in PlannedRequest request, SitesAsked sites) =>
         sites.Names.Length > 1 && request.Exchange.Request.Method == HttpMethod.Post
         && request.Profile.Paths.Match(request.Exchange.Path).Resource?.Visibility == Visibility.None;
-
-    // An action or a part below an id belongs where that resource is, as in POST /products/31/sell.
-    private static byte[]? ParentOf(ReadOnlySpan<byte> path)
-    {
-        var segments = Encoding.ASCII.GetString(path).TrimEnd('/').Split('/');
-        return segments is [_, _, .., var id, _] && ListSigns.IsId(id)
-            ? Encoding.ASCII.GetBytes(string.Join('/', segments[..^1]) + (path.EndsWith("/"u8) ? "/" : ""))
-            : null;
-    }
 
     private async ValueTask<bool> TryOwnAsync(PlannedRequest request, SitesAsked sites)
     {

@@ -88,12 +88,18 @@ internal sealed class ResourceIndex : IReplicantIndex
         Store.IsCollection(service, Encoding.UTF8.GetBytes(AddressOf(service, path)));
 
     /// <summary>The nearest replicant that a path is below; null for none. What is in a container, such as a namespace, is not.</summary>
-    public Replicant? FindAbove(string service, ReadOnlySpan<byte> path)
+    public Replicant? FindAbove(string service, ReadOnlySpan<byte> path) => FindAbove(service, path, isDirect: false);
+
+    /// <summary>The item right above a path, if it is a replicant. What is below a site's own item is that site's own.</summary>
+    public Replicant? FindParent(string service, ReadOnlySpan<byte> path) => FindAbove(service, path, isDirect: true);
+
+    private Replicant? FindAbove(string service, ReadOnlySpan<byte> path, bool isDirect)
     {
         var normalized = Normalized(path, stackalloc byte[PathOnStackMax]).TrimEnd((byte)'/');
         for (var above = ItemAbove(service, normalized); !above.IsEmpty; above = ItemAbove(service, above))
         {
             if (Store.AtItem(service, above) is { } record && IsNamedHere(ref record)) return ToReplicant(record);
+            if (isDirect) break;
         }
 
         return null;

@@ -50,11 +50,22 @@ internal sealed class ReplicantGuard(WriteParts parts) : IWriteGuard
         if (RequestShape.Of(request, named).Shape is not { Kind: not null } shape) return (plan, null);
 
         // Such a create is made at the parent's sites.
-        var followsParent = request.MayBeElsewhere && shape is { Resource.IsOfParent: true, MetaId: "" };
-        if (named is null && !followsParent) WarnOfOthers(request, plan, shape.Resource);
+        var isPart = shape is { Resource.IsOfParent: true, MetaId: "" };
+        if (isPart && plan is SpreadPlan && AtParent(request, plan) is { } atParent) return (atParent, null);
+        if (named is null && !(isPart && (request.MayBeElsewhere || plan is SpreadPlan))) WarnOfOthers(request, plan, shape.Resource);
 
         var (problem, isOwn) = await CheckPathAsync(request, shape, named?.Record);
         return (isOwn ? new SitePlan(_site, IsLocal: true) : plan, problem);
+    }
+
+    // Null unless the parent is a replicant. A scope that lacks some of its sites gets the usual warning.
+    private AllPlan? AtParent(in PlannedRequest request, Plan plan)
+    {
+        if (parts.Index.FindParent(request.Service, request.Exchange.Path) is not { } parent) return null;
+        if (parent.Sites.All(Composition.SitesOf(plan).Contains))
+            return new AllPlan(parent.Operator, [.. parent.Sites.Select(site => new SitePlan(site, site == _site))]);
+        WarnOfOthers(request, plan, request.Profile.Paths.Match(request.Exchange.Path).Resource!);
+        return null;
     }
 
     // A path in the place of an item that the profile keeps from replication may change any item of that collection. Empty for others.

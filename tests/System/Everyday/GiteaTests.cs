@@ -28,13 +28,13 @@ public sealed class GiteaTests(GiteaServers servers) : IAsyncLifetime
         await HoldsAsync(repo, found => found.Text("name"), "shop");
         await DirectAsync(2, "POST", $"{repo}/labels", new { name = "own", color = "#000000" });
         await DirectAsync(2, "POST", $"{repo}/issues", new { title = "own" });
-        await DirectAsync(2, "POST", $"{repo}/issues/1/comments", new { body = "own" });
+        await SendAsync(2, null, "POST", $"{repo}/issues/1/comments", new { body = "own" });
 
         // No scope is needed below a replicated repository.
         var label = (await SendAsync(1, null, "POST", $"{repo}/labels", new { name = "bug", color = "#ff0000" })).GetProperty("id");
         var made = await SendAsync(1, null, "POST", $"{repo}/issues", new { title = "shared", labels = new[] { label } });
         var issue = $"{repo}/issues/{made.Text("number")}";
-        var comment = (await SendAsync(1, null, "POST", $"{issue}/comments", new { body = "first" })).Text("id");
+        var comment = (await SendAsync(1, "everywhere", "POST", $"{issue}/comments", new { body = "first" })).Text("id");
         await HoldsAsync($"{repo}/issues/comments", all => Each(all, "body"), "first", "first own");
         await SendAsync(2, null, "PATCH", $"{repo}/issues/comments/{comment}", new { body = "second" });
         await SendAsync(2, null, "PATCH", issue, new { state = "closed" });
@@ -81,6 +81,7 @@ public sealed class GiteaTests(GiteaServers servers) : IAsyncLifetime
         // A repository of that name has commits of its own, however equal its fields are.
         await DirectAsync(2, "POST", "/user/repos", new { name = $"{_name}-own" });
         Assert.Equal(409, (await _sites.SendAsync(1, Both, "POST", "/api/v1/user/repos", $$"""{"name": "{{_name}}-own"}""")).Status);
+        await SendAsync(1, "everywhere", "POST", $"/repos/boss/{_name}-own/issues", new { title = "where its repository is" });
 
         await GitAsync("init", "--initial-branch=main", ".");
         await CommitAndPushAsync("first", UrlOf(_sites.Agent(1), ""));

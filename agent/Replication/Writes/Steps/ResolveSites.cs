@@ -48,5 +48,5 @@ internal sealed class ResolveSites(
     private ReplicantRecord? OwnerOf(WriteContext write) => RequestReferences.Of(write.Request.Profile, write.Operation).Wholes()
         .Select(whole => index.FindByMetaId(whole.Service, Encoding.ASCII.GetBytes(whole.Path)))
         .FirstOrDefault(record => record is not null)
-        ?? (write.Shape.Resource.IsOfParent ? index.FindAbove(write.Request.Service, write.Request.Exchange.Path)?.Record : null);
+        ?? (write.Shape.Resource.IsOfParent ? index.FindParent(write.Request.Service, write.Request.Exchange.Path)?.Record : null);
 }
