@@ -20,7 +20,7 @@ internal sealed class ResourceOfSites(string site, Places places, IReplicantInde
     /// <summary>Answers the request, unless none of the sites has the resource and there are alternatives.</summary>
     /// <param name="request">The request.</param>
     /// <param name="sites">The sites.</param>
-    /// <param name="make">Answers a request that makes the resource, where none has it; null to have the first site answer.</param>
+    /// <param name="make">Answers a request that makes or deletes the resource, where none has it; null for the first site.</param>
     /// <param name="parent">The path of the resource below which the request acts (<see cref="ParentOf"/>); null for none.</param>
     public async ValueTask<bool> TryAsync(PlannedRequest request, SitesAsked sites, Func<ValueTask>? make = null, byte[]? parent = null)
     {
@@ -34,6 +34,8 @@ internal sealed class ResourceOfSites(string site, Places places, IReplicantInde
         isWhole &= exchange.About is null;
 
         var mayBeMade = make is not null && (parent is not null || (sites.Names.Length > 1 && RequestPlanner.MayCreate(exchange, match)));
+        var isByConvention = match.Kind == PathKind.Convention;
+        mayBeMade |= make is not null && isByConvention && exchange.Request.Method == HttpMethod.Delete;
         var isPlace = parent is not null && mayBeMade && !ListSigns.IsId(Encoding.UTF8.GetString(match.Id));
         var mayBeSeveral = isRead && match.Resource?.HoldsOthers == true;
 
@@ -43,6 +45,10 @@ internal sealed class ResourceOfSites(string site, Places places, IReplicantInde
             target = Encoding.UTF8.GetBytes(readAt);
         var accepted = AcceptedTypes.Of(exchange.Request);
         var question = new Question(target) { Accept = !isWhole ? AcceptedTypes.Json : division is null ? accepted : AcceptedTypes.JsonOf(accepted) };
+
+        // A resource may have no other form than the one in which it is written.
+        if (isByConvention && exchange.Request.Method == HttpMethod.Put && exchange.Request.TryGet(KnownField.ContentType, out var type))
+            question = question with { Accept = $"{question.Accept}, {Encoding.ASCII.GetString(exchange.Request.Value(type))}" };
 
         // Without a scope this site has said that it has none, and that will do.
         var asked = await AskedSites.AskAsync(places, request, sites.Names, sites.Known, _ => question, mayBeNone: sites.Shown is not null);

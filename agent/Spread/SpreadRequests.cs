@@ -59,8 +59,8 @@ internal sealed class SpreadRequests(
         var isRead = RequestPlanner.IsRead(exchange, request.Profile);
         var kind = request.Profile.KindOf(exchange.ResourcePath);
 
-        // By convention a path does not tell whether it is a collection; what is put, patched or deleted is one resource.
-        if (kind == ReadKind.Unknown && exchange.Request.Method is HttpMethod.Put or HttpMethod.Patch or HttpMethod.Delete) kind = ReadKind.One;
+        // By convention a path does not tell whether it is a collection; what any method but POST changes is one resource.
+        if (kind == ReadKind.Unknown && !isRead && exchange.Request.Method != HttpMethod.Post) kind = ReadKind.One;
         var isDeletion = kind == ReadKind.List && exchange.Request.Method == HttpMethod.Delete;
         if (!isRead && exchange.Origin.Link is not null)
         {
@@ -101,12 +101,20 @@ internal sealed class SpreadRequests(
                 : isWatch ? await _watches.TryAsync(request, sites)
                 : isList && sites.Names.Length == 1 && !request.Profile.NamesSeveral(exchange.Target) ? await _searches.TryAsync(request, sites)
                 : isList ? await _lists.TryAsync(request, sites)
-                : kind == ReadKind.One ? await _resources.TryAsync(request, sites, () => _new.RunAsync(request, alternatives[0]), parent)
+                : kind == ReadKind.One
+                    ? await _resources.TryAsync(request, sites, () => WhereNoneHasAsync(request, sites, alternatives[0]), parent)
                 : kind != ReadKind.OfEverySite ? await _unjoined.TryAsync(request, sites)
                 : IsSearch(request, sites) ? await _unjoined.TrySearchAsync(request, sites)
                 : (IsDiscovery(request, sites) && await _versions.TryAsync(request, sites)) || await TryOwnAsync(request, sites);
             if (isAnswered || exchange.ClientGone) return;
         }
+    }
+
+    // A service may show a resource only in a form that the agent has not asked for. So each site gets the deletion, until one has it.
+    private async ValueTask WhereNoneHasAsync(PlannedRequest request, SitesAsked sites, Plan first)
+    {
+        if (request.Exchange.Request.Method == HttpMethod.Delete) await _unjoined.TryAsync(request, sites);
+        else await _new.RunAsync(request, first);
     }
 
     private static bool IsDiscovery(in PlannedRequest request, SitesAsked sites) =>
