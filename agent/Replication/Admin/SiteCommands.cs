@@ -129,7 +129,7 @@ internal sealed class SiteCommands(
         if (result.IsNew && lacking.Count > 0 && lacking.All(site => site.IsFinal)
             && index.Find(group.Id, record.Key) is { LocalIds.Count: 1 } alone && group.MembersLacking(PeerFeature.Forgetting).Length == 0)
         {
-            using var deadline = context.DeadlineIn(MoveWaitMs);
+            using var deadline = context.DeadlineIn(MoveWaitMs, CancellationToken.None);
             await SettleAsync(group, record.Key, deadline.Token);
             await Reconciler.ForgetAsync(group, alone, deadline.Token);
             throw new CommandException(409, $"{Describe(lacking)}. {path} stays a resource of {_site} alone");
@@ -205,7 +205,7 @@ internal sealed class SiteCommands(
         if (examined.Observations is { IsDefault: false } and [{ Condition: ReplicaCondition.Same or ReplicaCondition.Differs }])
             return await CompleteAsync(request with { Group = group }, added, cancellation);
 
-        using var deadline = context.DeadlineIn(MoveWaitMs);
+        using var deadline = context.DeadlineIn(MoveWaitMs, CancellationToken.None);
         await Reconciler.SkipFailedAsync(group, key, [added], deadline.Token);
         var back = await MoveAsync(now, group, from.Sites, deletesReplica: false, deadline.Token);
         var where = $"{(back.IsDone ? "stays at" : "moves back to")} {string.Join(" & ", from.Sites)}";
@@ -223,7 +223,8 @@ internal sealed class SiteCommands(
 
     private static string Describe(List<Shortfall> lacking) => string.Join("; ", lacking.Select(site => site.Reason));
 
-    private Change Conclude(ISiteGroup group, ReplicantKey key, List<Shortfall> lacking, Original? original, string warning = "") =>
+    private static Change Conclude(
+        ISiteGroup group, ReplicantKey key, List<Shortfall> lacking, Original? original, string warning = "") =>
         lacking.Any(site => site.IsFinal)
             ? throw new CommandException(
                 409, $"{Describe(lacking)}. {key} is a replicant of {string.Join(" & ", group.Sites)} all the same")

@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using Cheops.Agent.Hosting;
-using Cheops.Agent.Profiles;
 using Cheops.Store.Bodies;
 using Cheops.Tests.Unit.Collaboration;
 
