@@ -53,8 +53,7 @@ internal sealed class FirstThatWorks(string site, Places places, IBodyStore bodi
             trail.Add(alternative, last.Outcome);
             step = decision.Next(last.Outcome);
 
-            // Why several sites did not work together is kept, too, until an application has answered.
-            if (last.Outcome.Kind == AttemptKind.Answered && kept is { Outcome.Kind: AttemptKind.NotReached })
+            if (kept is not null && Supersedes(last.Outcome, kept.Outcome, exchange.Request))
             {
                 kept.Release();
                 kept = null;
@@ -81,6 +80,11 @@ internal sealed class FirstThatWorks(string site, Places places, IBodyStore bodi
 
         await ConcludeAsync(exchange, step, kept, last, trail);
     }
+
+    // Why several sites did not work together is kept only until an application has answered. A site that refuses a reader may have the
+    // resource, which is therefore not known to be absent.
+    private static bool Supersedes(AttemptOutcome last, AttemptOutcome kept, RequestHead head) => last.Kind == AttemptKind.Answered
+        && (kept.Kind == AttemptKind.NotReached || (kept.Status is 404 or 410 && last.Status is 403 or 429 && RequestPlanner.IsRead(head)));
 
     private static async ValueTask ConcludeAsync(Exchange exchange, FirstStep step, Call? kept, Call last, PlanTrail trail)
     {

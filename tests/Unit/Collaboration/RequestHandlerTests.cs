@@ -158,9 +158,21 @@ public sealed class RequestHandlerTests : IAsyncLifetime
     {
         Says("Site2", "shop", 404);
         Says("Site3", "shop", 403);
-        var answer = await _sites["Site1"].AskAsync("shop", "GET", "/", "Scope: Site2 ; Site3\r\n");
+        var answer = await _sites["Site1"].AskAsync("shop", "DELETE", "/", "Scope: Site2 ; Site3\r\n");
         Assert.Equal("Site2 says 404", answer.Body);
         Assert.Equal("Site2;outcome=refused;status=404, Site3;outcome=refused;status=403", answer.Field("Cheops-Plan"));
+    }
+
+    [Theory]
+    [InlineData(403, "Site2 ; Site3", "Site3 says 403")]
+    [InlineData(429, "Site2 ; Site3 ; Site1", "Site3 says 429")]
+    [InlineData(400, "Site2 ; Site3", "Site2 says 404")]
+    public async Task What_a_site_refuses_to_show_is_not_called_absent(int status, string scope, string expected)
+    {
+        Says("Site1", "shop", 404);
+        Says("Site2", "shop", 404);
+        Says("Site3", "shop", status);
+        Assert.Equal(expected, (await _sites["Site1"].AskAsync("shop", "GET", "/", $"Scope: {scope}\r\n")).Body);
     }
 
     [Fact]
