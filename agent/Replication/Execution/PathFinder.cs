@@ -32,7 +32,7 @@ internal sealed class PathFinder(ReplicationContext context, ReplicaIds ids, Job
     {
         var (operation, guess) = (job.Operation, ReplicaAddress.Parse(localId));
         if (guess.Kind != AddressKind.Unconfirmed || context.ResourceOf(operation) is not { } resource) return new(guess);
-        var search = new Search(operation, resource, response, ids.LocalPath(operation), guess);
+        var search = new Search(operation, resource, response, ids.LocalPath(operation), guess, job.View.Key.MetaId);
         if (search.IsActionOnItem) return Nothing;
 
         // A service may show a resource only a moment after its create, and one that is busy has disproved nothing.
@@ -61,11 +61,16 @@ internal sealed class PathFinder(ReplicationContext context, ReplicaIds ids, Job
             if (search.AtGuess is { Status: 200 } read && search.IsShownBy(read) != false) return new(new ReplicaAddress(search.Id));
         }
 
+        if (search.ShowsItemAbove) return Nothing;
         foreach (var path in search.Guess.OtherPaths)
         {
             if (search.IsAbove(path) && search.Response.Status != 201) return Nothing;
-            if (search.IsAbove(path) || ids.IsReplicaAt(key, path)) continue;
-            if (IsProven(search, path, await ReadAsync(search, path))) return new(AddressAt(search, aboveItem, path));
+
+            // At a following site, the replicant's own name already leads to it.
+            var isOwn = path == $"{aboveItem}/{Uri.EscapeDataString(search.MetaId)}";
+            if (search.IsAbove(path) || (!isOwn && ids.IsReplicaAt(key, path))) continue;
+            var shown = await ReadAsync(search, path);
+            if (IsProven(search, path, shown)) return new(AddressAt(search, aboveItem, path, shown));
         }
 
         return null;
@@ -83,11 +88,15 @@ internal sealed class PathFinder(ReplicationContext context, ReplicaIds ids, Job
                 || PathCandidates.Reflects(search.Resource, read.Body, ids.ToLocal(operation, operation.Body)));
     }
 
-    private ReplicaAddress AddressAt(Search search, string aboveItem, string path)
+    private ReplicaAddress AddressAt(Search search, string aboveItem, string path, BufferedResponse? read)
     {
         var slash = path.LastIndexOf('/');
         var last = Uri.UnescapeDataString(path[(slash + 1)..]);
         var id = search.Id.Length > 0 ? search.Id : last.Any(char.IsControl) ? "" : last;
+
+        // The number in a path may be another resource's id.
+        if (search.Id.Length == 0 && IdShape.Of(last) == IdKind.Number && read is { Status: 200 })
+            id = PathCandidates.IdIn(search.Resource, PathCandidates.Unwrapped(read.Body).Span) ?? id;
         if (id == last && path[..slash] == aboveItem) return new(id);
         var address = new ReplicaAddress(
             id, AddressKind.Elsewhere, ids.MetaPathOf(search.Operation.Replicant, path[..slash]) + path[slash..]);
@@ -133,7 +142,7 @@ internal sealed class PathFinder(ReplicationContext context, ReplicaIds ids, Job
     }
 
     private sealed record Search(
-        Operation Operation, ResourceProfile Resource, BufferedResponse Response, string Path, ReplicaAddress Guess)
+        Operation Operation, ResourceProfile Resource, BufferedResponse Response, string Path, ReplicaAddress Guess, string MetaId)
     {
         public string Id => Guess.Id;
 
@@ -144,8 +153,13 @@ internal sealed class PathFinder(ReplicationContext context, ReplicaIds ids, Job
         public bool WasBusy { get; set; }
 
         /// <summary>Whether the request was an action below an item, and the response shows that item.</summary>
-        public bool IsActionOnItem =>
-            Response.Status != 201 && Path.TrimEnd('/').Split('/') is [.., { Length: > 0 } above, _] && above == Uri.EscapeDataString(Id);
+        public bool IsActionOnItem => Above is { } above && above == Uri.EscapeDataString(Id);
+
+        /// <summary>Whether the response has the name or number by which the request's path names an item.</summary>
+        public bool ShowsItemAbove => Above is { } above && Guess.OtherPaths.Contains($"{Path.TrimEnd('/')}/{above}");
+
+        // The segment before what may be an action.
+        private string? Above => Response.Status != 201 && Path.TrimEnd('/').Split('/') is [.., { Length: > 0 } above, _] ? above : null;
 
         /// <summary>Whether the request's own path is below a path.</summary>
         public bool IsAbove(string path) => Path.StartsWith($"{path}/", StringComparison.Ordinal) && Path.Length > path.Length + 1;

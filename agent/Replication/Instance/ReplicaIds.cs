@@ -89,6 +89,13 @@ internal sealed class ReplicaIds(ReplicationContext context, IdTranslation trans
         if (found is { Kind: AddressKind.ById } || (key.MetaId.Length > 0 && resource.IdChosenBy == IdChooser.Client)) return id;
         var aboveItem = LocalPathOf(key, key.Collection);
         var others = PathCandidates.Of(resource, aboveItem, response.Header("Location"), response.Body);
+        if (id.Length == 0)
+        {
+            var sent = response.Status == 201 ? operation.Body : default;
+            var guesses = PathCandidates.WithoutId(resource, aboveItem, response.Header("Location"), response.Body, sent);
+            others = [.. others.Union(guesses).Take(Bounds.PathCandidatesMax)];
+        }
+
         return ReplicaAddress.Guess(id, [.. others.Where(path => path != $"{aboveItem}/{Uri.EscapeDataString(id)}")]).ToString();
     }
 

@@ -75,11 +75,6 @@ internal static class OperationHeaders
     public static bool RepairsAt(this Operation repair, string site) =>
         repair.Header(Repairs) is var sites && (sites.Length == 0 || sites.Split(',').Contains(site));
 
-    /// <summary>Whether a client's header would pass for one that decides name conflicts, or for that of a copy.</summary>
-    public static bool IsReserved(string name) =>
-        name.Equals(NameConflict, StringComparison.OrdinalIgnoreCase) || name.Equals(Replaces, StringComparison.OrdinalIgnoreCase)
-        || name.Equals(Copy, StringComparison.OrdinalIgnoreCase);
-
     /// <summary>Whether a recorded header is for agents only.</summary>
     public static bool IsForAgents(string name) => name.StartsWith(Prefix, StringComparison.Ordinal);
 

@@ -33,6 +33,30 @@ public static class PathCandidates
         return [.. links.Concat(names).OfType<string>().Distinct().Take(Bounds.PathCandidatesMax)];
     }
 
+    /// <summary>The further paths for a create whose response has no id in a conventional field. Each is no more than a guess.</summary>
+    /// <param name="resource">The kind of resource.</param>
+    /// <param name="aboveItem">The path at this site below which the item is expected.</param>
+    /// <param name="location">The response's <c>Location</c>; empty for none.</param>
+    /// <param name="body">The response's body.</param>
+    /// <param name="sent">The request's body; empty where the response does not say that a resource was created.</param>
+    public static string[] WithoutId(
+        ResourceProfile resource, string aboveItem, string location, ReadOnlyMemory<byte> body, ReadOnlyMemory<byte> sent)
+    {
+        // As 'itemId' or 'item_id' is for /items.
+        var (kind, inner) = (aboveItem[(aboveItem.LastIndexOf('/') + 1)..].TrimEnd('s'), Unwrapped(body));
+        string[] keys = ["pk", "id", $"{kind}id", $"{kind}_id"];
+        var ids = ScalarsOf(inner).Where(member => keys.Contains(member.Key, StringComparer.OrdinalIgnoreCase))
+            .Select(static member => member.Value);
+        var isRelative = PathIn(location) is null && !location.Any(static c => c is '?' or '#');
+        var names = ids.Prepend(isRelative ? Uri.UnescapeDataString(location.TrimEnd('/').Split('/')[^1]) : null);
+        return
+        [
+            .. names.Where(IsSegment).Select(name => $"{aboveItem}/{Uri.EscapeDataString(name!)}"),
+            .. Of(resource, aboveItem, "", inner),
+            .. Of(resource, aboveItem, "", Unwrapped(sent)).Where(path => path.StartsWith($"{aboveItem}/", StringComparison.Ordinal)),
+        ];
+    }
+
     /// <summary>The path of a URL, without a trailing slash; null for a relative reference, or one that a query completes.</summary>
     public static string? PathIn(string? url)
     {
@@ -41,6 +65,29 @@ public static class PathCandidates
         if (UrlTranslator.PathStart(bytes) is not (>= 0 and var start)) return null;
         var path = PathNormalizer.Normalize(bytes.AsSpan(start), new byte[PathNormalizer.SizeMax(bytes.Length)]).TrimEnd((byte)'/');
         return path.IsEmpty ? null : Encoding.ASCII.GetString(path);
+    }
+
+    /// <summary>The resource in <c>{"item": {…}}</c> or <c>{"ok": true, "data": {"id": …}}</c>; any other body itself.</summary>
+    public static ReadOnlyMemory<byte> Unwrapped(ReadOnlyMemory<byte> body)
+    {
+        try
+        {
+            using var document = JsonDocument.Parse(body);
+            var root = document.RootElement;
+            if (root.ValueKind != JsonValueKind.Object || root.TryGetProperty("id", out _)) return body;
+            var inner = new List<string>();
+            foreach (var member in root.EnumerateObject())
+            {
+                if (member.Value.ValueKind != JsonValueKind.Object) continue;
+                if (root.GetPropertyCount() == 1 || member.Value.TryGetProperty("id", out _)) inner.Add(member.Value.GetRawText());
+            }
+
+            return inner is [var only] ? Encoding.UTF8.GetBytes(only) : body;
+        }
+        catch (Exception e) when (e is JsonException or InvalidOperationException)
+        {
+            return body;
+        }
     }
 
     /// <summary>The one member of an object that has a UUID; null when none has, or several.</summary>
@@ -61,6 +108,9 @@ public static class PathCandidates
 
     /// <summary>Whether a representation has some value of a request's body, and contradicts none.</summary>
     public static bool Reflects(ResourceProfile resource, ReadOnlyMemory<byte> read, ReadOnlyMemory<byte> sent) =>
+        HasValuesOf(resource, read, sent) || HasValuesOf(resource, Unwrapped(read), Unwrapped(sent));
+
+    private static bool HasValuesOf(ResourceProfile resource, ReadOnlyMemory<byte> read, ReadOnlyMemory<byte> sent) =>
         ScalarsOf(sent).Any(ScalarsOf(read).Contains) && Representation.Agrees(resource.Rules.Fields, read, sent) == true;
 
     private static bool IsSegment(string? name) =>

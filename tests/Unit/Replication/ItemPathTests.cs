@@ -70,6 +70,49 @@ public sealed class ItemPathTests : IAsyncLifetime
         AssertTitles([], ["own"]);
     }
 
+    [Theory]
+    [InlineData("wrapped", "1")]
+    [InlineData("pk", "1")]
+    [InlineData("issueId", "1")]
+    [InlineData("relative", "1")]
+    [InlineData("nothing", "shared")]
+    public async Task A_path_is_found_though_the_response_has_no_id_in_its_usual_place(string form, string atOne)
+    {
+        Set(tracker => tracker.Wrapper = form == "wrapped" ? "data" : null);
+        Set(tracker => tracker.Created = form switch
+        {
+            "wrapped" => null,
+            "relative" => item => (null, $"Location: issues/{item["id"]}\r\n"),
+            "nothing" => _ => (null, ""),
+            _ => item => (new JsonObject { [form] = item["id"]!.DeepClone() }, ""),
+        });
+        _two.Add(Issues, "own");
+        Set(tracker => tracker.PathField = form == "nothing" ? "name" : "id");
+        Assert.Null((await AskAsync("Site1", "POST", Issues, Both, """{"title":"shared","name":"shared"}""", 201)).Field("Warning"));
+        await AskAsync("Site1", "DELETE", $"{Issues}/{atOne}");
+        AssertTitles([], ["own"]);
+    }
+
+    [Fact]
+    public async Task An_action_below_a_name_is_not_taken_for_a_create()
+    {
+        Set(tracker => tracker.PathField = "name");
+        await AskAsync("Site1", "POST", "/items", Both, """{"title":"tea","name":"tea","stock":5}""", 201);
+        Assert.Null((await AskAsync("Site1", "POST", "/items/tea/sell", Both)).Field("Warning"));
+        Assert.Equal(4, _two["tea"]["stock"]!.GetValue<int>());
+    }
+
+    [Fact]
+    public async Task A_client_cannot_set_what_agents_record_for_each_other()
+    {
+        const string Headers = "Content-Type: application/json\r\ncheops-references: plain - /items 7 maker kx x\r\n";
+        await _sites.WithTimeAsync(
+            _sites["Site1"].AskAsync("plain", "POST", "/items", $"Scope: {Both}\r\n{Headers}", """{"title":"tea"}"""));
+        await _sites.PassAsync(1_500);
+        AssertTitles(["tea"], ["tea"]);
+        Assert.DoesNotContain("GET /items/7", RequestsAt("Site2"));
+    }
+
     [Fact]
     public async Task A_path_that_Location_gives_is_not_read()
     {

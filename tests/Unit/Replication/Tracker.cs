@@ -33,6 +33,12 @@ internal sealed class Tracker
     /// <summary>The one field of a create's response, with the id; null for the whole resource.</summary>
     public string? CreatedField { get; set; }
 
+    /// <summary>The member in which responses have a resource; null for none.</summary>
+    public string? Wrapper { get; set; }
+
+    /// <summary>Gives the body and the headers of the response to a create; null for the usual ones.</summary>
+    public Func<JsonObject, (JsonNode? Body, string Headers)>? Created { get; set; }
+
     /// <summary>The status for a path without a trailing slash; 0 where none is needed.</summary>
     public int WithoutSlash { get; set; }
 
@@ -60,15 +66,18 @@ internal sealed class Tracker
         if (method == "POST")
         {
             var made = Add(path, body);
-            var shown = CreatedField is null ? Items[made] : new JsonObject { [CreatedField] = Items[made]["id"]!.DeepClone() };
+            if (Created?.Invoke(Items[made]) is var (created, headers)) return Answer(201, created, headers);
+            var shown = CreatedField is null ? Wrapped(Items[made]) : new JsonObject { [CreatedField] = Items[made]["id"]!.DeepClone() };
             return Answer(CreatedField is null ? 201 : 200, shown, SendsLocation ? $"Location: {made}\r\n" : "");
         }
 
         if (!Items.TryGetValue(path, out var item) || (IsLagging && method == "GET")) return Collection(method, path);
         if (method == "DELETE") Items.Remove(path);
         foreach (var (name, value) in body) item[name] = value?.DeepClone();
-        return Answer(200, item);
+        return Answer(200, Wrapped(item));
     }
+
+    private JsonObject Wrapped(JsonObject item) => Wrapper is null ? item : new JsonObject { [Wrapper] = item.DeepClone() };
 
     private string Add(string collection, JsonObject item)
     {

@@ -155,7 +155,7 @@ internal sealed class OperationCapture(ReplicationContext context, SealedCredent
     // The agent must read the response, so it asks for all of it, uncompressed.
     private static bool IsRecorded(string header) =>
         !header.Equals("Accept-Encoding", StringComparison.OrdinalIgnoreCase) && !header.Equals("Range", StringComparison.OrdinalIgnoreCase)
-        && !OperationHeaders.IsReserved(header) && !SealedCredentials.IsCredential(header);
+        && !SealedCredentials.IsCredential(header);
 
     // The body is stored and hashed with meta-ids, so it is the same for every site. A large one is searched for marks as it streams.
     private async Task<(ReadOnlyMemory<byte> Body, ReadOnlyMemory<byte> Hash, long Size)> ReadBodyAsync(
