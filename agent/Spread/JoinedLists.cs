@@ -89,6 +89,11 @@ internal sealed class JoinedLists(string site, Places places, IReplicantIndex re
             problem = SpreadProblems.TooOld($"{expired.Site} has not kept its list as it was when this one was begun");
         }
 
+        // A site that does not know another site's marker has elements all the same.
+        if (query is { MarkedId.Length: > 0, HasPlaces: false } && asked.All.Any(static one => one.Has)
+            && asked.All.FirstOrDefault(static one => one.Status is 400 or 404) is { } stranger)
+            problem ??= SpreadProblems.OfList(NextUrl.UnknownMarker(stranger.Site));
+
         // A site that asks for a pause has its list. So has one whose last element that was shown is gone, so that nothing can come after
         // it. Each says so as to clients of its own.
         var refusing = asked.Throttling ?? asked.All.FirstOrDefault(

@@ -6,6 +6,7 @@ using Cheops.Agent.Profiles;
 using Cheops.Agent.Requests;
 using Cheops.Agent.Spread.Fetching;
 using Cheops.Agent.Spread.Merging;
+using Cheops.Agent.Translation.Text;
 using Cheops.Proto.Http;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
@@ -37,6 +38,9 @@ internal sealed class ResourceOfSites(string site, Places places, IReplicantInde
         var isByConvention = match.Kind == PathKind.Convention;
         mayBeMade |= make is not null && isByConvention && exchange.Request.Method == HttpMethod.Delete;
         var isPlace = parent is not null && mayBeMade && !ListSigns.IsId(Encoding.UTF8.GetString(match.Id));
+
+        // A UUID names no other resource at any site, so the first site may get the request whatever the others say.
+        var isUnique = parent is not null && mayBeMade && IdShape.IsUnique(Encoding.UTF8.GetString(match.Id));
         var mayBeSeveral = isRead && match.Resource?.HoldsOthers == true;
 
         // The answer to a plain GET is that of the site which is chosen; else all are asked for the resource first.
@@ -63,6 +67,7 @@ internal sealed class ResourceOfSites(string site, Places places, IReplicantInde
         }
 
         asked.AddTo(sites.Trail);
+        isPlace |= isUnique && asked.All[0].Has && MembersIn(asked.All[0].Call.Answer).Length == 0;
         if (isPlace && asked.All.Count(one => one.Has) > 1) chosen = null;
         if (exchange.ClientGone || (chosen is null && !sites.IsLast))
         {
@@ -85,7 +90,7 @@ internal sealed class ResourceOfSites(string site, Places places, IReplicantInde
             exchange.ResponseEdits.Added.Add("Warning"u8, AnotherAt(chosen.Site, others));
         }
 
-        if (chosen is null && asked.WhyNone() is { Status: 403 or 429 } refusing)
+        if (chosen is null && !isUnique && asked.WhyNone() is { Status: 403 or 429 } refusing)
         {
             asked.Release(but: refusing);
             exchange.ResponseEdits.Added.Add("Warning"u8,
@@ -94,7 +99,8 @@ internal sealed class ResourceOfSites(string site, Places places, IReplicantInde
             return true;
         }
 
-        if (chosen is null && asked.Missing.Any())
+        // What only looks like a parent's path may have no GET.
+        if (chosen is null && !isUnique && asked.Missing.Any(one => parent is null || one.Status is not (405 or 501)))
         {
             // It may be at a site that is away.
             if (!isRead || PartialLists.AreRefused(exchange.Request))

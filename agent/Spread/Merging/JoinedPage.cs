@@ -144,6 +144,9 @@ internal sealed class JoinedPage(ListQuery query, ListProfile lists)
             var (path, kind) = (at.Add(member.Name), member.Value.ValueKind);
             if (kind == JsonValueKind.Object && at.IsEmpty && PageNumbers.Containers.Contains(member.Name))
                 AddNumbers(member.Value, path, edits);
+            if (member.Name == "last" && kind is JsonValueKind.True or JsonValueKind.False)
+                edits.Add(new FrameEdit(path, IsLast(path) ? "true" : "false"));
+
             var number = PageNumbers.Of(member.Name);
             var isOwnKind = number == PageNumber.HasMore ? kind is JsonValueKind.True or JsonValueKind.False : kind == JsonValueKind.Number;
             if (number == PageNumber.None || !isOwnKind || edits.Exists(edit => edit.Path.SequenceEqual(path))) continue;
@@ -155,6 +158,10 @@ internal sealed class JoinedPage(ListQuery query, ListProfile lists)
             if (number != PageNumber.Page || query.Position is not null || !query.IsFirstPage) edits.Add(new FrameEdit(path, value));
         }
     }
+
+    // Without a size, the page is the sites' pages together.
+    private bool IsLast(ImmutableArray<string> flag) =>
+        Size is null ? _sites.All(site => ElementFields.Read(site.Frame, flag.AsSpan(), out _) != "false") : Next is null;
 
     private long? SumOf(FieldPath field) => SumOf(field.Segments);
 

@@ -60,6 +60,10 @@ public sealed class ListQuery
             }
 
             if (lists.Next is null && Markers.Contains(name) && NumberOf(value) > 0) Marker = name;
+
+            // 'after' may have a time as well.
+            if (lists.Next is null && Markers.Contains(name) && NumberOf(value) is null && (name != "after" || ListSigns.IsId(value)))
+                MarkedId = value;
             IsDescending |= value != "false"
                 && $"{name}={value}".Split('=', ':', ',', ' ').Any(static word => word is "desc" or "descending");
             if (lists.Next?.Parameter == name || (lists.Next is null && name == ContinuationName))
@@ -137,6 +141,9 @@ public sealed class ListQuery
 
     /// <summary>The parameter by which the request continues after a numeric id, though no profile has it; null for none.</summary>
     public string? Marker { get; }
+
+    /// <summary>The id other than a number after which the request continues, though no profile has it; empty for none.</summary>
+    public string MarkedId { get; } = "";
 
     /// <summary>Whether the request asks for a descending order.</summary>
     public bool IsDescending { get; }

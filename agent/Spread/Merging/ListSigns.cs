@@ -24,6 +24,7 @@ internal sealed class ListSigns
 {
     private static readonly string[] Plurals = ["all", "list", "search", "query", "detail", "data"];
     private static readonly string[] Identities = ["id", "_id", "uuid"];
+    private static readonly string[] Names = ["name", "slug", "key"];
     private static readonly string[] OfPages =
         ["next", "prev", "page", "perpage", "limit", "offset", "skip", "hasmore", "hasnext", "pagin"];
     private static readonly string[] OfEnvelopes =
@@ -62,6 +63,16 @@ internal sealed class ListSigns
 
     private bool EndsInPlural => _last.EndsWith('s') || _last.StartsWith('_') || Plurals.Contains(_last);
 
+    private bool EndsInFileName => _last.LastIndexOf('.') is > 0 and var dot && _last[dot - 1] != 's';
+
+    private bool IsBelowPlural => _beforeLast.EndsWith('s');
+
+    // As in /products, and not in /recipes/pancakes or /calendar.ics.
+    private bool LooksLikeCollection => EndsInPlural && !IsBelowPlural && !_last.Contains('.', StringComparison.Ordinal);
+
+    // As in /orders/A-17, but also in /orders/open.
+    private bool MayEndInName => IsBelowPlural && !EndsInPlural;
+
     /// <summary>Whether a segment of a path is a number, a UUID or a hash.</summary>
     public static bool IsId(string segment) => segment.Length > 0 && (segment.All(char.IsAsciiDigit)
         || segment[(segment.LastIndexOf(':') + 1)..] is { Length: >= 24 } hash
@@ -86,32 +97,52 @@ internal sealed class ListSigns
                 && (type.Contains("xml", StringComparison.Ordinal) || type.Contains("json", StringComparison.Ordinal)
                     || type.EndsWith("yaml", StringComparison.Ordinal)));
         if (IsCollection) return type == "text/html" ? ListVerdict.One : ListVerdict.Unclear;
-        return mayList && (_endsInSlash || !(EndsInId || HasValidator(body))) ? ListVerdict.Unclear : ListVerdict.One;
+        return mayList && (_endsInSlash || LooksLikeCollection || !(EndsInId || HasValidator(body)))
+            ? ListVerdict.Unclear : ListVerdict.One;
     }
 
-    /// <summary>Judges an object with an array in the member <paramref name="name"/>.</summary>
-    public ListVerdict OfObjectWith(string name, JsonElement frame)
+    /// <summary>Judges a response that is an array. One without ids may be the content of a document.</summary>
+    public ListVerdict OfArray(int count, bool hasIds) =>
+        IsCollection || hasIds || !(EndsInId || EndsInFileName) ? ListVerdict.List : count == 0 ? ListVerdict.Empty : ListVerdict.Unclear;
+
+    /// <summary>Judges an object with an array.</summary>
+    /// <param name="name">The array's member.</param>
+    /// <param name="frame">The object.</param>
+    /// <param name="hasIds">Whether the array's first element has an id.</param>
+    public ListVerdict OfObjectWith(string name, JsonElement frame, bool hasIds)
     {
         if (IsCollection) return ListVerdict.List;
         if (NamesItself(frame)) return ListVerdict.One;
         var others = frame.EnumerateObject().Select(static member => member.Name).Where(other => other != name).Select(Plain).ToArray();
-        if (others.Any(IsOfPages) && (!EndsInId || others.All(IsOfEnvelope))) return ListVerdict.List;
-        if (others.All(IsOfEnvelope)) return EndsInId ? ListVerdict.Unclear : ListVerdict.List;
-        if (EndsInId) return ListVerdict.One;
-        var isNamed = _profiles.Contains(name) || IsNamedAfter(_last, name) || (EndsInPlural && IsNamedAfter(_beforeLast, name));
-        return isNamed || (_common.Contains(name) && (EndsInPlural || others.Any(IsCount))) ? ListVerdict.List : ListVerdict.Unclear;
+        var (isEnvelope, isCommon) = (others.All(IsOfEnvelope), _common.Contains(name));
+
+        // One such member alone may be a book's 'pages' or a plan's 'limit'.
+        var isPage = others.Any(IsOfPages)
+            && (isEnvelope || LooksLikeCollection || others.Count(static other => IsOfPages(other) || IsCount(other)) > 1);
+        if (EndsInId) return !isEnvelope ? ListVerdict.One : isPage ? ListVerdict.List : ListVerdict.Unclear;
+        if (isPage || _profiles.Contains(name) || IsNamedAfter(_last, name)) return ListVerdict.List;
+        if (IsNamedAfter(_beforeLast, name) && (EndsInPlural || isEnvelope)) return ListVerdict.List;
+
+        // An order has 'items' and a 'total' too.
+        var isList = MayEndInName ? isEnvelope && (isCommon || hasIds) && !_last.Any(char.IsAsciiDigit)
+            : isEnvelope || (isCommon && (EndsInPlural || hasIds || others.Any(IsCount))) || (hasIds && LooksLikeCollection);
+        return isList ? ListVerdict.List : ListVerdict.Unclear;
     }
 
     /// <summary>Judges an object in which no elements were found.</summary>
     public ListVerdict OfObject(JsonElement frame)
     {
         if (NamesItself(frame) || EndsInId) return ListVerdict.One;
-        if (frame.EnumerateObject().Select(static member => member.Value).Prepend(frame).Any(HasList)) return ListVerdict.Unclear;
-        var isBare = frame.EnumerateObject().All(static member => Plain(member.Name) is var name && (IsOfPages(name) || IsCount(name)));
-        return isBare ? ListVerdict.Empty : ListVerdict.One;
+        var members = frame.EnumerateObject().ToArray();
+        if (members.Select(static member => member.Value).Prepend(frame).Any(HasList)) return ListVerdict.Unclear;
+        if (members.All(static member => Plain(member.Name) is var name && (IsOfPages(name) || IsCount(name)))) return ListVerdict.Empty;
+
+        // Some services list resources as an object, by their ids.
+        return LooksLikeCollection && members.All(static member => HasId(member.Value)) ? ListVerdict.Unclear : ListVerdict.One;
 
         bool HasList(JsonElement inner) => inner.ValueKind == JsonValueKind.Object && !NamesItself(inner) && inner.EnumerateObject().Any(
-            member => member.Value.ValueKind == JsonValueKind.Array && (_common.Contains(member.Name) || IsNamedAfter(_last, member.Name)));
+            member => member.Value.ValueKind == JsonValueKind.Array && (_common.Contains(member.Name) || IsNamedAfter(_last, member.Name)
+                || (LooksLikeCollection && member.Value.GetArrayLength() > 0 && HasId(member.Value[0]))));
     }
 
     private static bool HasValidator(HeldBody body) => body.Header("Last-Modified").Length > 0 || body.Header("ETag").StartsWith('"');
@@ -127,9 +158,16 @@ internal sealed class ListSigns
     private static bool IsOfEnvelope(string plain) =>
         IsOfPages(plain) || IsCount(plain) || plain.EndsWith("links", StringComparison.Ordinal) || OfEnvelopes.Contains(plain);
 
-    // It has an id, or the name that its path ends in.
-    private bool NamesItself(JsonElement frame) => frame.EnumerateObject().Any(member =>
-        (member.Value.ValueKind is JsonValueKind.String or JsonValueKind.Number && Identities.Contains(member.Name))
-        || (member.Value.ValueKind == JsonValueKind.String && member.Value.ValueEquals(_last) && !EndsInPlural
-            && !IsOfEnvelope(Plain(member.Name))));
+    private static bool HasId(JsonElement value) => value.ValueKind == JsonValueKind.Object && value.EnumerateObject().Any(
+        static member => member.Value.ValueKind is JsonValueKind.String or JsonValueKind.Number && Identities.Contains(member.Name));
+
+    // It has an id, or the name that its path ends in. A list may have its own kind's name, as in "type": "products".
+    private bool NamesItself(JsonElement frame) => HasId(frame) || frame.EnumerateObject().Any(member => member.Value.ValueKind switch
+    {
+        JsonValueKind.String => member.Value.ValueEquals(_last)
+            && (EndsInPlural ? IsBelowPlural && Names.Contains(member.Name) : !IsOfEnvelope(Plain(member.Name))),
+        JsonValueKind.Object => member.Name == "metadata" && member.Value.TryGetProperty("name", out var name)
+            && name.ValueKind == JsonValueKind.String && name.ValueEquals(_last),
+        _ => false,
+    });
 }

@@ -42,11 +42,17 @@ internal sealed class ListSurvey(ListPlace place, HeldBody body)
     /// <summary>What identifies the first element; null for none.</summary>
     public string? First { get; private set; }
 
+    /// <summary>The first element's id; null when it has none.</summary>
+    public string? FirstId { get; private set; }
+
+    /// <summary>Whether the first element is a row of cells, which mean something only by their places.</summary>
+    public bool HasCells { get; private set; }
+
     /// <summary>Whether all elements are strings.</summary>
     public bool HasOnlyNames { get; private set; } = true;
 
     /// <summary>Whether the first element's id is a number.</summary>
-    public bool HasNumbers { get; private set; }
+    public bool HasNumbers => FirstId?.All(char.IsAsciiDigit) == true;
 
     /// <summary>Whether the element is in it after which the site was asked to continue: the service ignores markers.</summary>
     public bool HasMarker { get; private set; }
@@ -101,6 +107,8 @@ internal sealed class ListSurvey(ListPlace place, HeldBody body)
         Why = coding.Length > 0 ? $"it is compressed with {coding}, and only gzip is read" : $"it is {type}, and only JSON is joined";
     }
 
+    private static bool IsRow(ReadOnlySpan<byte> element) => element[0] == '[' || element.IndexOf("\"cells\""u8) >= 0;
+
     private ReadOnlySpan<byte> Text() => body.Held.Span.Trim(" \t\r\n"u8);
 
     private void Judge(AnswerReader reader, ListSigns signs)
@@ -115,14 +123,14 @@ internal sealed class ListSurvey(ListPlace place, HeldBody body)
         (Frame, Name) = (reader.Frame, reader.IsList ? reader.Name : "");
         if (reader.IsBare)
         {
-            Verdict = ListVerdict.List;
+            (Verdict, Why) = (signs.OfArray(Count, FirstId is not null), "nothing shows whether it is a list, or a document's content");
             return;
         }
 
         try
         {
             using var frame = JsonDocument.Parse(Frame, Deep);
-            Verdict = reader.IsList ? signs.OfObjectWith(Name, frame.RootElement) : signs.OfObject(frame.RootElement);
+            Verdict = reader.IsList ? signs.OfObjectWith(Name, frame.RootElement, FirstId is not null) : signs.OfObject(frame.RootElement);
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
@@ -145,7 +153,7 @@ internal sealed class ListSurvey(ListPlace place, HeldBody body)
             await list.PeekAsync();
             while (list.HasElement)
             {
-                if (Count++ == 0) (First, HasNumbers) = (list.Identity(), list.Id()?.All(char.IsAsciiDigit) == true);
+                if (Count++ == 0) (First, FirstId, HasCells) = (list.Identity(), list.Id(), IsRow(list.Element.Span));
                 HasOnlyNames &= list.Element.Span[0] == '"';
                 HasMarker |= marker.Length > 0 && (list.Id() == marker || (Count == 1 && First == place.After));
                 if (!body.HasEnded && body.Held.Length > sizeMax) return list.Reader;

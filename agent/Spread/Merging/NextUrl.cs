@@ -67,6 +67,11 @@ public static class NextUrl
         $"{site}'s list continues by '{word}', which is no URL with a query. Name one site in the scope, or let a profile say how lists "
         + "continue: 'next', 'page' or 'offset' in 'lists'");
 
+    /// <summary>The refusal of a marker that a site does not continue after, where no profile has <c>next</c>.</summary>
+    internal static NotJoinedException UnknownMarker(string site) => new(
+        $"{site}'s list does not continue after that marker. Follow the list's links, name one site in the scope, or let a profile say "
+        + "how lists continue: 'next' in 'lists'");
+
     /// <summary>The fields of an answer that lead to other pages of one site, where the next one stands at a place.</summary>
     public static IEnumerable<ImmutableArray<string>> OfOneSite(ImmutableArray<string> place) => Beside.Select(name => place[..^1].Add(name));
 

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Translation.Json;
 using Cheops.Proto;
@@ -49,10 +50,7 @@ internal sealed class PagePlanner(ListQuery query, ListProfile lists, ListSurvey
     /// <exception cref="IOException">A site did not respond, or the lists cannot be joined.</exception>
     public async ValueTask<JoinedPage> PlanAsync(bool mayShare)
     {
-        if (query.Marker is { } marker && surveys.Length > 1 && surveys.Any(static survey => survey.HasNumbers))
-            throw new NotJoinedException(
-                $"'{marker}' has a number that is another element's at each site; use the list's links, offsets or pages");
-
+        RequireCommonMeaning();
         var largest = surveys.MaxBy(static survey => survey.Count)!;
         var (limit, seen) = (largest.Count > query.Limit ? null : query.Limit, _next.ToList());
         if (limit is not null && largest.Count > 1 && !seen.Exists(static next => next.Query is not null) && !query.HasPlaces
@@ -89,6 +87,35 @@ internal sealed class PagePlanner(ListQuery query, ListProfile lists, ListSurvey
             ReadsAll = isOfNames || (mayShare && !query.HasPlaces && IsSmall(size)),
             IsById = limit is not null && !hasLinks && lists.Sort is null && !surveys.Any(static survey => survey.HasNumbers),
         };
+    }
+
+    // A marker and the place of a cell have to mean the same at all sites.
+    private void RequireCommonMeaning()
+    {
+        if (surveys.Length < 2) return;
+        if (query.Marker is { } marker && surveys.Any(static survey => survey.HasNumbers))
+            throw new NotJoinedException(
+                $"'{marker}' has a number that is another element's at each site; use the list's links, offsets or pages");
+
+        // Only a service that sorts by ids can continue after an id that another site has.
+        if (query is { MarkedId.Length: > 0, HasPlaces: false } && surveys.FirstOrDefault(BeginsBeforeMarker) is { } restarted)
+            throw NextUrl.UnknownMarker(restarted.Place.Site);
+
+        var tables = lists.Table is null ? surveys.Where(static survey => survey.HasCells) : [];
+        if (tables.Select(ColumnsOf).Distinct().Skip(1).Any())
+            throw new NotJoinedException("the sites' tables have different columns; name one site in the scope");
+    }
+
+    private bool BeginsBeforeMarker(ListSurvey survey) =>
+        survey.FirstId is { } id && string.CompareOrdinal(id, query.MarkedId) * (query.IsDescending ? -1 : 1) <= 0;
+
+    private static string ColumnsOf(ListSurvey survey)
+    {
+        using var frame = FrameWriter.Parse(survey.Frame);
+        return frame.RootElement.ValueKind != JsonValueKind.Object ? "" : string.Concat(frame.RootElement.EnumerateObject()
+            .Where(static member => member.Value.ValueKind == JsonValueKind.Array
+                && (member.Name.StartsWith("col", StringComparison.Ordinal) || member.Name is "fields" or "header" or "headers"))
+            .SelectMany(static member => member.Value.GetRawText().Split((char[]?)null)));
     }
 
     // A page after which there is another one is full.

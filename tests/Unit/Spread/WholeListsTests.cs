@@ -261,6 +261,16 @@ public sealed class WholeListsTests : IAsyncLifetime
     [InlineData("/bucket/a.xml", "<a>SITE</a>", Xml + "ETag: \"SITE\"\r\n")]
     [InlineData("/v2/web/manifests/latest", """{"v":2,"layers":["SITE"]}""", "Content-Type: application/vnd.a+json\r\nETag: \"SITE\"\r\n")]
     [InlineData("/bucket", "<same/>", Xml)]
+    [InlineData("/v1/books/emma", """{"title":"Emma","pages":120,"authors":[{"name":"Jane"}]}""", Json)]
+    [InlineData("/v1/plans/basic", """{"price":5,"limit":10,"features":[{"mail":true}]}""", Json)]
+    [InlineData("/v1/orders/ann", """{"paid":true,"total":12.5,"items":[{"id":1}]}""", Json)]
+    [InlineData("/v1/orders/A-17", """{"status":"paid","total":1250,"items":[{"id":1}]}""", Json)]
+    [InlineData("/v1/recipes/pancakes", """{"name":"pancakes","items":["SITE"]}""", Json)]
+    [InlineData("/v1/plays/morning", """{"kind":"Play","metadata":{"name":"morning"},"tracks":["SITE"]}""", Json)]
+    [InlineData("/v1/docs/menu", """{"lines":[{"text":"soup"}]}""", Json)]
+    [InlineData("/v1/docs/7", """[{"text":"soup"}]""", Json)]
+    [InlineData("/files/menu.json", """[{"text":"soup"}]""", Json)]
+    [InlineData("/v1/stats", """{"db":{"at":"SITE"}}""", Json)]
     public async Task One_resource_is_given_as_it_is(string path, string body, string fields)
     {
         await ReplicateAsync("tea");
@@ -277,12 +287,50 @@ public sealed class WholeListsTests : IAsyncLifetime
     [InlineData("/v1/things", """{"data":{"items":["SITE"]}}""", Json, "not in the member")]
     [InlineData("/v1/things", """{"data":["SITE"],"has_more":true}""", Json, "has_more")]
     [InlineData("/v1/things?since_id=4", """[{"id":5}]""", Json, "since_id")]
+    [InlineData("/v1/things?marker=b", """[{"id":"a"}]""", Json, "after that marker")]
+    [InlineData("/v1/things", "<a>SITE</a>", Xml + "ETag: \"SITE\"\r\n", "only JSON")]
+    [InlineData("/v1/things", """{"_embedded":{"thingList":[{"id":"SITE"}]}}""", Json, "not in the member")]
+    [InlineData("/v1/things", """{"SITE":{"id":"SITE"}}""", Json, "not in the member")]
+    [InlineData("/v1/things", """{"columns":["SITE"],"rows":[[1]]}""", Json, "different columns")]
     public async Task What_cannot_be_joined_is_an_error(string target, string body, string fields, string why)
     {
         AllSay("items", body, fields);
         var answer = await GetAsync(target);
         Assert.Equal(422, Status(answer));
         Assert.Contains(why, (string)JsonNode.Parse(answer.Content)!["detail"]!, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("/v1/inventory", """{"generated":"now","items":[{"id":"SITE"}]}""")]
+    [InlineData("/v1/things", """{"generated":"now","stuff":[{"id":"SITE"}]}""")]
+    [InlineData("/v1/orders/open", """{"count":1,"items":[{"at":"SITE"}]}""")]
+    [InlineData("/v1/orders/open", """{"orders":[{"at":"SITE"}]}""")]
+    [InlineData("/v1/readings/2024", """[{"id":"SITE"}]""")]
+    [InlineData("/products.json", """[{"at":"SITE"}]""")]
+    [InlineData("/v1/things?marker=Site0", """[{"id":"SITE"}]""")]
+    [InlineData("/v1/things?after=yesterday", """[{"id":"SITE"}]""")]
+    public async Task A_list_is_joined_in_whatever_it_is_wrapped(string target, string body)
+    {
+        AllSay("items", body);
+        Assert.Equal(3, ElementsOf(await GetAsync(target)).Count);
+    }
+
+    [Fact]
+    public async Task A_site_that_refuses_another_sites_marker_is_not_left_out()
+    {
+        AllSay("items", """[{"id":"c"}]""");
+        Says("Site2", "items", "{}", 404);
+        Assert.Equal(422, Status(await GetAsync("/v1/things?marker=b")));
+    }
+
+    [Fact]
+    public async Task A_page_is_the_last_only_if_it_is_at_every_site()
+    {
+        const string Page = """{"content":[{"id":"SITE"}],"totalElements":1,"number":0,"last":true}""";
+        AllSay("items", Page);
+        Assert.True((bool)JsonNode.Parse((await GetAsync("/v1/things?page=0&size=1")).Content)!["last"]!);
+        Says("Site2", "items", Page.Replace("true", "false", StringComparison.Ordinal));
+        Assert.False((bool)JsonNode.Parse((await GetAsync("/v1/things?page=0&size=1")).Content)!["last"]!);
     }
 
     [Fact]
@@ -461,6 +509,19 @@ public sealed class WholeListsTests : IAsyncLifetime
 
         Assert.Equal(409, Status(await SellAsync(1)));
         Assert.Equal("Site2", (await SellAsync(2)).Field("Cheops-Site"));
+    }
+
+    [Theory]
+    [InlineData("7", 405)]
+    [InlineData("0b7c1f0e-5f0a-4a55-9f50-0d6a0a1b2c3d", 200)]
+    [InlineData("0b7c1f0e-5f0a-4a55-9f50-0d6a0a1b2c3d", 403)]
+    public async Task A_create_below_what_names_no_other_resource_goes_to_the_first_site(string id, int statusOfRead)
+    {
+        foreach (var name in Names)
+            _sites[name].Services["items"] = asked => Task.FromResult<string?>(
+                SimulatedSites.Answer(asked.FirstLine.StartsWith("POST", StringComparison.Ordinal) ? 201 : statusOfRead, "{}", Json));
+        var made = await _sites.WithTimeAsync(_sites["Site1"].AskAsync("items", "POST", $"/v2/{id}/notes", "Scope: everywhere\r\n", "{}"));
+        Assert.Equal(201, Status(made));
     }
 
     [Theory]
