@@ -208,6 +208,7 @@ internal static class ReplicationCommands
     {
         var sites = string.Join(" & ", SitesOf(root));
         var problem = Text(root, "problem") is var reason and not "-" ? reason : "";
+        if (Text(root, "note") is var note and not "-") sites += $"; {note}";
         if (root.GetProperty("moved").GetBoolean()) return $"{Text(root, "path")} is replicated at {sites}{(problem.Length > 0 ? $"; {problem}" : "")}\n";
         return $"{Text(root, "path")} moves to {sites}; 'cheops operations' shows when it has{(problem.Length > 0 ? $" ({problem})" : "")}\n";
     }

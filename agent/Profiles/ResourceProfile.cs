@@ -176,6 +176,10 @@ public sealed record ResourceProfile
     /// <summary>Whether its resources are stored byte for byte as they were sent, and only ever replaced whole.</summary>
     public bool IsVerbatim => Verbatim.Length > 0;
 
+    /// <summary>Why no command copies a resource of this kind, and what to do instead; empty when one may.</summary>
+    public string WhyNeverCopied =>
+        Copy.Refused.Length == 0 && IsVerbatim ? "it is stored byte for byte. Send it again, with a scope" : Copy.Refused;
+
     /// <summary>What its resources upload; null for a kind that is no upload.</summary>
     public UploadProfile? Upload { get; init; }
 

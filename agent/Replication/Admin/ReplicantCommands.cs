@@ -88,7 +88,7 @@ internal sealed class ReplicantCommands(
         var repaired = first.Observations
             .Where(seen => seen.Condition != ReplicaCondition.Same && lacking.All(other => other.Site != seen.Site))
             .Select(seen => $"{seen.Site} is repaired");
-        var advice = first.Repair?.IsDiverged != true ? ""
+        var advice = first.Repair?.IsDiverged != true || first.Repair.Results.Any(result => result?.Status == 401) ? ""
             : reconciler.WhyNotRecreated(first.Original!) is { Length: > 0 } reason ? $". Change it by hand there, since {reason}"
             : command.Recreates ? ""
             : $". 'cheops replicants repair {key.DisplayPath()} --recreate' deletes a replica that cannot be changed, "

@@ -38,6 +38,9 @@ internal sealed class SiteCommands(
     {
         /// <summary>What was copied; null when that is not known.</summary>
         public Original? Original { get; init; }
+
+        /// <summary>What else the operator must know of a change that has succeeded; empty for nothing.</summary>
+        public string Note { get; init; } = "";
     }
 
     /// <summary>
@@ -63,6 +66,7 @@ internal sealed class SiteCommands(
             json.WriteNames("sites", change.Sites);
             json.WriteBoolean("moved", change.IsDone);
             json.WriteUnlessEmpty("problem", change.Problem);
+            json.WriteUnlessEmpty("note", change.Note);
         });
     }
 
@@ -135,7 +139,10 @@ internal sealed class SiteCommands(
             throw new CommandException(409, $"{Describe(lacking)}. {path} stays a resource of {_site} alone");
         }
 
-        return Conclude(group, record.Key, lacking, result.Original, result.Warning);
+        var change = Conclude(group, record.Key, lacking, result.Original, result.Warning);
+        return context.ResourceOf(record) is { ChangesId: true } && record.Key.MetaId != key.MetaId
+            ? change with { Note = $"its id is {record.Key.MetaId} from now on, since {key.MetaId} names it only at {_site}" }
+            : change;
     }
 
     private async Task<Change> AddSiteAsync(ReplicantRecord record, string added, bool replacesOthers, CancellationToken cancellation)
@@ -237,12 +244,11 @@ internal sealed class SiteCommands(
         {
             RequireKnown(removed);
             await RequireSettledSitesAsync(group, key);
-            return new(key, group.Sites, IsDone: true);
+            return await FinishRemovalAsync(new(key, group.Sites, IsDone: true), record, removed, deletesReplica, []);
         }
 
         if (group.Sites.Length == 1)
             throw new CommandException(409, $"{removed} has the only replica of {key}: delete the resource itself");
-        using var deadline = context.DeadlineIn(MoveWaitMs);
         if (deletesReplica && await IsLastReplicaAsync(record, removed))
         {
             throw new CommandException(
@@ -251,7 +257,77 @@ internal sealed class SiteCommands(
                 + "or delete the resource itself");
         }
 
-        return await MoveAsync(record, group, group.Sites.Remove(removed), deletesReplica, deadline.Token);
+        // The parts leave first, since a site finds them only by its replica of their parent.
+        var left = new HashSet<string>(StringComparer.Ordinal);
+        await RemovePartsAsync(record, removed, left);
+        using var deadline = context.DeadlineIn(MoveWaitMs);
+        var change = await MoveAsync(record, group, group.Sites.Remove(removed), deletesReplica, deadline.Token);
+        return change.IsDone ? await FinishRemovalAsync(change, record, removed, deletesReplica, left) : change;
+    }
+
+    private async Task<Change> FinishRemovalAsync(
+        Change change, ReplicantRecord record, string removed, bool deletesReplica, HashSet<string> left)
+    {
+        // A part may have been created during the move.
+        await RemovePartsAsync(record, removed, left);
+        if (left.Count > 0) change = change with { Note = $"{removed} has left its parts too ({left.Count})" };
+        return deletesReplica ? change with { Problem = await AwaitDeletionAsync(record.Key, removed) } : change;
+    }
+
+    // The site keeps its replicas of the parts, since they go when their parent goes.
+    private async Task RemovePartsAsync(ReplicantRecord parent, string removed, HashSet<string> left)
+    {
+        if (context.ResourceOf(parent) is not { } kind) return;
+        if (!context.ProfileOf(parent.Key).Resources.Values.Any(other => other.IsPartOf(kind))) return;
+        var (below, parts) = ($"{parent.Key.ItemPath()}/", new List<ReplicantRecord>());
+        index.Visit(record =>
+        {
+            if (record.Key.Service == parent.Key.Service && record.Key.Collection.StartsWith(below, StringComparison.Ordinal)
+                && !record.LocalIds.IsEmpty && context.ResourceOf(record)?.IsPartOf(kind) == true)
+            {
+                parts.Add(record);
+            }
+
+            return true;
+        });
+
+        using var patience = context.DeadlineIn(ServiceWaitMs - (4 * MoveWaitMs));
+        foreach (var part in parts.OrderByDescending(part => part.Key.Collection, StringComparer.Ordinal))
+        {
+            if (groups.Find(part.Group) is not { Sites.Length: > 1 } group || !group.Sites.Contains(removed)) continue;
+            if (!left.Add(part.Key.ItemPath())) continue;
+            var moved = await MoveAsync(part, group, group.Sites.Remove(removed), deletesReplica: false, patience.Token);
+            if (moved.IsDone) continue;
+            throw new CommandException(
+                503,
+                $"{removed} has not left all parts of {parent.Key} yet, such as {part.Key.DisplayPath()}: repeat this"
+                + (moved.Problem.Length > 0 ? $" ({moved.Problem})" : ""));
+        }
+    }
+
+    // Empty when the replica is deleted. The deletion is an operation of the group that the replicant has left.
+    private async Task<string> AwaitDeletionAsync(ReplicantKey key, string site)
+    {
+        var (group, deletion) = ((ISiteGroup?)null, (OperationView?)null);
+        foreach (var former in groups.All.Where(former => former.Sites.Contains(site)))
+        {
+            var last = former.History().LastOrDefault(operation => operation.Key == key && operation.Kind == OperationKind.Delete);
+            if (last is not null && !(deletion?.AtUnixMs > last.AtUnixMs)) (group, deletion) = (former, last);
+        }
+
+        if (group is null || deletion is null) return "";
+        if (context.Mesh.Sites.Any(known => known.Name == site && (known.IsSelf || known.State == SiteState.Up)))
+        {
+            using var deadline = context.DeadlineIn(MoveWaitMs);
+            deletion = await group.WaitAsync(deletion, now => now.StepAt(site) != SiteStep.Pending, deadline.Token);
+        }
+
+        if (deletion.IsOpenAt(site)) return $"{site} has not deleted its replica yet: 'cheops operations' there shows why";
+        if (deletion.StepAt(site) != SiteStep.Failed || deletion.ResultAt(site) is { Status: ServiceResult.NoReplica }) return "";
+        throw new CommandException(
+            409,
+            $"{RepairOutcomes.ShortfallOf(deletion, site, $"has left {key}, but has not deleted its replica")!.Reason}. "
+            + $"Delete it at {site}, and say 'cheops operations skip {deletion.Id} --site {site}'");
     }
 
     private async Task<bool> IsLastReplicaAsync(ReplicantRecord record, string site)

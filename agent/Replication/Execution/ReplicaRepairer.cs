@@ -212,18 +212,25 @@ internal sealed class ReplicaRepairer(ReplicationContext context, LocalInstance 
         ? "which no request has changed"
         : $"and the service answers {refusal.Status}: {ResponseText.MessageIn(Excerpts.Of(refusal))}";
 
-    private static AttemptResult Wait(Attempt attempt, ServiceReply reply)
+    // No user's later request brings a credential for an operator's repair, and the users' changes would wait behind it.
+    private AttemptResult Wait(Attempt attempt, ServiceReply reply)
     {
+        if (reply.Response is { Status: 401 } && InstanceClient.IsSiteOperation(attempt.Operation)
+            && (!instance.Client.HasSiteCredential(attempt.Operation.Replicant.Service) || HasWaitedEnough(attempt)))
+        {
+            return Failed(attempt, $"its service answers 401, and {reply.Detail}", 401);
+        }
+
         attempt.Context.ReportWaiting(reply.Describe());
         return AttemptResult.RetryLater;
     }
 
     private static AttemptResult NotExecuted(string reason) => new(ExecutionOutcome.Without(OutcomeKind.NotExecuted, 409, reason));
 
-    private AttemptResult Failed(Attempt attempt, string reason)
+    private AttemptResult Failed(Attempt attempt, string reason, int status = 409)
     {
         if (attempt.Job.Decides) return NotExecuted(reason);
         context.Events.Publish(new OperationFailed(attempt.Job.View, reason));
-        return new(ExecutionOutcome.Without(OutcomeKind.Refused, 409, reason));
+        return new(ExecutionOutcome.Without(OutcomeKind.Refused, status, reason));
     }
 }

@@ -94,7 +94,9 @@ internal sealed class ReplicaContents(ReplicationContext context, ReplicaReader 
     {
         if (reply.Response is not { Status: 200 } item) return new(reply, key);
         var (resource, path) = (context.ResourceOf(query.OnBehalfOf), key.ItemPath(query.LocalId));
-        var content = ResourceContent.Of(ids.ToMeta(key, path, item.Body).Span);
+        var content = resource is { IsVerbatim: true }
+            ? ResourceContent.OfBytes(item.Body.Span)
+            : ResourceContent.Of(ids.ToMeta(key, path, item.Body).Span);
         foreach (var part in resource?.Copy.Parts ?? [])
         {
             if (part.When is { } when && !content.Has(when)) continue;

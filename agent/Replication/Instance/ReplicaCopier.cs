@@ -89,12 +89,12 @@ internal sealed class ReplicaCopier(
     {
         if (original.Refusal.Length > 0) return original.Refusal;
         var (key, content, resource) = (original.Record.Key, original.Content, context.ResourceOf(original.Record));
-        if (!content.IsJson)
+        if (!content.IsJson && resource is not ({ Copy.Refused.Length: > 0 } or { IsVerbatim: true }))
             return $"{key} is not represented in JSON at {context.Site}: create it anew, with a scope that names the sites";
         if (resource is null) return "";
 
         var (copy, body) = (resource.Copy, original.Read!.Reply.Response!.Body);
-        var reason = copy.Refused.Length > 0 ? copy.Refused
+        var reason = resource.WhyNeverCopied.Length > 0 ? resource.WhyNeverCopied
             : resource.Instead.Length > 0 ? resource.Instead
             : original.Record.Method != "PUT" && context.CollectionOf(key) is null
                 ? "its path does not say in which collection it was created"

@@ -42,6 +42,10 @@ internal sealed record ReplicationContext
     /// <inheritdoc cref="ResourceOf(ReplicantKey, string)"/>
     public ResourceProfile? ResourceOf(ReplicantRecord record) => ResourceOf(record.Key, record.Resource);
 
+    /// <summary>Advice to copy a resource; for a kind that is never copied, the profile's reason in its place.</summary>
+    public string AdviseCopy(ReplicantKey key, string resource, string advice) =>
+        ResourceOf(key, resource)?.WhyNeverCopied is { Length: > 0 } reason ? $"it cannot be copied: {reason}" : advice;
+
     /// <summary>The path at which a replicant is created; null when the item's path lacks a variable of it.</summary>
     public string? CollectionOf(ReplicantKey key) => ResourcePaths.CollectionOf(ProfileOf(key).Paths, key.Collection);
 

@@ -1,11 +1,13 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Translation.Changes;
+using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Agent.Translation.Text;
 using Cheops.Proto;
@@ -73,7 +75,7 @@ internal sealed class Reconciler(
         var seen = ImmutableArray.CreateRange(observations, site => taken.Contains(site) ? site with { IsReplica = true } : site);
         string[] refusing = [.. group.Sites.Where(site => request.Refused.Any(operation => operation.StepAt(site) == SiteStep.Failed))];
         if (request.Trigger == RepairTrigger.ReturnCommand) refusing = [.. request.Added];
-        var plan = RepairPlanner.Plan(_site, record, seen, policy, request.ReplacesOthers, refusing);
+        var plan = RepairPlanner.Plan(_site, record, seen, policy, request.ReplacesOthers, refusing, WhyNeverCopied(reader));
         var refusal = WhyNotAdded(request, original, observations, isNew: known is null) ?? plan.Refusal
             ?? await WhyNotCopiedAsync(original, principal, observations.RemoveAll(site => !plan.CopyTo.Contains(site.Site)))
             ?? WhyNotRecorded(group, plan);
@@ -134,7 +136,7 @@ internal sealed class Reconciler(
         var observations = await ObserveAsync(original, principal, request.Added, isPatient: true);
         var blocking = observations.RemoveAll(site => site is { Condition: ReplicaCondition.Differs, IsInTheWay: false });
         var refusal = WhyNotAdded(request, original, observations, isNew: false)
-            ?? RepairPlanner.WhyRefused(_site, record.Key, blocking, request.ReplacesOthers)
+            ?? RepairPlanner.WhyRefused(_site, record.Key, blocking, request.ReplacesOthers, WhyNeverCopied(reader))
             ?? await WhyNotCopiedAsync(original, principal, observations);
         return new(record, refusal, observations) { Original = original };
     }
@@ -163,7 +165,12 @@ internal sealed class Reconciler(
 
     /// <summary>Why a create may not take the resources of its name at other sites for its replicas; null when they are equal.</summary>
     public async Task<Problem?> WhyNotEqualAsync(Operation create, IEnumerable<string> sites) => RepairPlanner.WhyNotEqual(
-        _site, create.Replicant, await probe.ObserveAsync(create, Comparison.GivenFields, sites.Where(site => site != _site)));
+        _site,
+        create.Replicant,
+        await probe.ObserveAsync(create, Comparison.GivenFields, sites.Where(site => site != _site)),
+        WhyNeverCopied(create));
+
+    private string WhyNeverCopied(Operation operation) => context.ResourceOf(operation)?.WhyNeverCopied ?? "";
 
     // A replicant that no site has any more counts as none.
     private ReplicantRecord? FindReplicant(ISiteGroup group, ReplicantKey key) =>
@@ -182,7 +189,15 @@ internal sealed class Reconciler(
         if (original.IsGone) return new(null);
         if (original.Refusal.Length > 0) return new(null, ReplicationProblems.NotAdopted(original.Refusal));
         if (!isNew || context.ResourceOf(original.Record) is not { } resource) return null;
-        var representation = original.Read!.Reply.Response!.Body;
+        var (representation, asked) = (original.Read!.Reply.Response!.Body, original.Record.Key.MetaId);
+
+        // Where a service ignores case, a replicant under another spelling would miss the requests that have the resource's own.
+        if (resource is { IdChosenBy: IdChooser.Client, Id: { } field } && JsonFields.Read(field, representation.Span) is { } name
+            && name != asked && name.Equals(asked, StringComparison.OrdinalIgnoreCase))
+        {
+            return new(null, ReplicationProblems.NotAdopted($"{asked} is spelled {name} at {_site}: repeat this with that name", 409));
+        }
+
         if (resource.StaysHere.FirstOrDefault(mark => RequestMarks.AnyIn(resource, [mark], representation)) is not { } found) return null;
         var reason = $"{original.Record.Key.MetaId} belongs to {_site} alone, since it has {found.Field}={found.Value}";
         return new(null, ReplicationProblems.NotAdopted(reason)) { IsSiteLocal = true };
@@ -209,15 +224,14 @@ internal sealed class Reconciler(
     private static Operation As(Principal principal, Operation operation) =>
         operation with { Credentials = principal.CredentialsFor(operation.Id) };
 
-    private static Problem? WhyNotAdded(RepairRequest request, Original original, ImmutableArray<ReplicaObservation> seen, bool isNew)
+    private Problem? WhyNotAdded(RepairRequest request, Original original, ImmutableArray<ReplicaObservation> seen, bool isNew)
     {
         var (key, added) = (original.Record.Key, seen.RemoveAll(site => !request.Added.Contains(site.Site)));
         if (added.FirstOrDefault(site => site.Condition == ReplicaCondition.Unknown) is { } unknown)
             return ReplicationProblems.NotAdopted($"whether {unknown.Site} has {key.MetaId} cannot be told now: {unknown.Detail}", 503);
         return isNew && added.FirstOrDefault(site => site is { IsReplica: true, Condition: not ReplicaCondition.Missing }) is { } shared
-            ? ReplicationProblems.NotAdopted(
-                $"{shared.Site} shares its {key.MetaId} with other sites already: "
-                + $"say 'cheops replicants add-site {key.DisplayPath()} {original.Template.Origin}' there")
+            ? ReplicationProblems.NotAdopted($"{shared.Site} shares its {key.MetaId} with other sites already: " + context.AdviseCopy(
+                key, request.Resource, $"say 'cheops replicants add-site {key.DisplayPath()} {original.Template.Origin}' there"))
             : null;
     }
 

@@ -28,7 +28,8 @@ internal sealed class RepairOutcomes(ReplicationContext context, ResourceIndex i
         var others = string.Join(" or ", request.Record?.LocalIds.Keys.Where(site => site != _site) ?? []);
         var advice = others.Length > 0
             ? $"run it at {others}, whose state the others are to get"
-            : "make it anew, or say 'cheops replicants add-site' where it is to be taken from";
+            : context.AdviseCopy(
+                request.Key, request.Resource, "make it anew, or say 'cheops replicants add-site' where it is to be taken from");
         if (request.Record is { } record && !record.LocalIds.ContainsKey(_site))
         {
             throw new CommandException(
@@ -95,7 +96,8 @@ internal sealed class RepairOutcomes(ReplicationContext context, ResourceIndex i
         return index.Find(group.Id, key)?.LocalIds.ContainsKey(site) == true ? null : new(site, $"{site} has no replica", IsFinal: true);
     }
 
-    private static Shortfall? ShortfallOf(OperationView operation, string site, string what)
+    /// <summary>What an operation has left undone at a site; null when the site has applied it.</summary>
+    public static Shortfall? ShortfallOf(OperationView operation, string site, string what)
     {
         var result = operation.ResultAt(operation.IsRefused ? operation.Decider : site);
         var said = ResponseText.MessageIn(result?.Excerpt ?? "").ReplaceLineEndings(" ");

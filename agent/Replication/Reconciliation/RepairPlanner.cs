@@ -55,16 +55,19 @@ internal static class RepairPlanner
     /// <param name="policy">What may be done.</param>
     /// <param name="replacesOthers">Whether the operator has said <c>--replace</c>.</param>
     /// <param name="refusingSites">The sites that have refused the changes that the repair is about.</param>
+    /// <param name="whyNeverCopied">Why no resource of the kind is copied; empty when one may be.</param>
     public static RepairPlan Plan(
         string self,
         ReplicantRecord record,
         ImmutableArray<ReplicaObservation> observations,
         RepairPolicy policy,
         bool replacesOthers,
-        IReadOnlyCollection<string> refusingSites)
+        IReadOnlyCollection<string> refusingSites,
+        string whyNeverCopied = "")
     {
         replacesOthers &= policy.MayReplaceOthers;
-        if (WhyRefused(self, record.Key, observations, replacesOthers) is { } refusal) return new(record) { Refusal = refusal };
+        if (WhyRefused(self, record.Key, observations, replacesOthers, whyNeverCopied) is { } refusal)
+            return new(record) { Refusal = refusal };
 
         var holders = observations.RemoveAll(observation => !HasReplica(observation, record));
         var copyTo = SitesOf(observations.Except(holders));
@@ -99,10 +102,10 @@ internal static class RepairPlanner
     }
 
     /// <summary>Why a create may not take the other sites' resources of its name for its replicas; null when they are all equal.</summary>
-    public static Problem? WhyNotEqual(string self, ReplicantKey key, ImmutableArray<ReplicaObservation> observations) =>
+    public static Problem? WhyNotEqual(
+        string self, ReplicantKey key, ImmutableArray<ReplicaObservation> observations, string whyNeverCopied) =>
         observations.FirstOrDefault(site => site.Condition is ReplicaCondition.Differs or ReplicaCondition.Refused) is { } other
-            ? ReplicationProblems.NameConflict(
-                key, other, $"cheops replicants add-site {key.DisplayPath()} {self}", $"at {other.Site}, then repeat this")
+            ? NameConflict(key, other, self, $"at {other.Site}, then repeat this", whyNeverCopied)
             : null;
 
     // A site that cannot be asked keeps the replica that it is known to have. Otherwise the outcome of its copy decides.
@@ -115,7 +118,8 @@ internal static class RepairPlanner
     };
 
     /// <summary>Why no site gets a copy: one does not let the user look, or has another resource of the name. Else null.</summary>
-    public static Problem? WhyRefused(string self, ReplicantKey key, ImmutableArray<ReplicaObservation> observations, bool replacesOthers)
+    public static Problem? WhyRefused(
+        string self, ReplicantKey key, ImmutableArray<ReplicaObservation> observations, bool replacesOthers, string whyNeverCopied)
     {
         if (observations.FirstOrDefault(site => site.Condition == ReplicaCondition.Refused) is { } refused)
         {
@@ -125,8 +129,17 @@ internal static class RepairPlanner
 
         var other = observations.FirstOrDefault(site => site is { Condition: ReplicaCondition.Differs, IsReplica: false });
         if (replacesOthers || other is null) return null;
-        var command = $"cheops replicants add-site {key.DisplayPath()} {other.Site} --replace";
-        return ReplicationProblems.NameConflict(key, other, command, $"at {self}, which changes it to what {self} has");
+        return NameConflict(key, other, $"{other.Site} --replace", $"at {self}, which changes it to what {self} has", whyNeverCopied);
+    }
+
+    private static Problem NameConflict(ReplicantKey key, ReplicaObservation other, string arguments, string where, string whyNeverCopied)
+    {
+        var conflict = ReplicationProblems.NameConflict(key, other, $"cheops replicants add-site {key.DisplayPath()} {arguments}", where);
+        return whyNeverCopied.Length == 0 ? conflict : conflict with
+        {
+            Detail = $"{other.Site} has a different {key.MetaId} of its own ({other.Detail}), so one of the two needs another name. "
+                + $"Neither can be copied: {whyNeverCopied}",
+        };
     }
 
     private static ReplicantRecord WithReplicas(

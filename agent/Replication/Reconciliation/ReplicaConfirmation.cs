@@ -14,7 +14,10 @@ internal sealed class ReplicaConfirmation(ReplicationContext context, ResourceIn
     public async Task<string?> ConfirmAsync(ReplicantRecord record, CancellationToken cancellation)
     {
         if (!record.LocalIds.TryGetValue(context.Site, out var localId))
-            return $"{context.Site} has no replica of {record.Key}; 'cheops replicants add-site' gives it one";
+        {
+            return $"{context.Site} has no replica of {record.Key}; "
+                + context.AdviseCopy(record.Key, record.Resource, "'cheops replicants add-site' gives it one");
+        }
 
         var reader = instance.Operations.Read(Principal.CreatorOf(record), record);
         var reply = await instance.Reader.GetAsync(

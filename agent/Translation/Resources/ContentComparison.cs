@@ -45,7 +45,7 @@ internal sealed class ContentComparison
             .Concat(copy.Parts
                 .Where(part => _own.ElementsBeyond(_wanted, part).Count + _wanted.ElementsBeyond(_own, part).Count > 0)
                 .Select(part => part.Name))
-            .Concat(IsCompared ? _own.DataDifferingFrom(_wanted).Concat(_wanted.DataDifferingFrom(_own)) : []);
+            .Concat(IsCompared || _resource.IsVerbatim ? _own.DataDifferingFrom(_wanted).Concat(_wanted.DataDifferingFrom(_own)) : []);
         return [.. found.Distinct().Take(ResourceDiff.ReportedMax)];
     }
 

@@ -38,9 +38,12 @@ internal sealed class ResourceContent
     public bool HasData => _hashes.Count > (IsJson ? 0 : 1);
 
     /// <summary>The content of a representation, as yet without parts.</summary>
-    public static ResourceContent Of(ReadOnlySpan<byte> representation)
+    public static ResourceContent Of(ReadOnlySpan<byte> representation) =>
+        JsonTree.TryParse(representation) is JsonObject item ? new(item) : OfBytes(representation);
+
+    /// <summary>The content of a representation that is compared byte for byte, whatever its format.</summary>
+    public static ResourceContent OfBytes(ReadOnlySpan<byte> representation)
     {
-        if (JsonTree.TryParse(representation) is JsonObject item) return new(item);
         var content = new ResourceContent([]);
         content.SetHash(Itself, SHA256.HashData(representation));
         return content;

@@ -31,9 +31,12 @@ internal sealed class OwnResources(ReplicationContext context, ReplicaReader rea
             var own = exists == true
                 ? $"what has that name at {site} is its own"
                 : $"whether {site} has something of its own of that name cannot be told now";
+            var advice = context.ResourceOf(operation)?.WhyNeverCopied is { Length: > 0 } reason
+                ? $"the replicant cannot be copied: {reason}"
+                : $"to have the replicant at {site} too, "
+                    + $"give that another name, then say 'cheops replicants add-site {key.DisplayPath()} {site}' at {holders}";
             return ReplicationProblems.NoReplicaHere(
-                $"{site} has no replica of {key}, and {own}. Leave the scope out to change that; to have the replicant at {site} too, "
-                + $"give that another name, then say 'cheops replicants add-site {key.DisplayPath()} {site}' at {holders}");
+                $"{site} has no replica of {key}, and {own}. Leave the scope out to change that; {advice}");
         }
 
         if (record is not null && operation is { Kind: OperationKind.Create, Method: "POST" })
