@@ -16,8 +16,12 @@ public sealed record SortKey(ImmutableArray<string> Field, bool Falls);
 /// <summary>What a request for a list asks for, and what each site is asked for it.</summary>
 public sealed class ListQuery
 {
+    // Larger numbers are taken for times since 1970.
+    private const int SecondsOfTimesMin = 100_000_000;
+
     private static readonly string[] Markers = ["marker", "after", "after_id", "since_id", "starting_after"];
 
+    private static readonly string[] Starts = ["start", "_start", "from", "startAt", "startIndex", "start_index"];
     private readonly ListProfile _lists;
     private readonly string _path;
     private readonly ImmutableArray<(string Name, string Text)> _others;
@@ -60,6 +64,8 @@ public sealed class ListQuery
             }
 
             if (lists.Next is null && Markers.Contains(name) && NumberOf(value) > 0) Marker = name;
+
+            if (Starts.Contains(name) && NumberOf(value) is > 0 and < SecondsOfTimesMin) PossibleOffset = name;
 
             // 'after' may have a time as well.
             if (lists.Next is null && Markers.Contains(name) && NumberOf(value) is null && (name != "after" || ListSigns.IsId(value)))
@@ -145,6 +151,9 @@ public sealed class ListQuery
     /// <summary>The id other than a number after which the request continues, though no profile has it; empty for none.</summary>
     public string MarkedId { get; } = "";
 
+    /// <summary>A parameter that is an offset in some services and a filter in others; null for none.</summary>
+    public string? PossibleOffset { get; }
+
     /// <summary>Whether the request asks for a descending order.</summary>
     public bool IsDescending { get; }
 
@@ -190,6 +199,10 @@ public sealed class ListQuery
         (other.Start, other._firstPage, other.IsCorrected) = (start, first, true);
         return other;
     }
+
+    /// <summary>The query for one element, with another number in <see cref="PossibleOffset"/>.</summary>
+    public string QueryStartingAt(int number) => string.Join('&', _others.Where(one => one.Name != PossibleOffset)
+        .Select(static one => one.Text).Append($"{Encode(_limitName)}=1").Append($"{PossibleOffset}={Text(number)}"));
 
     /// <summary>The same request with a limit.</summary>
     public ListQuery WithLimit(string name, int limit)

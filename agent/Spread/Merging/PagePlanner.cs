@@ -52,6 +52,11 @@ internal sealed class PagePlanner(ListQuery query, ListProfile lists, ListSurvey
     {
         RequireCommonMeaning();
         var largest = surveys.MaxBy(static survey => survey.Count)!;
+        if (await HasUnknownOffsetAsync(largest.Place.Site))
+            throw new NotJoinedException(
+                $"each site would pass over '{query.PossibleOffset}' elements of its own. Follow the list's links, name one site in the "
+                + $"scope, or put \"lists\": {{\"offset\": \"{query.PossibleOffset}\"}} into a profile");
+
         var (limit, seen) = (largest.Count > query.Limit ? null : query.Limit, _next.ToList());
         if (limit is not null && largest.Count > 1 && !seen.Exists(static next => next.Query is not null) && !query.HasPlaces
             && (surveys.Sum(static survey => survey.Count) > limit || query.Position is not null || query.Skip > 0)
@@ -105,6 +110,11 @@ internal sealed class PagePlanner(ListQuery query, ListProfile lists, ListSurvey
         if (tables.Select(ColumnsOf).Distinct().Skip(1).Any())
             throw new NotJoinedException("the sites' tables have different columns; name one site in the scope");
     }
+
+    // A filter, such as a year, gives the same first element for 1 and for 2.
+    private async ValueTask<bool> HasUnknownOffsetAsync(string site) =>
+        query is { PossibleOffset: not null, Limit: not null, Position: null, IsFirstPage: true } && surveys.Length > 1
+        && (await probe(site, query.QueryStartingAt(1)))?.First != (await probe(site, query.QueryStartingAt(2)))?.First;
 
     private bool BeginsBeforeMarker(ListSurvey survey) =>
         survey.FirstId is { } id && string.CompareOrdinal(id, query.MarkedId) * (query.IsDescending ? -1 : 1) <= 0;

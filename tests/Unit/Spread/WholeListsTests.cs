@@ -308,6 +308,7 @@ public sealed class WholeListsTests : IAsyncLifetime
     [InlineData("/v1/readings/2024", """[{"id":"SITE"}]""")]
     [InlineData("/products.json", """[{"at":"SITE"}]""")]
     [InlineData("/v1/things?marker=Site0", """[{"id":"SITE"}]""")]
+    [InlineData("/v1/things?from=2024&limit=5", """[{"id":"SITE"}]""")]
     [InlineData("/v1/things?after=yesterday", """[{"id":"SITE"}]""")]
     public async Task A_list_is_joined_in_whatever_it_is_wrapped(string target, string body)
     {
@@ -321,6 +322,17 @@ public sealed class WholeListsTests : IAsyncLifetime
         AllSay("items", """[{"id":"c"}]""");
         Says("Site2", "items", "{}", 404);
         Assert.Equal(422, Status(await GetAsync("/v1/things?marker=b")));
+    }
+
+    [Fact]
+    public async Task An_offset_that_no_profile_names_is_not_given_to_each_site()
+    {
+        foreach (var name in Names)
+            _sites[name].Services["items"] = asked => Task.FromResult<string?>(
+                SimulatedSites.Answer(200, $$"""[{"id":"{{name}}-{{asked.FirstLine.Split("start=")[1][0]}}"}]""", Json));
+        var answer = await GetAsync("/v1/things?limit=1&start=3");
+        Assert.Equal(422, Status(answer));
+        Assert.Contains("\"offset\": \"start\"", (string)JsonNode.Parse(answer.Content)!["detail"]!, StringComparison.Ordinal);
     }
 
     [Fact]
