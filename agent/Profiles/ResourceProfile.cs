@@ -183,7 +183,7 @@ public sealed record ResourceProfile
     /// <summary>What its resources upload; null for a kind that is no upload.</summary>
     public UploadProfile? Upload { get; init; }
 
-    /// <summary>Fields, paths below an item, and headers (with their colon) by which a request says where the resource's data lie.</summary>
+    /// <summary>Fields, paths below an item, and headers (with their colon) by which a request says where the data lie.</summary>
     public ImmutableArray<string> Places { get; init; } = [];
 
     /// <summary>Whether it may be shared across sites.</summary>

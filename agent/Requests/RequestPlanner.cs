@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
@@ -65,6 +66,7 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
         var planned = Plan(
             new PlanRequest { Service = service, Scope = found.Scope, Origin = origin, Path = path, IsRead = isRead }, found.IsInPath);
         if (!isRead && found.Scope is { } scope && planned.Plan is { } whereTo) planned = FitToOthers(exchange, profile, planned, whereTo, scope, isOfService: found.Workflow is not null);
+        if (!isRead && IsNamedByOwnNumber(planned, exchange)) planned = planned with { Plan = planned.Asked, Replicant = null };
         planned = SignedPlans.Fit(AsDivided(Narrowed(planned, exchange, profile), exchange, profile), exchange, profile, mesh);
         if (planned.Plan is null)
         {
@@ -99,6 +101,12 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
         exchange.Request.Method == HttpMethod.Head
         && (profile.Paths.Match(exchange.Path) is { Kind: PathKind.Item, Resource.IsVerbatim: true }
             || ContentHashes.In(exchange.Path[(exchange.Path.LastIndexOf((byte)'/') + 1)..]).Count > 0);
+
+    // Among several sites, this site's number for a replica may as well be another site's for a resource of its own.
+    private bool IsNamedByOwnNumber(in Planned planned, Exchange exchange) =>
+        planned is { Asked: SpreadPlan, Replicant: { Operator: not ReplicationOperator.Divided, Record: { } record } }
+        && record.LocalIds.TryGetValue(planner.Site, out var localId) && ReplicaAddress.Parse(localId).NumberInPath is { } number
+        && number != record.Key.MetaId && !Encoding.ASCII.GetString(exchange.Path).Split('/').Contains(record.Key.MetaId);
 
     // Whoever reads a resource to see what is to be changed there asks all of its sites.
     private AllPlan? AskedToApply(in Planned planned, Exchange exchange, ServiceProfile profile) =>
@@ -181,7 +189,7 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
     /// <summary>Whether a client of this site asks what a change would make of a resource, without making it.</summary>
     public static bool IsTrialOfChange(Exchange exchange, ServiceProfile profile) =>
         exchange is { Request.Method: HttpMethod.Put or HttpMethod.Patch, Origin.Link: null } && profile.Paths.Match(exchange.Path).Resource is { } resource
-        && RequestMarks.AnyIn(resource, System.Text.Encoding.ASCII.GetString(TargetParts.QueryOf(exchange.Target)));
+        && RequestMarks.AnyIn(resource, Encoding.ASCII.GetString(TargetParts.QueryOf(exchange.Target)));
 
     /// <summary>The sites that a plan to replicate comes to, in ordinal order.</summary>
     public ImmutableArray<string> SitesOf(AllPlan plan) => ReplicaSites.Of(plan, mesh.Sites);

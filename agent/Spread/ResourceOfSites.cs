@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Bodies;
@@ -16,7 +17,7 @@ namespace Cheops.Agent.Spread;
 /// Finds one resource at several sites: the own site's, else the nearest that has it. A read is told who else has one of that name; a
 /// change is refused then, since nobody knows which is meant.
 /// </summary>
-internal sealed class ResourceOfSites(string site, Places places, IReplicantIndex replicants)
+internal sealed class ResourceOfSites(string site, Places places, IReplicantIndex replicants, ICollaboration? replicated = null)
 {
     /// <summary>Answers the request, unless none of the sites has the resource and there are alternatives.</summary>
     /// <param name="request">The request.</param>
@@ -35,12 +36,13 @@ internal sealed class ResourceOfSites(string site, Places places, IReplicantInde
         isWhole &= exchange.About is null;
 
         var mayBeMade = make is not null && (parent is not null || (sites.Names.Length > 1 && RequestPlanner.MayCreate(exchange, match)));
+        var id = Encoding.UTF8.GetString(match.Id);
         var isByConvention = match.Kind == PathKind.Convention;
         mayBeMade |= make is not null && isByConvention && exchange.Request.Method == HttpMethod.Delete;
-        var isPlace = parent is not null && mayBeMade && !ListSigns.IsId(Encoding.UTF8.GetString(match.Id));
+        var isPlace = parent is not null && mayBeMade && !ListSigns.IsId(id);
 
         // A UUID names no other resource at any site, so the first site may get the request whatever the others say.
-        var isUnique = parent is not null && mayBeMade && IdShape.IsUnique(Encoding.UTF8.GetString(match.Id));
+        var isUnique = parent is not null && mayBeMade && IdShape.IsUnique(id);
         var mayBeSeveral = isRead && match.Resource?.HoldsOthers == true;
 
         // The answer to a plain GET is that of the site which is chosen; else all are asked for the resource first.
@@ -78,7 +80,7 @@ internal sealed class ResourceOfSites(string site, Places places, IReplicantInde
         }
 
         exchange.ResponseEdits.Added.Add("Cheops-Plan"u8, sites.Trail.ToString());
-        if (chosen is not null && !mayBeSeveral && OthersWith(asked, chosen, request.Service, path) is { Length: > 0 } others)
+        if (chosen is not null && !mayBeSeveral && OthersWith(asked, chosen, request.Service, path, id) is { Length: > 0 } others)
         {
             if (!isRead)
             {
@@ -135,6 +137,13 @@ internal sealed class ResourceOfSites(string site, Places places, IReplicantInde
         isWhole &= !isMembers;
         asked.Release(but: isWhole ? chosen : null);
         if (!isRead) request = request with { Edit = OwnVersionsBody.EditFor(chosen.Site, request.Profile) };
+        if (!isRead && parent is null && chosen.Site == site && replicated is not null && ReplicantAt(request.Service, path) is { } own)
+        {
+            ImmutableArray<Plan> replicas = [.. own.Sites.Select(one => new SitePlan(one, one == site))];
+            await replicated.RunAsync(request with { Edit = null }, new AllPlan(own.Operator, replicas, own));
+            return true;
+        }
+
         var call = isWhole ? chosen.Call : await places.TryAsync(request with { Replicate = isMembers }, chosen.Site);
         await call.AnswerClientAsync();
         return true;
@@ -156,15 +165,24 @@ internal sealed class ResourceOfSites(string site, Places places, IReplicantInde
     }
 
     // A replicant is one resource, wherever its replicas are, and what only holds others is meant at all sites.
-    private string OthersWith(AskedSites asked, AskedSite chosen, string service, byte[] path)
+    private string OthersWith(AskedSites asked, AskedSite chosen, string service, byte[] path, string id)
     {
-        var others = asked.All.Where(one => one.Has && one != chosen).Select(one => one.Site);
-        if (replicants.MayName(service, path) && replicants.Find(service, path) is { } replicant && replicant.Sites.Contains(chosen.Site))
-            others = others.Except(replicant.Sites);
-
         // Of a group that this site is none of, another member's agent tells.
-        return string.Join(", ", others.Except(MembersIn(chosen.Call.Answer)));
+        var replicant = ReplicantAt(service, path) is { } found && found.Sites.Contains(chosen.Site) ? found : null;
+        var members = MembersIn(chosen.Call.Answer).Concat(replicant?.Sites ?? []);
+        return string.Join(", ", asked.All.Where(one => one.Has && one != chosen && !IsReplica(one)).Select(one => one.Site));
+
+        // A site may have its replica under another number, and a resource of its own under this one.
+        bool IsReplica(AskedSite other) =>
+            members.Contains(other.Site)
+            && (!IdShape.IsCounted(id) || id == replicant?.MetaId
+                || (replicant?.Record?.LocalIds.GetValueOrDefault(other.Site) is { } localId
+                    ? ReplicaAddress.Parse(localId).NumberInPath == id
+                    : MembersIn(other.Call.Answer).Length > 0));
     }
+
+    private Replicant? ReplicantAt(string service, byte[] path) =>
+        replicants.MayName(service, path) ? replicants.Find(service, path) : null;
 
     /// <summary>The warning that other sites have another resource at the same path.</summary>
     public static string AnotherAt(string chosen, string others) =>

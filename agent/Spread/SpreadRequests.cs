@@ -34,7 +34,7 @@ internal sealed class SpreadRequests(
     private readonly SharedLists _shared = new(site, places, mesh, replicants);
     private readonly CollectionDeletions _deletions = new(site, places, bodies);
     private readonly NewResources _new = new(site, replicated, makeAtFirst);
-    private readonly ResourceOfSites _resources = new(site, places, replicants);
+    private readonly ResourceOfSites _resources = new(site, places, replicants, replicated);
     private readonly DividedTrials _trials = new(site, places, bodies, replicants);
 
     /// <inheritdoc/>

@@ -1,5 +1,6 @@
 using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Bodies;
+using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto;
@@ -170,6 +171,15 @@ internal sealed class AttemptRunner(
     // Null when the request can be built.
     private AttemptResult? CheckPrerequisites(Attempt attempt)
     {
+        // What has the parent's name here may be a resource of this site's own, which would take the create.
+        if (attempt.Job.LackingParent is { } parent)
+        {
+            if (!attempt.Job.IsParentAwaited)
+                return new(ExecutionOutcome.NoReplica($"{context.Site} has no replica of its parent {parent.DisplayPath()}"));
+            attempt.Context.ReportWaiting($"its parent {parent.DisplayPath()} is not created here yet");
+            return AttemptResult.RetryLater;
+        }
+
         // A resource whose owner does not exist would be garbage-collected at once.
         if (requests.WhyOwnerIsAwaited(attempt.Operation) is { } awaited)
         {

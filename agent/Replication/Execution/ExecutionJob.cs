@@ -22,6 +22,12 @@ internal sealed record ExecutionJob(
     /// <summary>Whether this site has lost its journal since the operation was ordered, so that a missing note proves nothing.</summary>
     public bool IsForgotten { get; init; }
 
+    /// <summary>A replicant above a create's path of which this site has no replica; null for none.</summary>
+    public ReplicantKey? LackingParent { get; init; }
+
+    /// <summary>Whether this site is still to create the replica of <see cref="LackingParent"/>.</summary>
+    public bool IsParentAwaited { get; init; }
+
     /// <summary>Whether a person has said that the resource under the replica's name is the replica.</summary>
     public bool IsConfirmed { get; init; }
 

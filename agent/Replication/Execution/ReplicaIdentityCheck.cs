@@ -82,7 +82,8 @@ internal sealed class ReplicaIdentityCheck(ReplicationContext context, RequestBu
         var (job, operation) = (attempt.Job, attempt.Operation);
         var known = job.Replicant!.Identities.GetValueOrDefault(_site, "");
         var id = job.Replicant.AddressAt(_site)!.Value.Id;
-        if (known == ResourceIdentity.ByName || ReplicaIds.IsUnique(context.ResourceOf(operation), id)) return new(IdentityCheckResult.Here);
+        if (known == ResourceIdentity.ByName || ReplicaIds.IsUnique(context.ResourceOf(operation), id))
+            return new(IdentityCheckResult.Here);
         if (known.Length > 0 && known != ServiceResult.Given && requests.CanCarryPrecondition(job, known))
             return new(IdentityCheckResult.Here with { Precondition = known });
         return new(ReadIdentityAsync(attempt, known));

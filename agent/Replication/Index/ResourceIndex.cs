@@ -93,6 +93,19 @@ internal sealed class ResourceIndex : IReplicantIndex
     /// <summary>The item right above a path, if it is a replicant. What is below a site's own item is that site's own.</summary>
     public Replicant? FindParent(string service, ReadOnlySpan<byte> path) => FindAbove(service, path, isDirect: true);
 
+    /// <summary>The nearest replicant above a path with meta-ids of which this site has no replica, or none yet; null for none.</summary>
+    public ReplicantRecord? FindLackingAbove(string service, ReadOnlySpan<byte> path)
+    {
+        var normalized = Normalized(path, stackalloc byte[PathOnStackMax]).TrimEnd((byte)'/');
+        for (var above = ItemAbove(service, normalized); !above.IsEmpty; above = ItemAbove(service, above))
+        {
+            if (Store.AtItemByMetaId(service, above) is { LocalIds.IsEmpty: false } record && !record.LocalIds.ContainsKey(_site))
+                return record;
+        }
+
+        return null;
+    }
+
     private Replicant? FindAbove(string service, ReadOnlySpan<byte> path, bool isDirect)
     {
         var normalized = Normalized(path, stackalloc byte[PathOnStackMax]).TrimEnd((byte)'/');

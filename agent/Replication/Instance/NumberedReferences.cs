@@ -8,6 +8,7 @@ using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Ids;
 using Cheops.Agent.Translation.Resources;
+using Cheops.Agent.Translation.Text;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
@@ -134,7 +135,7 @@ internal sealed class NumberedReferences(ReplicationContext context, ReplicaRead
         var path = operation.Target.Split('?')[0].TrimEnd('/');
         var match = profile.Paths.Match(Encoding.ASCII.GetBytes(path));
         var action = Encoding.ASCII.GetString(match.Action);
-        if (action.LastIndexOf('/') is > 0 and var last && NumberReader.IsCounted(action[(last + 1)..])
+        if (action.LastIndexOf('/') is > 0 and var last && IdShape.IsCounted(action[(last + 1)..])
             && match.Resource!.IdsBelow.TryGetValue(action[..last], out var below))
         {
             Add(referents, operation, below.Service, below.Resource, action[(last + 1)..], action[..last]);
@@ -144,7 +145,7 @@ internal sealed class NumberedReferences(ReplicationContext context, ReplicaRead
         var segments = withParents ? path[..^action.Length].Split('/') : [];
         for (var at = 2; at < segments.Length - 1; at++)
         {
-            if (!NumberReader.IsCounted(segments[at])) continue;
+            if (!IdShape.IsCounted(segments[at])) continue;
             var key = new ReplicantKey(service, string.Join('/', segments[..at]), segments[at]);
             var parent = profile.Paths.Match(Encoding.ASCII.GetBytes(key.ItemPath()));
             referents.Add(new Referent(key, parent.Kind == PathKind.Item ? parent.Resource!.Name : None, None));

@@ -90,11 +90,22 @@ internal sealed class ReplicantGuard(WriteParts parts) : IWriteGuard
     {
         var (exchange, service) = (request.Exchange, request.Service);
         var reached = plan is AllPlan all ? ReplicaSites.Of(all, parts.Context.Mesh.Sites) : [_site];
-        if (parts.Index.FindAbove(service, exchange.Path) is { } above && MissesSites([above]))
+
+        // A described resource is below its direct parent alone. An existing part that is no replicant is this site's own.
+        var above = resource switch
         {
-            var advice = resource.Collection.IsConvention ? "describe that kind" : $"give {resource.Name} \"belongsTo\": \"parent\"";
+            { Collection.IsConvention: true } => parts.Index.FindAbove(service, exchange.Path),
+            { IsOfParent: true } when exchange.Request.Method != HttpMethod.Post => null,
+            { IsOfParent: false, IsItemBeside: true } => null,
+            _ => parts.Index.FindParent(service, exchange.Path),
+        };
+        if (above is not null && MissesSites([above]))
+        {
+            var advice = resource.Collection.IsConvention ? ", or describe that kind in a profile"
+                : resource.IsOfParent ? ""
+                : $", or give {resource.Name} \"belongsTo\": \"parent\" in a profile";
             Warn("this request is below a replicant, and does not reach all of its sites. "
-                + $"Give it the scope {string.Join(" & ", above.Sites)}, or {advice} in a profile");
+                + $"Give it the scope {string.Join(" & ", above.Sites)}{advice}");
         }
         else if (resource.Collection.IsConvention && exchange.Request.Method != HttpMethod.Post
             && parts.Index.MayBeCollection(service, exchange.Path)

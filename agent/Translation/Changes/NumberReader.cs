@@ -37,9 +37,6 @@ internal sealed class NumberReader
     /// <summary>Whether a body of a media type can have references.</summary>
     public static bool Reads(string mediaType) => RequestBodies.IsJson(mediaType) || mediaType is Forms.Encoded or Forms.Multipart;
 
-    /// <summary>Whether an id may name different resources at different sites although nobody chose it twice.</summary>
-    public static bool IsCounted(string id) => IdShape.Of(id) == IdKind.Number && !IdShape.IsMadeNumber(id);
-
     /// <summary>Takes the next piece of the body.</summary>
     public void Feed(ReadOnlySpan<byte> input)
     {
@@ -111,7 +108,7 @@ internal sealed class NumberReader
     private void Add(FieldPath field, string value)
     {
         if (UrlTranslator.PathStart(Encoding.UTF8.GetBytes(value)) >= 0) value = value.Split('?')[0].TrimEnd('/').Split('/')[^1];
-        if (!IsCounted(value)) return;
+        if (!IdShape.IsCounted(value)) return;
         foreach (var reference in _references)
         {
             if (reference.Field != field || _found.Count > Bounds.NumberedReferencesMax) continue;

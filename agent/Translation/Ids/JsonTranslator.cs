@@ -29,6 +29,10 @@ public sealed class JsonTranslator : IBodyFilter
     private readonly byte[] _path;
     private readonly string? _actionOf;
 
+
+    // A list across parents has elements of this kind. An element's link to itself names its parents, for the ids that follow it.
+    private readonly ResourceProfile? _listedKind;
+    private byte[]? _elementPath;
     private int _listDepth;
     private bool _isResource;
 
@@ -50,6 +54,8 @@ public sealed class JsonTranslator : IBodyFilter
         if (service.Paths.Match(_path) is { Kind: PathKind.Action } action) _actionOf = Encoding.UTF8.GetString(action.Id);
         _ids = new IdTranslator(service, direction, ids);
         _urls = new UrlTranslator(_ids);
+        if (resource?.ListsOf is { } listed && service.Resources.GetValueOrDefault(listed) is { HasParents: true } kind)
+            (resource, resourceName, _listedKind) = (kind, null, kind);
         _passes = !_ids.CanFindAny(resource);
         _resource = resourceName ?? resource?.Name ?? "";
         _fields = resource is null || _passes ? null : BodyFields.Of(resource);
@@ -134,6 +140,7 @@ public sealed class JsonTranslator : IBodyFilter
         var depth = _tokens.Depth;
         var node = _cursor.OfOpened;
         if (depth == 1) (_isResource, _listDepth) = (false, 0);
+        if (depth == _listDepth + 1) _elementPath = null;
         if (isArray && node?.Data.IsList == true && _listDepth == 0)
         {
             if (_isResource) node = null;
@@ -155,9 +162,10 @@ public sealed class JsonTranslator : IBodyFilter
 
         var text = token.Bytes;
         if (!isNumber && !_cursor.TryUnescape(token.Bytes, out text)) return false;
-        for (; field is not null; field = field.Or)
+        if (_listedKind is not null && !isNumber && _tokens.Depth == _listDepth + 1) _elementPath ??= ItemPathIn(text);
+        for (var near = _elementPath ?? _path; field is not null; field = field.Or)
         {
-            if (!_ids.TryTranslate(field.Service ?? _ids.Service.Name, field.Resource ?? _resource, text, _path, out var id)) continue;
+            if (!_ids.TryTranslate(field.Service ?? _ids.Service.Name, field.Resource ?? _resource, text, near, out var id)) continue;
             if (field == IdField.Own && _actionOf is not null && !MayBeOfItem(text, id)) continue;
             output.Write(before);
             WriteId(id, isNumber, output);
@@ -169,6 +177,15 @@ public sealed class JsonTranslator : IBodyFilter
         output.Write(before);
         JsonText.Write(_url.WrittenSpan, output);
         return true;
+    }
+
+    private byte[]? ItemPathIn(ReadOnlySpan<byte> url)
+    {
+        if (UrlTranslator.PathStart(url) is not (>= 0 and var start)) return null;
+        var path = url[start..UrlTranslator.PathEnd(url, start)];
+        return _ids.Service.Paths.Match(path) is { Kind: PathKind.Item } item && item.Resource!.Name == _listedKind!.Name
+            ? PathNormalizer.Normalize(path, new byte[PathNormalizer.SizeMax(path.Length)]).ToArray()
+            : null;
     }
 
     // A body below an item may be of any kind, such as a comment with a number of its own. Only the item's own id is certain there.

@@ -25,10 +25,10 @@ internal sealed class QueryTranslator(IdTranslator ids)
             var end = query[at..].IndexOf((byte)'&') is >= 0 and var next ? at + next : query.Length;
             var equals = query[at..end].IndexOf((byte)'=');
             if (equals > 0 && equals <= IdParameter.LengthMax
-                && TryValue(query.Slice(at, equals), query[(at + equals + 1)..end], match, path, out var id))
+                && TryValues(query.Slice(at, equals), query[(at + equals + 1)..end], match, path, out var id))
             {
                 output.Write(query[copied..(at + equals + 1)]);
-                PercentEncoding.Write(id, output, inQuery: true);
+                output.Write(Encoding.UTF8.GetBytes(id));
                 copied = end;
             }
 
@@ -38,6 +38,34 @@ internal sealed class QueryTranslator(IdTranslator ids)
         if (copied == 0) return false;
         output.Write(query[copied..]);
         return true;
+    }
+
+    // A value may be several ids with commas between them. The result is percent-encoded.
+    private bool TryValues(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value, in PathMatch match, ReadOnlySpan<byte> path, out string all)
+    {
+        if (TryValue(name, value, match, path, out all))
+        {
+            all = Encoded(all);
+            return true;
+        }
+
+        var comma = value.IndexOf("%2C"u8) >= 0 ? "%2C" : ",";
+        if ((comma == "," && !value.Contains((byte)',')) || !Ascii.IsValid(value)) return false;
+        var (parts, isChanged) = (Encoding.ASCII.GetString(value).Split(comma), false);
+        for (var at = 0; at < parts.Length; at++)
+        {
+            if (TryValue(name, Encoding.ASCII.GetBytes(parts[at]), match, path, out var id)) (parts[at], isChanged) = (Encoded(id), true);
+        }
+
+        all = string.Join(comma, parts);
+        return isChanged;
+
+        static string Encoded(string id)
+        {
+            var encoded = new ArrayBufferWriter<byte>();
+            PercentEncoding.Write(id, encoded, inQuery: true);
+            return Encoding.UTF8.GetString(encoded.WrittenSpan);
+        }
     }
 
     private bool TryValue(
@@ -69,7 +97,8 @@ internal sealed class QueryTranslator(IdTranslator ids)
         foreach (var reference in resource.References)
         {
             var field = reference.Field.Segments.Last(segment => segment != FieldPath.Each);
-            var named = parameter.Name == field || (parameter.IsIdLike && parameter.IsOf(reference.Resource));
+            var named = parameter.Name == field || parameter.Name == reference.Resource
+                || (parameter.IsIdLike && parameter.IsOf(reference.Resource));
             var service = reference.Service == Profile.AnyService ? ids.Service.Name : reference.Service;
             if (named && ids.TryTranslateValue(service, reference.Resource, value, path, out id)) return true;
         }

@@ -43,6 +43,9 @@ public static class IdShape
     public static bool IsMadeNumber(ReadOnlySpan<char> id) =>
         Of(id) == IdKind.Number && long.Parse(id, CultureInfo.InvariantCulture) >= NumberMin;
 
+    /// <summary>Whether an id may name different resources at different sites although nobody chose it twice.</summary>
+    public static bool IsCounted(ReadOnlySpan<char> id) => Of(id) == IdKind.Number && !IsMadeNumber(id);
+
     /// <summary>Whether no other resource at any site can have this id: it is a UUID, or a number that an agent has generated.</summary>
     public static bool IsUnique(ReadOnlySpan<char> id) => Of(id) is IdKind.Uuid or IdKind.CompactUuid || IsMadeNumber(id);
 

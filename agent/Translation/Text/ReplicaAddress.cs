@@ -41,6 +41,10 @@ public readonly record struct ReplicaAddress(string Id, AddressKind Kind = Addre
     /// <summary>Whether the collection's path with the id is taken for the replica's.</summary>
     public bool HasIdInPath => Kind is AddressKind.ById or AddressKind.Unconfirmed;
 
+    /// <summary>The number that ends the replica's path, if its site has counted that up; else null.</summary>
+    public string? NumberInPath =>
+        (Kind == AddressKind.Elsewhere ? Detail[(Detail.LastIndexOf('/') + 1)..] : Id) is var last && IdShape.IsCounted(last) ? last : null;
+
     /// <summary>The paths at this site that are tried if the guess is wrong.</summary>
     public string[] OtherPaths => Kind == AddressKind.Unconfirmed ? Detail.Split(Separator, StringSplitOptions.RemoveEmptyEntries) : [];
 

@@ -294,6 +294,35 @@ public sealed class ItemPathTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_part_is_not_made_in_a_sites_own_resource_of_its_parents_name()
+    {
+        _service = "described";
+        Set(tracker => (tracker.ItemsAt["/me/repos"], tracker.PathField) = ("/repos/ada", "title"));
+        _two.Add("/me/repos", "tea");
+        _two["tea"]["state"] = "own";
+        _two.IsBusy = static request => request.StartsWith("POST /me", StringComparison.Ordinal) || request == "GET /repos/ada/tea";
+        await AskAsync("Site1", "POST", "/me/repos", Both, """{"title":"tea","state":"shared"}""", 201);
+        _one.PathField = "number";
+        await CreateAsync("/repos/ada/tea/tickets", "early", scope: "");
+        _two.IsBusy = static _ => false;
+        await _sites.PassAsync(20_000);
+        var late = await CreateAsync("/repos/ada/tea/tickets", "late", scope: "");
+        Assert.Contains("Site2 has no replica of its parent", late.Field("Warning"), StringComparison.Ordinal);
+        AssertTitles(["early", "late", "tea"], ["tea"]);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Among_several_sites_a_replicas_own_number_is_refused_if_another_site_has_something_else_there(bool hasOwn)
+    {
+        if (hasOwn) _two.Add(Issues, "own");
+        await CreateAsync(Issues, "shared");
+        await AskAsync("Site1", "DELETE", $"{Issues}/1", "Site1 + Site2", status: hasOwn ? 409 : 200);
+        AssertTitles(hasOwn ? ["shared"] : [], hasOwn ? ["own", "shared"] : []);
+    }
+
+    [Fact]
     public async Task A_number_is_translated_only_within_its_parent()
     {
         _service = "described";

@@ -65,6 +65,8 @@ internal sealed class Tracker
         if (method == "POST" && path.EndsWith("/sell", StringComparison.Ordinal)) return Sell(path[..^"/sell".Length]);
         if (method == "POST")
         {
+            if (PathField == "title" && Items.ContainsKey($"{ItemsAt.GetValueOrDefault(path, path)}/{body["title"]}"))
+                return Answer(409, null);
             var made = Add(path, body);
             if (Created?.Invoke(Items[made]) is var (created, headers)) return Answer(201, created, headers);
             var shown = CreatedField is null ? Wrapped(Items[made]) : new JsonObject { [CreatedField] = Items[made]["id"]!.DeepClone() };

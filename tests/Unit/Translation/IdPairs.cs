@@ -42,6 +42,7 @@ internal sealed class IdPairs : IIdMap
             "items": {"collection": "/v1/items", "id": "id", "references": {"tags[]": {"resource": "tags", "dependency": "reliance"}}},
             "tags": {"collection": "/v1/tags"},
             "pods": {"collection": "/ns/{space}/pods", "id": "metadata.name", "naturalKey": ["metadata.name"]},
+            "allLines": {"collection": "/v1/lines", "listsOf": "lines"},
             "lines": {"collection": "/v1/orders/{order}/lines"} }},
           "pictures": {"resources": {"images": {"collection": "/v2/images"}}} }}
         """).Services["shop"];

@@ -122,6 +122,12 @@ public sealed class JsonTranslatorTests
         Assert.Equal(Item.Length, LocalItem.Length);
     }
 
+    [Fact]
+    public void An_element_of_a_list_across_parents_has_the_parents_that_its_link_names() => Assert.Equal(
+        """[{"url":"/v1/orders/1099511627778/lines/1099511627779","id":1099511627779},{"url":"/v1/orders/9/lines/3","id":3},{"id":3}]""",
+        Translate(
+            "allLines", Direction.ToMeta, """[{"url":"/v1/orders/8/lines/3","id":3},{"url":"/v1/orders/9/lines/3","id":3},{"id":3}]"""));
+
     internal static string Translate(string? resource, Direction direction, string json, int pieceSize = int.MaxValue, IIdMap? ids = null)
     {
         var kind = resource is null ? null : IdPairs.Shop.Resources[resource];

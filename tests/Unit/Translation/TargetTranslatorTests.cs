@@ -14,6 +14,7 @@ public sealed class TargetTranslatorTests
     [InlineData("/v1/orders/7/", "/v1/orders/1099511627777/")]
     [InlineData("/v1/orders/7/pay/now?x=%41", "/v1/orders/1099511627777/pay/now?x=%41")]
     [InlineData("/v1/orders/8/lines/3", "/v1/orders/1099511627778/lines/1099511627779")]
+    [InlineData("/v1/orders?ids=7,9,8&id=8%2C7", "/v1/orders?ids=1099511627777,9,1099511627778&id=1099511627778%2C1099511627777")]
     [InlineData("/v1/orders/7/lines/3", "/v1/orders/1099511627777/lines/3")]
     [InlineData("/ns/blue%20sky/pods/web-site1", "/ns/blue%20sky/pods/web")]
     [InlineData("http://h:1/v1/orders/7?a", "http://h:1/v1/orders/1099511627777?a")]

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Text;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Consensus.State;
 using Cheops.Agent.Replication.Execution;
@@ -319,6 +320,7 @@ internal sealed class OperationDispatcher
             var replicant = dispatcher._replicas.Of(state);
             var mayHaveReplica = state.Kind == OperationKind.Create || replicant?.LocalIds.ContainsKey(dispatcher._parts.Site) != false;
             var operation = await dispatcher._payloads.ReadAsync(state);
+            var (parent, isParentAwaited) = state.Kind == OperationKind.Create && !decides ? LackingParentOf(operation) : default;
             return Group.Read(now =>
             {
                 _doneBeforeAttempt = now.DoneHere;
@@ -326,6 +328,8 @@ internal sealed class OperationDispatcher
                 return new ExecutionJob(dispatcher._groupId, operation, state.View, replicant, decides, mayBeExecuted)
                 {
                     MayUseSiteCredential = dispatcher._withSiteCredential.Contains(state.Id),
+                    LackingParent = parent,
+                    IsParentAwaited = isParentAwaited,
                     IsConfirmed = dispatcher._retried.ContainsKey(state.Id),
                     BodyHolders = state.Sites.RemoveAll(now.Removed.ContainsKey),
 
@@ -372,6 +376,15 @@ internal sealed class OperationDispatcher
 
         public void RememberIdentity(ReplicantRecord replicant, string identity) =>
             dispatcher._parts.Index.RememberIdentity(replicant.Group, replicant.Key, replicant.CreatedBy, identity);
+
+        // The parent's replica may be created between two look-ups, so its absence counts only if it is seen after the wait has ended.
+        private (ReplicantKey? Parent, bool IsAwaited) LackingParentOf(Operation create)
+        {
+            var (index, path) = (dispatcher._parts.Index, Encoding.ASCII.GetBytes(create.Target.Split('?')[0]));
+            if (index.FindLackingAbove(create.Replicant.Service, path) is not { } parent) return default;
+            var isAwaited = index.IsAwaitedHere(parent) || index.FindLackingAbove(create.Replicant.Service, path)?.Key != parent.Key;
+            return (parent.Key, isAwaited);
+        }
 
         private IEnumerable<OperationState> AcceptedSuccessors(GroupState now) =>
             now.QueueOf(state.Key).Where(later => later.Index > state.Index && later.Decision == Decision.Accepted);
