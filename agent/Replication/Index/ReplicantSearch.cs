@@ -58,7 +58,7 @@ internal sealed class ReplicantSearch(string site, ProfileSet profiles, IReplica
         {
             matches.Add(index.Store.ByMetaId(service, resource, bytes));
             matches.Add(index.Store.ByLocalId(service, resource, bytes));
-            if (kind.Collection.Variables.IsEmpty) AddAtPath(service, kind.Collection.Text, id, matches);
+            if (kind.Collection.Variables.IsEmpty) AddAtPath(service, kind.Collection.Text.TrimEnd('/'), id, matches);
             else isExhaustive = false;
         }
 

@@ -260,7 +260,7 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
     {
         if (resource.StartsWith('/')) return resource;
         var kind = profiles.For(service).Resources.GetValueOrDefault(resource);
-        return kind is { Collection.Variables.IsEmpty: true } ? kind.Collection.Text : null;
+        return kind is { Collection.Variables.IsEmpty: true } ? kind.Collection.Text.TrimEnd('/') : null;
     }
 
     // ---- changes ----

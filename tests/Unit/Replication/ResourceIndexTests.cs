@@ -281,14 +281,27 @@ public sealed class ResourceIndexTests
         Assert.Equal(2, table.Count);
     }
 
-    private static (ResourceIndex Replicants, MemoryReplicantTable Table) New()
+    [Fact]
+    public void A_replicant_that_was_made_without_a_profile_keeps_its_ids_when_one_describes_its_collection()
+    {
+        var (_, table) = New();
+        var before = new ResourceIndex("Site1", ProfileLoader.Combine([], out _), table, new FixedGroups("Site1", "Site2"));
+        before.Import(Record("shop", ConventionalResource, "/v1/products", MetaId, "2"));
+        var after = New(table).Replicants.Store;
+        Assert.True(after.TryToLocal("shop", "products", Encoding.UTF8.GetBytes(MetaId), out var localId));
+        Assert.True(after.TryToMetaInPath("shop", "products", "2"u8, out var metaId));
+        Assert.Equal(("2", MetaId), (localId, metaId));
+    }
+
+    private static (ResourceIndex Replicants, MemoryReplicantTable Table) New(MemoryReplicantTable? table = null)
     {
         const string Profile = """
             { "profile": "p", "services": { "shop": { "resources": {
+                "products": { "collection": "/v1/products/" },
                 "orders": { "collection": "/v1/orders" }, "volumes": { "collection": "/v1/{project}/volumes" } } } } }
             """;
         Assert.True(ProfileLoader.TryRead(Encoding.UTF8.GetBytes(Profile), out var profile, out _));
-        var table = new MemoryReplicantTable();
+        table ??= new MemoryReplicantTable();
         return (new ResourceIndex("Site1", ProfileLoader.Combine([profile!], out _), table, new FixedGroups("Site1", "Site2")), table);
     }
 
