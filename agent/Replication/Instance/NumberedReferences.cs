@@ -135,7 +135,7 @@ internal sealed class NumberedReferences(ReplicationContext context, ReplicaRead
         var path = operation.Target.Split('?')[0].TrimEnd('/');
         var match = profile.Paths.Match(Encoding.ASCII.GetBytes(path));
         var action = Encoding.ASCII.GetString(match.Action);
-        if (action.LastIndexOf('/') is > 0 and var last && IdShape.IsCounted(action[(last + 1)..])
+        if (action.LastIndexOf('/') is > 0 and var last && IdShape.IsCounted(action.AsSpan(last + 1))
             && match.Resource!.IdsBelow.TryGetValue(action[..last], out var below))
         {
             Add(referents, operation, below.Service, below.Resource, action[(last + 1)..], action[..last]);
