@@ -76,7 +76,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         var dryRuns = new DryRuns(context, instance, sender);
         var names = new NameConflictCheck(context, Index, instance.Reader, instance.Ids);
         var preflight = new Preflight(context, groups, dryRuns, names, instance.References, variants);
-        var probe = new ReplicaProbe(context, new ReplicaComparer(context, Index, instance, variants));
+        var probe = new ReplicaProbe(context, new ReplicaComparer(context, groups, Index, instance, variants));
         var reconciler = new Reconciler(context, Index, parts.Blobs, instance, probe, preflight);
         var changes = new RecentChanges(context);
         var conflicts = new WriteConflictDetector(context, changes);

@@ -13,7 +13,8 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Probing;
 
 /// <summary>Reads what this site has under a replicant's name, and compares it with a representation.</summary>
-internal sealed class ReplicaComparer(ReplicationContext context, ResourceIndex index, LocalInstance instance, IReplicaVariant variants)
+internal sealed class ReplicaComparer(
+    ReplicationContext context, GroupRegistry groups, ResourceIndex index, LocalInstance instance, IReplicaVariant variants)
 {
     private readonly string _site = context.Site;
     private readonly VisibleServices _visible = new(context, instance.Client);
@@ -32,6 +33,13 @@ internal sealed class ReplicaComparer(ReplicationContext context, ResourceIndex 
     {
         try
         {
+            // The asking site may know the outcome of an operation here before this site's index does, such as that the replica is gone.
+            if (comparison is null && index.Find(described.Replicant) is { } record && groups.Find(record.Group) is { IsReady: true } group
+                && group.BacklogOf(record.Key).OpenAt(_site) > 0)
+            {
+                await group.BarrierAsync(context.Closing);
+            }
+
             return await ReadAndCompareAsync(described, comparison, wanted);
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)

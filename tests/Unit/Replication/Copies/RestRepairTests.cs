@@ -53,6 +53,20 @@ public sealed class RestRepairTests : CommandedSites
     }
 
     [Fact]
+    public async Task A_replica_that_is_still_shown_after_its_deletion_is_recreated_however_late_its_site_reads_the_log()
+    {
+        await CreateAsync();
+        (_second.Ignores, Sites.Groups!.Faults) = (true, new() { DelayMax = TimeSpan.FromMilliseconds(400) });
+        for (var copies = 1; copies <= 6; copies++)
+        {
+            _second.Things.Values.Last()["price"] = 9;
+            await SucceedsAsync(RepairAsync(_path, "stuck=recreate"));
+            Assert.Equal((copies + 1, "7"), (_second.Things.Count, _second.Things.Values.Last()["price"]!.ToString()));
+            await QuietAsync();
+        }
+    }
+
+    [Fact]
     public async Task A_repair_reverts_no_change_that_comes_after_its_read()
     {
         await CreateAsync();
