@@ -74,8 +74,8 @@ internal sealed record ReplicaLapsed(ReplicantKey Key, string Reason) : Notice;
 /// <summary>This site is a member again of a group from which it was removed.</summary>
 internal sealed record SiteIsBack(ImmutableArray<string> Sites) : Notice;
 
-/// <summary>The other sites have taken over the shares of silent sites.</summary>
-internal sealed record SharesTakenOver(ReplicantKey Key, ImmutableArray<string> Sites, TimeSpan Silence, Division Now) : Notice;
+/// <summary>The other sites have taken over the shares of sites that are silent, or else have no replica.</summary>
+internal sealed record SharesTakenOver(ReplicantKey Key, ImmutableArray<string> Sites, TimeSpan? Silence, Division Now) : Notice;
 
 /// <summary>Sites that were silent have their shares again.</summary>
 internal sealed record SharesReturned(ReplicantKey Key, ImmutableArray<string> Sites, Division Now) : Notice;

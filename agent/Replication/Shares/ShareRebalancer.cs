@@ -10,8 +10,8 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Shares;
 
 /// <summary>
-/// Divides a replicant anew when a site was added or removed, when a site has been silent for <c>CHEOPS_TAKE_OVER_AFTER</c>, and when such
-/// a site is back and has executed everything that it missed.
+/// Divides a replicant anew when a site was added or removed, when a site has no replica or has been silent for
+/// <c>CHEOPS_TAKE_OVER_AFTER</c>, and when such a site is back and has executed everything that it missed.
 /// </summary>
 /// <remarks>
 /// It acts only after a barrier, and only at the site that <see cref="ResponsibleSite.ForDivision"/> names. So a site without a quorum
@@ -105,14 +105,15 @@ internal sealed class ShareRebalancer
         }
 
         // A share at a site without a replica would be missing from the sum. A site that has refused its copy is asked again.
+        // Each keeps its weight, since a repair or the log of an earlier group may yet give it a replica.
         var backlog = group.BacklogOf(key);
-        var sharing = group.RemainingSites.RemoveAll(site =>
-            !record.LocalIds.ContainsKey(site) && !backlog.IsAwaitedAt(site) && !backlog.HasFailedAt(site));
-        if (sharing.IsEmpty) return null;
+        var lacking = group.RemainingSites.RemoveAll(site =>
+            record.LocalIds.ContainsKey(site) || backlog.IsAwaitedAt(site) || backlog.HasFailedAt(site));
+        if (lacking.Length == group.RemainingSites.Length) return null;
 
-        var wanted = division.For(sharing);
-        ImmutableArray<string> away =
-            [.. wanted.Sites.Where(site => wanted.Away.Contains(site) ? !IsBack(group, key, site) : IsLost(site))];
+        var wanted = division.For(group.RemainingSites);
+        var away = wanted.Sites.RemoveAll(site =>
+            !lacking.Contains(site) && (wanted.Away.Contains(site) ? IsBack(group, key, site) : !IsLost(site)));
         if (!away.SequenceEqual(wanted.Away)) wanted = wanted.ByWeights() with { Away = away };
         return ReferenceEquals(wanted, division) ? null : (record, division, wanted);
     }
@@ -148,7 +149,7 @@ internal sealed class ShareRebalancer
     {
         ImmutableArray<string> lost = [.. after.Away.Except(before.Away)];
         ImmutableArray<string> back = [.. before.Away.Intersect(after.Sites).Except(after.Away)];
-        if (!lost.IsEmpty) _context.Events.Publish(new SharesTakenOver(key, lost, _takeOverAfter!.Value, after));
+        if (!lost.IsEmpty) _context.Events.Publish(new SharesTakenOver(key, lost, lost.All(IsLost) ? _takeOverAfter : null, after));
         if (!back.IsEmpty) _context.Events.Publish(new SharesReturned(key, back, after));
     }
 

@@ -48,7 +48,7 @@ internal static class ReplicationLog
         SiteIsBack e => $"{site} is a member of the group of {Group(e.Sites)} again; "
             + "'cheops replicants check' at another site lists what it lacks",
         SharesTakenOver e =>
-            $"{string.Join(" and ", e.Sites)} has been silent for {WrittenTime.Of(e.Silence)}: "
+            $"{string.Join(" and ", e.Sites)} has {(e.Silence is { } time ? $"been silent for {WrittenTime.Of(time)}" : "no replica")}: "
             + $"the other sites have taken over its share of {e.Key}, now {Shares(e.Now)}",
         SharesReturned e => $"{string.Join(" and ", e.Sites)} is back, and has its share of {e.Key} again: {Shares(e.Now)}",
         RebalancingDelayed e => $"replication: what is divided is not divided anew yet between the sites that it has now: {e.Reason}",

@@ -1,12 +1,14 @@
 using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json.Nodes;
+using Cheops.Agent.Api;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Profiles.Inference;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Shares;
 using Cheops.Proto.Operations;
 using Cheops.Tests.Unit.Collaboration;
+using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Tests.Unit.Replication;
 
@@ -204,8 +206,8 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("Site1", "- 3 2")]
-    [InlineData("Site2", "3 - 2")]
+    [InlineData("Site1", "- 6 2")]
+    [InlineData("Site2", "6 - 2")]
     public async Task A_share_is_taken_over_also_where_the_leader_has_lost_its_own(string lost, string shares)
     {
         await AskAsync(lost, "POST", Deployments, Json + "Scope: Site1 % Site2 % Site3\r\n", """{"metadata":{"name":"web"},"spec":{"replicas":6}}""");
@@ -215,6 +217,30 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
         await _sites.UntilAsync("all know that it is lost", () => Names.All(site => !_sites[site].Replication!.Index.Find(new ReplicantKey("kube", Deployments, "web"))!.LocalIds.ContainsKey(lost)));
         CutOff("Site3", true);
         await HaveAsync(shares);
+    }
+
+    [Fact]
+    public async Task A_site_without_a_replica_keeps_its_weight_for_when_it_has_one_again()
+    {
+        var body = """{"metadata":{"name":"web"},"spec":{"replicas":8}}""";
+        await AskAsync("Site1", "POST", Deployments, Json + "Scope: Site1 % Site2 % Site3\r\n", body);
+        await HaveAsync("3 3 2");
+        await CommandAsync("divide", "weights", "Site1=1,Site2=1,Site3=2");
+        await HaveAsync("2 2 4");
+        await _clusters["Site3"].AnswerAsync(new Asked($"DELETE {Web} HTTP/1.1\r\n", ""));
+        await AskAsync("Site1", "PATCH", Web, Patch, """{"spec":{"image":"b"}}""");
+        await HaveAsync("4 4 -");
+
+        await _sites.PassAsync(1_000);
+        await CommandAsync("repair", "stuck", "");
+        await HaveAsync("2 2 4");
+
+        async Task CommandAsync(string command, string name, string value)
+        {
+            var path = $"{ReplicationPaths.Replicants}/{Uri.EscapeDataString(Web)}/{command}";
+            var request = new ApiRequest(HttpMethod.Post, path, ImmutableDictionary<string, string>.Empty.Add(name, value), true);
+            Assert.Equal(200, (await _sites.WithTimeAsync(_sites["Site1"].Replication!.Api.AnswerAsync(request).AsTask())).Status);
+        }
     }
 
     [Fact]
