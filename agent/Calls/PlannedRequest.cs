@@ -46,6 +46,9 @@ internal readonly struct PlannedRequest
     /// <summary>Whether the request runs here only because nothing says otherwise: what it names may be a replicant of other sites.</summary>
     public bool MayBeElsewhere { get; init; }
 
+    /// <summary>The scope's <c>&amp;</c>, where a client reads at one of its sites what is no replicant; else null.</summary>
+    public AllPlan? ReadAmong { get; init; }
+
     /// <summary>The body as it is kept for further places; null when it goes to one only, straight from the client.</summary>
     public ReplayableBody? Kept { get; init; }
 

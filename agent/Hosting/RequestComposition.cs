@@ -64,7 +64,7 @@ internal static class RequestComposition
         var lending = new Lending(parts.Loans);
         var places = new Places(parts.Site, parts.Services, parts.Mesh, parts.Workflows, parts.Calls, parts.Replication?.Ids, lending) { Sees = parts.Known?.Looks };
         var users = new UserFinder(parts.Site, parts.Tokens);
-        var oneSite = new OneSite(places, parts.Tokens);
+        var oneSite = new OneSite(places, parts.Tokens, users);
         IReplicants replicants = parts.Replication is { } known ? known.Replicants : new NoReplicants();
         var replicated = parts.Replication?.ReplicatedRequests(oneSite, places, parts.Bodies);
         var planner = new RequestPlanner(

@@ -84,7 +84,7 @@ internal sealed class FirstThatWorks(string site, Places places, IBodyStore bodi
     // Why several sites did not work together is kept only until an application has answered. A site that refuses a reader may have the
     // resource, which is therefore not known to be absent.
     private static bool Supersedes(AttemptOutcome last, AttemptOutcome kept, RequestHead head) => last.Kind == AttemptKind.Answered
-        && (kept.Kind == AttemptKind.NotReached || (kept.Status is 404 or 410 && last.Status is 403 or 429 && RequestPlanner.IsRead(head)));
+        && (kept.Kind == AttemptKind.NotReached || (kept.Status is 404 or 410 && last.RefusesReader && RequestPlanner.IsRead(head)));
 
     private static async ValueTask ConcludeAsync(Exchange exchange, FirstStep step, Call? kept, Call last, PlanTrail trail)
     {

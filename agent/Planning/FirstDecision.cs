@@ -22,6 +22,9 @@ public readonly record struct AttemptOutcome(AttemptKind Kind, int Status = 0)
     /// <summary>Sent, and never answered.</summary>
     public static AttemptOutcome Lost => new(AttemptKind.Lost);
 
+    /// <summary>Whether the response to a read leaves open that the location has the resource.</summary>
+    public bool RefusesReader => Status is 403 or 429;
+
     /// <summary>The application answered.</summary>
     public static AttemptOutcome Answered(int status) => new(AttemptKind.Answered, status);
 }

@@ -25,9 +25,13 @@ public sealed class PlanTrail
     /// <summary>How many locations were tried.</summary>
     public int Count => _count;
 
+    /// <summary>Whether a location has refused to show what it has.</summary>
+    public bool HasRefusedReader { get; private set; }
+
     /// <summary>Adds what a location did.</summary>
     public void Add(Plan location, AttemptOutcome outcome)
     {
+        HasRefusedReader |= outcome.RefusesReader;
         if (++_count > Bounds.PlanTrailCountMax)
             return;
         if (_count > 1)

@@ -14,7 +14,7 @@ public sealed record ListProfile
             "count", "total", "total_count", "totalCount", "total_rows", "total_items", "totalItems", "totalElements", "meta.count",
             "meta.total", "meta.total_count", "pagination.total"),
         Offset = ["offset", "skip", "$skip", "page[offset]"],
-        Page = ["page", "page_number", "pageNumber", "page[number]"],
+        Page = ["page", "page_number", "pageNumber", "page[number]", "pageNo", "pageNum", "pageIndex", "currentPage"],
     };
 
     /// <summary>The members under which the elements come; empty for the conventions: the one list in the answer, or the answer itself.</summary>

@@ -4,6 +4,7 @@ using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Requests.Links;
 using Cheops.Agent.Support;
+using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Agent.Requests;
 
@@ -99,6 +100,8 @@ internal sealed class RequestHandler(RequestSteps steps) : IExchangeHandler
             Chosen = planned.Chosen,
             User = UserFinder.OfCertificate(exchange, profile),
             MayBeElsewhere = replicant is null && isHere && !found.Names(exchange.Origin.Service),
+            ReadAmong = planned.Asked is AllPlan all && replicant is null && found.Workflow is null && plan is SitePlan
+                && exchange.Request.Method == HttpMethod.Get && profile.KindOf(exchange.Path) == ReadKind.One ? all : null,
         };
         var isLent = isHere && replicant is null && !steps.Lending.OfChanged(exchange, request.Service, profile).IsEmpty;
         return found.Scope is not null || isLent ? CarryOutInWorkflowAsync(request, found, plan)

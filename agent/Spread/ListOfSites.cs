@@ -6,6 +6,7 @@ using Cheops.Agent.Spread.Fetching;
 using Cheops.Agent.Spread.Merging;
 using Cheops.Proto;
 using Cheops.Proto.Http;
+using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Agent.Spread;
 
@@ -161,9 +162,18 @@ internal sealed class ListOfSites(string site, Places places, IReplicantIndex re
 
         // What a site says to an id after which nothing can come, ours is, too.
         var nearest = Asked.Nearest(static one => one.Has)!.Site;
-        if (merger.LacksMarker) await AnswerAsItIsAsync(nearest);
+        if (merger.LacksMarker)
+        {
+            await AnswerAsItIsAsync(nearest);
+        }
         else if (!merger.IsEmpty || Query.PagesBefore == 0 || !await TryAnswerPastEndAsync(nearest))
-            await exchange.RespondAsync(200, ListHeaders.Of(request, [.. _joined.Select(static survey => survey.Body)], page), body);
+        {
+            var headers = ListHeaders.Of(request, [.. _joined.Select(static survey => survey.Body)], page);
+            await (exchange.Request.Method == HttpMethod.Head
+                ? exchange.RespondAsync(200, "", body.Held, headers)
+                : exchange.RespondAsync(200, headers, body));
+        }
+
         return true;
     }
 

@@ -29,7 +29,7 @@ internal sealed class SpreadRequests(
     private readonly JoinedLists _lists = new(site, places, replicants);
     private readonly JoinedWatches _watches = new(site, places, mesh, replicants);
     private readonly Searches _searches = new(places);
-    private readonly UnjoinedReads _unjoined = new(site, places, bodies);
+    private readonly UnjoinedReads _unjoined = new(site, places, bodies, new JoinedLists(site, places, replicants));
     private readonly VersionsOfSites _versions = new(places);
     private readonly SharedLists _shared = new(site, places, mesh, replicants);
     private readonly CollectionDeletions _deletions = new(site, places, bodies);
@@ -93,7 +93,16 @@ internal sealed class SpreadRequests(
             isWatch = true;
         }
 
-        var trail = new PlanTrail();
+        if (kind == ReadKind.OfEverySite && IsSearch(request, alternatives[0]))
+        {
+            await _unjoined.SearchAsync(request, new(Composition.SitesOf(alternatives[0]), known, new PlanTrail(), IsLast: true));
+            return;
+        }
+
+        // Only reads have alternatives here.
+        await using var body = alternatives.Length > 1 ? _unjoined.KeptBodyOf(exchange) : null;
+        if (body is not null) request = request with { Kept = body };
+        var (trail, named) = (new PlanTrail(), alternatives.Length);
         for (var i = 0; i < alternatives.Length; i++)
         {
             var sites = new SitesAsked(Composition.SitesOf(alternatives[i]), known, trail, IsLast: i == alternatives.Length - 1);
@@ -104,9 +113,11 @@ internal sealed class SpreadRequests(
                 : kind == ReadKind.One
                     ? await _resources.TryAsync(request, sites, () => WhereNoneHasAsync(request, sites, alternatives[0]), parent)
                 : kind != ReadKind.OfEverySite ? await _unjoined.TryAsync(request, sites)
-                : IsSearch(request, sites) ? await _unjoined.TrySearchAsync(request, sites)
                 : (IsDiscovery(request, sites) && await _versions.TryAsync(request, sites)) || await TryOwnAsync(request, sites);
             if (isAnswered || exchange.ClientGone) return;
+
+            // A site that refuses the reader may have the resource. If no later alternative has it, this one gives the response.
+            if (trail.HasRefusedReader && alternatives.Length == named) alternatives = [.. alternatives, alternatives[i]];
         }
     }
 
@@ -120,8 +131,8 @@ internal sealed class SpreadRequests(
     private static bool IsDiscovery(in PlannedRequest request, SitesAsked sites) =>
         sites.Names.Length > 1 && request.Exchange.Request.Method == HttpMethod.Get && request.Profile.IsDiscovery(request.Exchange.Path);
 
-    private static bool IsSearch(in PlannedRequest request, SitesAsked sites) =>
-        sites.Names.Length > 1 && request.Exchange.Request.Method == HttpMethod.Post
+    private static bool IsSearch(in PlannedRequest request, Plan plan) =>
+        Composition.SitesOf(plan).Length > 1 && request.Exchange.Request.Method == HttpMethod.Post
         && request.Profile.Paths.Match(request.Exchange.Path).Resource?.Visibility == Visibility.None;
 
     private async ValueTask<bool> TryOwnAsync(PlannedRequest request, SitesAsked sites)

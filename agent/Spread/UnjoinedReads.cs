@@ -10,6 +10,7 @@ using Cheops.Proto;
 using Cheops.Proto.Http;
 using Cheops.Proto.Problems;
 using Cheops.Store.Bodies;
+using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Agent.Spread;
 
@@ -20,8 +21,13 @@ namespace Cheops.Agent.Spread;
 /// <param name="site">This site.</param>
 /// <param name="places">Where sites are asked.</param>
 /// <param name="bodies">Keeps a request's body for several sites.</param>
-internal sealed class UnjoinedReads(string site, Places places, IBodyStore bodies)
+/// <param name="lists">Joins what turns out to be a list.</param>
+internal sealed class UnjoinedReads(string site, Places places, IBodyStore bodies, JoinedLists lists)
 {
+    /// <summary>A request's body, kept for several sites; null when it has none.</summary>
+    public ReplayableBody? KeptBodyOf(Exchange exchange) =>
+        exchange.Request.Framing == BodyFraming.None ? null : new ReplayableBody(exchange.Body, bodies);
+
     /// <summary>Whether a read with a method other than GET may list resources, as WebDAV's do.</summary>
     public static bool MayList(RequestHead head) =>
         RequestPlanner.IsQuery(head)
@@ -54,7 +60,8 @@ internal sealed class UnjoinedReads(string site, Places places, IBodyStore bodie
     public async ValueTask<bool> TryAsync(PlannedRequest request, SitesAsked sites)
     {
         var exchange = request.Exchange;
-        await using var body = exchange.Request.Framing == BodyFraming.None ? null : new ReplayableBody(exchange.Body, bodies);
+        await using var own = request.Kept is null ? KeptBodyOf(exchange) : null;
+        var body = request.Kept ?? own;
         var mayList = MayList(exchange.Request);
         var tried = new List<AskedSite>();
         foreach (var name in sites.NearestFirst())
@@ -64,8 +71,16 @@ internal sealed class UnjoinedReads(string site, Places places, IBodyStore bodie
         }
 
         var asked = new AskedSites([.. tried], sites.Known);
-        asked.AddTo(sites.Trail);
         var have = tried.FindAll(static one => one.Has);
+        if (have is [var counting] && exchange.Request.Method == HttpMethod.Head && sites.Names.Length > 1
+            && PageNumbers.TotalIn(BufferedResponse.HeadersOf(counting.Call.Answer).Span) is not null)
+        {
+            // The client counts a list, and this is one site's total.
+            asked.Release();
+            return await lists.TryAsync(request, sites);
+        }
+
+        asked.AddTo(sites.Trail);
         if (exchange.ClientGone || (have.Count == 0 && !sites.IsLast))
         {
             asked.Release();
@@ -99,61 +114,64 @@ internal sealed class UnjoinedReads(string site, Places places, IBodyStore bodie
     }
 
     /// <summary>
-    /// Sends a POST that changes nothing to the nearest site. If the response has an array, as that of a search does, it is given only
-    /// when no other site finds anything else.
+    /// Sends a POST that changes nothing to the nearest site that has its path. If the response has an array, as that of a search does,
+    /// all sites get the request, and the results are given only if they are all that is found.
     /// </summary>
-    /// <returns>False when the site does not respond and there are alternatives.</returns>
-    public async ValueTask<bool> TrySearchAsync(PlannedRequest request, SitesAsked sites)
+    public async ValueTask SearchAsync(PlannedRequest request, SitesAsked sites)
     {
-        var (exchange, names) = (request.Exchange, sites.NearestFirst().ToArray());
-        await using var body = exchange.Request.Framing == BodyFraming.None ? null : new ReplayableBody(exchange.Body, bodies);
-        request = request with { Kept = body };
-        var first = new AskedSite(names[0], await places.TryAsync(request, names[0]));
-        if (first.Status != 200 || !MayBeJson(first.Call.Answer))
-        {
-            if (!sites.IsLast && !first.Call.HasAnswer) return false;
-            await first.Call.AnswerClientAsync();
-            return true;
-        }
-
+        var exchange = request.Exchange;
+        await using var body = KeptBodyOf(exchange);
+        var tried = new List<AskedSite>();
+        AskedSite? plain = null;
+        ListSurvey? given = null;
+        IOException? failure = null;
         try
         {
-            var own = await SurveyAsync(request, first);
-            foreach (var name in own.Verdict == ListVerdict.List || own is { Verdict: ListVerdict.Unclear, Name.Length: > 0 }
-                ? names[1..] : [])
-                await RequireNothingElseAsync(request, name, own, sites);
-            await exchange.RespondAsync(200, new FieldLines().AddEncoded(own.Body.Headers.Span), own.Body);
+            foreach (var name in sites.NearestFirst())
+            {
+                if (body?.NotKept is { } lost) throw new IOException(lost.Message);
+                var one = new AskedSite(name, await places.TryAsync(request with { Kept = body }, name));
+                tried.Add(one);
+                if (one.HasNone || (one.IsMissing && tried.Count > 1)) continue;
+                if (given is null && (one.Status != 200 || !MayBeJson(one.Call.Answer))) plain = one;
+                else given = AllThatIsFound(given, await SurveyAsync(request, one));
+                if (given is not { Verdict: ListVerdict.List or ListVerdict.Unclear }) break;
+            }
         }
-        catch (IOException e) when (!exchange.AnswerStarted)
+        catch (IOException e)
         {
-            await exchange.RespondAsync(SpreadProblems.OfList(e));
+            failure = e;
+        }
+
+        var asked = new AskedSites([.. tried], sites.Known);
+        if (given is not null && asked.Missing.Any() && (asked.Throttling is not null || PartialLists.AreRefused(exchange.Request)))
+            failure ??= new PageRefusedException(asked.WhoIsMissing(), asked.Throttling?.Status ?? 0);
+        foreach (var warning in plain is null && failure is null ? asked.Warnings(site, "search") : [])
+            exchange.ResponseEdits.Added.Add("Warning"u8, warning);
+        plain ??= given is null && failure is null ? asked.WhyNone() : null;
+        try
+        {
+            if (failure is not null) await exchange.RespondAsync(SpreadProblems.OfList(failure));
+            else if (given is not null) await exchange.RespondAsync(200, new FieldLines().AddEncoded(given.Body.Headers.Span), given.Body);
         }
         finally
         {
-            first.Call.Release();
+            asked.Release(but: plain);
         }
 
-        return true;
+        if (plain is not null) await plain.Call.AnswerClientAsync();
     }
 
-    private async ValueTask RequireNothingElseAsync(PlannedRequest request, string name, ListSurvey own, SitesAsked sites)
+    private static ListSurvey AllThatIsFound(ListSurvey? before, ListSurvey next)
     {
-        if (request.Kept?.NotKept is { } lost) throw new IOException(lost.Message);
-        var asked = new AskedSites([new AskedSite(name, await places.TryAsync(request, name))], sites.Known);
-        try
-        {
-            if (asked.Missing.Any() && (asked.Throttling is not null || PartialLists.AreRefused(request.Exchange.Request)))
-                throw new PageRefusedException(asked.WhoIsMissing(), asked.All[0].Status);
-            foreach (var warning in asked.Warnings(site, "search")) request.Exchange.ResponseEdits.Added.Add("Warning"u8, warning);
-            if (asked.All[0].Has && await SurveyAsync(request, asked.All[0]) is { Count: > 0 } other
-                && !other.IsSameAs(own))
-                throw new NotJoinedException(
-                    $"{name} finds something too, and only the lists of a GET are joined. Name one site in the scope");
-        }
-        finally
-        {
-            asked.Release();
-        }
+        if (before is null || (!MayHaveFound(before) && next is { Verdict: ListVerdict.List, Count: > 0 })) return next;
+        if (!MayHaveFound(next) || next.IsSameAs(before)) return before;
+        throw new NotJoinedException(
+            $"{before.Place.Site} and {next.Place.Site} find different things, and only the lists of a GET are joined. "
+            + "Name one site in the scope");
+
+        // The elements of a nested list are not counted.
+        static bool MayHaveFound(ListSurvey survey) => survey is { Count: > 0 } or { Verdict: ListVerdict.Unclear, Name.Length: 0 };
     }
 
     // What a search finds need not stand where the profile says that lists have their elements.

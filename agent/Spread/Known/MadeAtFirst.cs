@@ -9,6 +9,7 @@ using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Ids;
 using Cheops.Proto;
 using Cheops.Proto.Http;
+using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Agent.Spread.Known;
 
@@ -38,8 +39,11 @@ internal sealed class MadeAtFirst(string site, Places places, IMesh mesh, KnownP
         var isTold = first == site ? known is not null : mesh.Sites.Any(one => one.Name == first && one.Has(PeerFeature.KnownResources));
         var call = await places.TryAsync(request with { Replicate = first != site && isTold, Edit = OwnVersionsBody.EditFor(first, request.Profile) }, first);
         var isMade = call is { HasAnswer: true, Outcome: { Kind: Planning.AttemptKind.Answered, Status: >= 200 and < 300 } };
+        var mayBeSearch = exchange.Request.Method == HttpMethod.Post && call is { HasAnswer: true, Outcome.Status: 200 or 404 }
+            && request.Profile.Paths.Match(exchange.Path).Kind != PathKind.Collection;
         if (!isMade || (first != site && isTold))
         {
+            if (mayBeSearch && (first == site || !isTold)) Warn(others);
             await call.AnswerClientAsync();
             return;
         }
@@ -66,9 +70,15 @@ internal sealed class MadeAtFirst(string site, Places places, IMesh mesh, KnownP
         Warn(await TellAsync(request, answer, others));
         await exchange.RespondAsync(answer);
 
+        // Only a profile tells a search from a create, and no other site may get what could be a create.
         void Warn(ImmutableArray<string> unknowing)
         {
-            if (!unknowing.IsEmpty) added.Add("Warning"u8, WarningHeader.Of(site, $"this is at {first} alone, and not known at {string.Join(" and ", unknowing)}"));
+            if (unknowing.IsEmpty) return;
+            var text = isMade ? $"this is at {first} alone, and not known at {string.Join(" and ", unknowing)}" : $"only {first} was asked";
+            if (mayBeSearch)
+                text += ". If this POST is a search, the other sites' results are missing: give a profile its path as a 'collection' "
+                    + "with 'visibility': 'none'";
+            added.Add("Warning"u8, WarningHeader.Of(site, text));
         }
     }
 

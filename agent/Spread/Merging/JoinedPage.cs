@@ -83,7 +83,7 @@ internal sealed class JoinedPage(ListQuery query, ListProfile lists)
 
     /// <summary>Whether <see cref="Edits"/> may change a member of the frame.</summary>
     public static bool MayEdit(string member) =>
-        NextUrl.MayBeIn(member) || PageNumbers.Of(member) != PageNumber.None || PageNumbers.Containers.Contains(member);
+        NextUrl.MayBeIn(member) || PageNumbers.Of(member) != PageNumber.None || PageNumbers.IsContainer(member);
 
     /// <summary>What the frame says of this page instead of one site's.</summary>
     /// <param name="urlOf">Gives the URL of a target.</param>
@@ -108,9 +108,11 @@ internal sealed class JoinedPage(ListQuery query, ListProfile lists)
         var isInside = place[^1] == "href";
         if (isInside) place = place[..^1];
         var url = Next is null ? null : FrameWriter.TextOf(urlOf(Next));
-        if (!HasLinks && PageNumbers.Of(place[^1]) == PageNumber.NextPage && query.IsByPage) url = ValueOf(PageNumber.NextPage, null);
+        if (Next is not null && SampleQuery.Length == 0 && query.PositionName.Length > 0 && HasNumberAt(place))
+            url = query.IsByPage ? ValueOf(PageNumber.NextPage, null) : $"{(query.Position ?? 0) + _count}";
         edits.RemoveAll(edit => edit.Path.SequenceEqual(place));
         edits.AddRange(NextUrl.OfOneSite(place).Select(static path => new FrameEdit(path, null)));
+        if (url is null && NextUrl.IsNone(ElementFields.Read(_sites[0].Frame, place.AsSpan(), out _))) return edits;
         edits.Add(new FrameEdit(place, url is null ? "null" : isInside ? $$"""{"href":{{url}}}""" : url));
         return edits;
     }
@@ -134,6 +136,9 @@ internal sealed class JoinedPage(ListQuery query, ListProfile lists)
         return number == PageNumber.HasMore ? Next is null ? "false" : "true" : value?.ToString(CultureInfo.InvariantCulture);
     }
 
+    private bool HasNumberAt(ImmutableArray<string> place) => ListSigns.Plain(place[^1]) is "nextpage" or "nextoffset"
+        || _sites.Any(site => ElementFields.NumberAt(site.Frame, place.AsSpan()) is not null);
+
     private string? TargetAhead() =>
         Size is { } size ? query.TargetAfterPage(query.From, Skip + size, ReadsAll ? null : query.Total, size, SampleQuery) : null;
 
@@ -142,8 +147,7 @@ internal sealed class JoinedPage(ListQuery query, ListProfile lists)
         foreach (var member in members.EnumerateObject())
         {
             var (path, kind) = (at.Add(member.Name), member.Value.ValueKind);
-            if (kind == JsonValueKind.Object && at.IsEmpty && PageNumbers.Containers.Contains(member.Name))
-                AddNumbers(member.Value, path, edits);
+            if (kind == JsonValueKind.Object && PageNumbers.IsContainer(member.Name)) AddNumbers(member.Value, path, edits);
             if (member.Name == "last" && kind is JsonValueKind.True or JsonValueKind.False)
                 edits.Add(new FrameEdit(path, IsLast(path) ? "true" : "false"));
 

@@ -22,8 +22,13 @@ public sealed class ListQuery
     private static readonly string[] Markers = ["marker", "after", "after_id", "since_id", "starting_after"];
 
     private static readonly string[] Starts = ["start", "_start", "from", "startAt", "startIndex", "start_index"];
+
+    private static readonly string[] Cursors =
+        ["cursor", "pagecursor", "startcursor", "nextcursor", "pagetoken", "nexttoken", "continuationtoken", "skiptoken", "bookmark"];
+
     private readonly ListProfile _lists;
     private readonly string _path;
+    private readonly string[] _parameters;
     private readonly ImmutableArray<(string Name, string Text)> _others;
     private string _limitName;
     private readonly bool _isContinued;
@@ -41,7 +46,8 @@ public sealed class ListQuery
         var others = ImmutableArray.CreateBuilder<(string, string)>();
         var sorting = new List<(string Name, string Value)>();
         var decoded = new List<(string Name, string Value)>();
-        foreach (var text in question < 0 ? [] : target[(question + 1)..].Split('&', StringSplitOptions.RemoveEmptyEntries))
+        _parameters = question < 0 ? [] : target[(question + 1)..].Split('&', StringSplitOptions.RemoveEmptyEntries);
+        foreach (var text in _parameters)
         {
             var equals = text.IndexOf('=', StringComparison.Ordinal);
             var (name, value) = equals < 0 ? (Decode(text), "") : (Decode(text[..equals]), Decode(text[(equals + 1)..]));
@@ -51,11 +57,19 @@ public sealed class ListQuery
                 if (limit > 0) continue;
             }
 
-            if (Position is null && (lists.Offset.Contains(name) || lists.Page.Contains(name)) && NumberOf(value) is { } position)
+            var isPosition = lists.Offset.Contains(name) || lists.Page.Contains(name);
+            if (isPosition && (Position is null || name == PositionName) && NumberOf(value) is { } position)
             {
-                (PositionName, Position) = (name, (int)Math.Min(position, int.MaxValue - 1));
+                var number = (int)Math.Min(position, int.MaxValue - 1);
+                (PositionName, Position) = (name, Position ?? number);
+                HasTwoPositions |= Position != number;
                 continue;
             }
+
+            // Another word is a filter, as in 'page=home'. An id is the client's own marker.
+            if (isPosition ? value is "" or "first" or "last" or "end" || value.Any(char.IsAsciiDigit)
+                : value.Length > 0 && Cursors.Contains(ListSigns.Plain(name)) && (NumberOf(value) is not null || !ListSigns.IsId(value)))
+                SitesPosition = text;
 
             if (lists.After.Length > 0 && name == lists.After)
             {
@@ -120,6 +134,15 @@ public sealed class ListQuery
 
     /// <summary>The offset or page number in the request; null for none.</summary>
     public int? Position { get; }
+
+    /// <summary>Whether the request has that parameter with two different numbers.</summary>
+    public bool HasTwoPositions { get; }
+
+    /// <summary>
+    /// A parameter, as it was sent, with a position that only a site can interpret: <c>page=last</c>, a negative number, a cursor, or an
+    /// offset beside a page number. Null for none.
+    /// </summary>
+    public string? SitesPosition { get; }
 
     /// <summary>The offset or page number that sites are asked for first.</summary>
     public int Start { get; private set; }
@@ -204,6 +227,9 @@ public sealed class ListQuery
     public string QueryStartingAt(int number) => string.Join('&', _others.Where(one => one.Name != PossibleOffset)
         .Select(static one => one.Text).Append($"{Encode(_limitName)}=1").Append($"{PossibleOffset}={Text(number)}"));
 
+    /// <summary>The same request without <see cref="SitesPosition"/>.</summary>
+    public ListQuery WithoutSitesPosition() => new(Join(_path, _parameters.Where(text => text != SitesPosition)), _lists);
+
     /// <summary>The same request with a limit.</summary>
     public ListQuery WithLimit(string name, int limit)
     {
@@ -230,7 +256,7 @@ public sealed class ListQuery
     /// <param name="sample">The query of a site's link to its next page; empty for none.</param>
     public string TargetAfterPage(string places, long skip, long? total, int count, string sample)
     {
-        var (name, position) = (PositionName, (long?)(Position ?? Start) + (IsByPage ? 1 : count));
+        var (name, position) = (PositionName, (long?)Math.Max(Position ?? Start, _firstPage) + (IsByPage ? 1 : count));
         if (Position is null)
         {
             var own = new ListQuery($"?{sample}", _lists);

@@ -8,33 +8,40 @@ namespace Cheops.Agent.Spread.Merging;
 /// <summary>How lists go on of which no profile says it, where the answer itself tells: by the URL of the next page, in one of the places that are common.</summary>
 public static class NextUrl
 {
-    private static readonly ImmutableArray<ImmutableArray<string>> Places =
-    [
-        ["next"], ["next", "href"], ["links", "next"], ["links", "next", "href"], ["_links", "next", "href"], ["paging", "next"], ["meta", "next"], ["next_page_url"],
-        ["next_page"], ["nextPage"], ["nextPageToken"], ["next_page_token"], ["nextToken"], ["next_token"], ["nextCursor"], ["next_cursor"], ["next_marker"],
-    ];
+    // Of several members that announce the next page, one with a URL counts.
+    private static readonly string[] OfUrls = ["next", "nexturl", "nextlink", "odatanextlink", "nextpageurl"];
 
-    private static readonly string[][] Flags = [["has_more"], ["hasMore"], ["has_next"], ["hasNext"]];
+    private static readonly string[] OfWords =
+        ["nextpage", "nextpagetoken", "nexttoken", "nextcursor", "nextmarker", "nextoffset", "nextcontinuationtoken"];
 
     // What stands beside it leads to pages of one site alone.
     private static readonly ImmutableArray<string> Beside = ["previous", "prev", "first", "last", "self"];
 
     /// <summary>Whether a member of an answer may be changed when all are known.</summary>
-    public static bool MayBeIn(string member) => Places.Any(place => place[0] == member) || Beside.Contains(member);
+    public static bool MayBeIn(string member) =>
+        OfUrls.Concat(OfWords).Contains(ListSigns.Plain(member)) || Beside.Contains(member);
 
     /// <summary>Where answers tell it, or would if there were a next page; null where they do not.</summary>
     /// <param name="frames">The answers without their elements.</param>
     public static ImmutableArray<string>? PlaceIn(byte[][] frames)
     {
-        foreach (var isThere in (Func<byte[], ImmutableArray<string>, bool>[])[static (frame, place) => ValueAt(frame, place) is not null, Has])
+        var places = new List<ImmutableArray<string>>();
+        foreach (var frame in frames)
         {
-            foreach (var place in Places)
+            foreach (var path in PageNumbers.MembersOf(frame))
             {
-                if (frames.Any(frame => isThere(frame, place))) return place;
+                if (!OfUrls.Concat(OfWords).Contains(ListSigns.Plain(path[^1]))) continue;
+                var place = TryFind(frame, path.Add("href"), out _) ? path.Add("href") : path;
+                places.Insert(IsForWords(place) ? places.Count : 0, place);
             }
         }
 
-        return null;
+        foreach (var place in places)
+        {
+            if (frames.Any(frame => ValueAt(frame, place) is not null)) return place;
+        }
+
+        return places.Count > 0 ? places[0] : null;
     }
 
     /// <summary>What a response says of its next page.</summary>
@@ -44,7 +51,8 @@ public static class NextUrl
         var link = LinkField.NextUrl(links);
         var place = PlaceIn([frame]) ?? [];
         var value = place.IsEmpty ? null : ValueAt(frame, place);
-        var more = Flags.Select(flag => ElementFields.Read(frame, flag, out _)).FirstOrDefault(static flag => flag is not null);
+        var flag = PageNumbers.MembersOf(frame).Find(static path => PageNumbers.Of(path[^1]) == PageNumber.HasMore);
+        var more = flag.IsDefault ? null : ElementFields.Read(frame, flag.AsSpan(), out _);
         if ((LinkField.QueryOf(value) ?? LinkField.NextQuery(links)) is { } query)
         {
             if (LinkField.QueryOf(value) is null) place = [];
@@ -53,14 +61,15 @@ public static class NextUrl
 
         return new NextOfPage
         {
-            Word = value is not null ? string.Join('.', place) : link is not null ? "Link" : more == "true" ? "has_more" : "",
+            Word = more == "false" ? "" : value is not null ? string.Join('.', place)
+                : link is not null ? "Link" : more == "true" ? flag[^1] : "",
             IsLast = !place.IsEmpty || more == "false",
             HasLinks = value is null && !place.IsEmpty && !IsForWords(place),
         };
     }
 
     /// <summary>Whether a place commonly has a token or a number, and not a URL.</summary>
-    public static bool IsForWords(ImmutableArray<string> place) => place[^1] is not ("next" or "href" or "next_page_url");
+    public static bool IsForWords(ImmutableArray<string> place) => OfWords.Contains(ListSigns.Plain(place[^1]));
 
     /// <summary>The refusal of a list that continues by <paramref name="word"/>, which is no URL with a query.</summary>
     internal static NotJoinedException Unknown(string site, string word) => new(
@@ -75,12 +84,18 @@ public static class NextUrl
     /// <summary>The fields of an answer that lead to other pages of one site, where the next one stands at a place.</summary>
     public static IEnumerable<ImmutableArray<string>> OfOneSite(ImmutableArray<string> place) => Beside.Select(name => place[..^1].Add(name));
 
-    private static string? ValueAt(byte[] frame, ImmutableArray<string> place) =>
-        ElementFields.Read(frame, place.AsSpan(), out _) is { Length: > 0 } value && value != "false" ? value : null;
+    /// <summary>Whether a value says that there is no next page.</summary>
+    public static bool IsNone(string? value) => value is "" or "false" or "0";
 
-    private static bool Has(byte[] frame, ImmutableArray<string> place)
+    // An object says in its own way where the list continues.
+    private static string? ValueAt(byte[] frame, ImmutableArray<string> place) =>
+        ElementFields.Read(frame, place.AsSpan(), out _) is { } value ? IsNone(value) ? null : value
+        : TryFind(frame, place, out var reader) && reader.TokenType == JsonTokenType.StartObject && reader.Read()
+            && reader.TokenType == JsonTokenType.PropertyName ? "{}" : null;
+
+    private static bool TryFind(byte[] frame, ImmutableArray<string> place, out Utf8JsonReader reader)
     {
-        var reader = new Utf8JsonReader(frame, new JsonReaderOptions { MaxDepth = Proto.Bounds.JsonDepthMax });
+        reader = new Utf8JsonReader(frame, new JsonReaderOptions { MaxDepth = Proto.Bounds.JsonDepthMax });
         if (!reader.Read()) return false;
         foreach (var name in place)
         {

@@ -1,4 +1,7 @@
+using System.Collections.Immutable;
 using System.Globalization;
+using System.Text.Json;
+using Cheops.Agent.Interception;
 using Cheops.Agent.Spread.Fetching;
 using Cheops.Agent.Translation.Json;
 
@@ -9,8 +12,28 @@ internal static class PageNumbers
 {
     private static readonly string[] Totals = ["total", "total_count", "totalCount", "total_items", "totalItems", "totalElements"];
 
-    /// <summary>The members in which such numbers are gathered.</summary>
-    public static string[] Containers { get; } = ["meta", "pagination", "paging"];
+    /// <summary>Whether a member gathers what a response says of its page.</summary>
+    public static bool IsContainer(string name) => ListSigns.Plain(name) is
+        "meta" or "metadata" or "responsemetadata" or "pagination" or "paging" or "pageinfo" or "info" or "links";
+
+    /// <summary>The paths of a frame's members and of those in its containers, the outer ones first.</summary>
+    public static List<ImmutableArray<string>> MembersOf(byte[] frame)
+    {
+        using var document = FrameWriter.Parse(frame);
+        var paths = new List<ImmutableArray<string>>();
+        Add(document.RootElement, []);
+        return paths;
+
+        void Add(JsonElement members, ImmutableArray<string> at)
+        {
+            if (members.ValueKind != JsonValueKind.Object) return;
+            foreach (var member in members.EnumerateObject()) paths.Add(at.Add(member.Name));
+            foreach (var member in members.EnumerateObject())
+            {
+                if (IsContainer(member.Name)) Add(member.Value, at.Add(member.Name));
+            }
+        }
+    }
 
     /// <summary>What a member or a header says; <paramref name="name"/> is without a header's <c>X-</c>.</summary>
     public static PageNumber Of(string name) => ListSigns.Plain(name) switch
@@ -19,31 +42,30 @@ internal static class PageNumbers
         "totalpages" or "pagecount" or "lastpage" or "pages" or "numpages" => PageNumber.Pages,
         "page" or "currentpage" or "pagenumber" => PageNumber.Page,
         "offset" or "skip" => PageNumber.Offset,
-        "hasmore" or "hasnext" => PageNumber.HasMore,
+        "hasmore" or "hasnext" or "hasnextpage" => PageNumber.HasMore,
         "nextpage" => PageNumber.NextPage,
         "prevpage" or "previouspage" => PageNumber.PreviousPage,
         _ => PageNumber.None,
     };
 
     /// <summary>The number of elements on all pages that a response's headers state; null for none.</summary>
-    public static long? TotalIn(HeldBody? body) =>
-        long.TryParse(body?.Header("X-Total-Count") is { Length: > 0 } text ? text : body?.Header("X-Total"), NumberStyles.None,
-            CultureInfo.InvariantCulture, out var total) ? total : null;
+    public static long? TotalIn(HeldBody? body) => body is null ? null : TotalIn(body.Headers.Span);
+
+    /// <inheritdoc cref="TotalIn(HeldBody?)"/>
+    public static long? TotalIn(ReadOnlySpan<byte> headers) => long.TryParse(
+        HeaderLines.ValueOf(headers, "X-Total-Count") is { Length: > 0 } text ? text : HeaderLines.ValueOf(headers, "X-Total"),
+        NumberStyles.None, CultureInfo.InvariantCulture, out var total) ? total : null;
 
     /// <summary>The number of elements on all pages, where a response certainly states it.</summary>
     public static long? TotalOf(byte[] frame, HeldBody? body) => TotalIn(body) ?? NumberIn(frame, Totals, out _);
 
-    /// <summary>The first of some members that is a number, beside the elements or in one of the <see cref="Containers"/>.</summary>
+    /// <summary>The first of some members that is a number, beside the elements or in a container.</summary>
     public static long? NumberIn(byte[] frame, IEnumerable<string> names, out string found)
     {
-        foreach (var name in names)
+        foreach (var path in MembersOf(frame))
         {
-            found = name;
-            if (ElementFields.NumberAt(frame, [name]) is { } number) return number;
-            foreach (var container in Containers)
-            {
-                if (ElementFields.NumberAt(frame, [container, name]) is { } inner) return inner;
-            }
+            found = path[^1];
+            if (names.Contains(found) && ElementFields.NumberAt(frame, path.AsSpan()) is { } number) return number;
         }
 
         found = "";

@@ -26,6 +26,10 @@ internal sealed class PagePlanner(ListQuery query, ListProfile lists, ListSurvey
     /// <exception cref="IOException">A site did not respond, or the page cannot be found.</exception>
     public async ValueTask<ListQuery?> CorrectionAsync(IEnumerable<string> answering)
     {
+        if (query.HasTwoPositions && surveys.Length > 0)
+            throw new NotJoinedException($"the request has '{query.PositionName}' with two numbers; send one of them");
+        if (query is { SitesPosition: not null, HasPlaces: false, IsCorrected: false } && surveys.Length > 0
+            && await WithoutSitesPositionAsync(answering) is { } plain) return plain;
         if (query is not { IsByPage: true, Position: { } page, HasPlaces: false, IsCorrected: false }) return null;
 
         // Page 1 is the second page where a request without a number gives another one.
@@ -92,6 +96,28 @@ internal sealed class PagePlanner(ListQuery query, ListProfile lists, ListSurvey
             ReadsAll = isOfNames || (mayShare && !query.HasPlaces && IsSmall(size)),
             IsById = limit is not null && !hasLinks && lists.Sort is null && !surveys.Any(static survey => survey.HasNumbers),
         };
+    }
+
+    // Such a position holds for the joined list if it changes nothing at any site, or if one site has all elements.
+    private async ValueTask<ListQuery?> WithoutSitesPositionAsync(IEnumerable<string> answering)
+    {
+        var plain = query.WithoutSitesPosition();
+        var having = 0;
+        var matters = query.SitesPosition!.EndsWith("=last", StringComparison.Ordinal)
+            && surveys.Sum(static survey => survey.Count) > query.Limit;
+        foreach (var site in answering)
+        {
+            var with = surveys.FirstOrDefault(survey => survey.Place.Site == site);
+            var without = await probe(site, plain.QueryAt(plain.Position is null ? null : plain.Start, plain.Limit));
+            matters |= with?.First != without?.First
+                || (with is { IsWhole: true } && without is { IsWhole: true } && with.Count != without.Count);
+            if ((with?.First ?? without?.First) is not null) having++;
+        }
+
+        if (!matters) return plain;
+        return having < 2 ? null : throw new NotJoinedException(
+            $"'{query.SitesPosition}' is another place in each site's list. Follow the list's links, ask by one offset or page number, "
+            + "or name one site in the scope. For a cursor, a profile needs 'next' in 'lists'");
     }
 
     // A marker and the place of a cell have to mean the same at all sites.

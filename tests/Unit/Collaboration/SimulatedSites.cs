@@ -316,7 +316,7 @@ internal sealed class SimulatedSites : IAsyncDisposable
             var head = $"{method} {target} HTTP/1.1\r\nHost: {service}.test\r\nConnection: close\r\n{fields}{length}\r\n";
             var waits = fields.Contains("Expect: 100-continue", StringComparison.Ordinal);
             await client.Output.WriteAsync(Encoding.Latin1.GetBytes(waits ? head : head + body));
-            var answer = await RawHttp.ReadAsync(client) ?? new Asked("", "");
+            var answer = await RawHttp.ReadAsync(client, headOnly: method == "HEAD") ?? new Asked("", "");
             if (waits && answer.FirstLine.Contains(" 100 ", StringComparison.Ordinal))
             {
                 await client.Output.WriteAsync(Encoding.Latin1.GetBytes(body));

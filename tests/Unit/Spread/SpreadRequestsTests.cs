@@ -288,7 +288,8 @@ public sealed class SpreadRequestsTests : IAsyncLifetime
     public async Task A_list_that_goes_on_in_a_way_that_nobody_knows_never_looks_whole()
     {
         foreach (var name in Names) Says(name, "items", 200, $$"""{"items":["{{name}}"],"nextPageToken":"{{(name == "Site2" ? "x" : "")}}"}""");
-        Assert.Equal("""{"items":["Site1","Site3"],"nextPageToken":null}""", (await AskAsync("Site1 % Site3", "/v1/items", service: "items")).Content);
+        Assert.Equal("""{"items":["Site1","Site3"],"nextPageToken":""}""",
+            (await AskAsync("Site1 % Site3", "/v1/items", service: "items")).Content);
         var refused = await AskAsync("Site1 % Site2", "/v1/items", service: "items");
         Assert.Equal(422, Status(refused));
         Assert.Contains("nextPageToken", refused.Body, StringComparison.Ordinal);
