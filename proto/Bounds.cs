@@ -654,6 +654,9 @@ public static class Bounds
     /// <summary>Most paths that are read for a new resource after the guessed one has failed.</summary>
     public const int PathCandidatesMax = 6;
 
+    /// <summary>Most paths with capitals, and most collections from before a change of the profile, that are kept in memory.</summary>
+    public const int PathHintsMax = 16_384;
+
     /// <summary>The first pause before a new resource's path is read again after a 404. Each further pause is twice as long.</summary>
     public const int PathPauseFirstMs = 60;
 

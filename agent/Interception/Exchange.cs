@@ -87,6 +87,9 @@ public sealed class Exchange : ITimed, IInputOwner
     /// <summary>The path by which the request's resource is found: <see cref="About"/>, else <see cref="Path"/>.</summary>
     public ReadOnlySpan<byte> ResourcePath => About is { } about ? about : Path;
 
+    /// <summary>Whether the client has asked for JSON by a suffix that <see cref="ReplacePath"/> has taken off.</summary>
+    public bool AsksForJson { get; private set; }
+
     /// <summary>Whether anything of an answer was sent or gathered.</summary>
     public bool AnswerStarted { get; private set; }
 
@@ -144,7 +147,7 @@ public sealed class Exchange : ITimed, IInputOwner
         ResponseEdits.Clear();
         _rootedTarget = [];
         _targetStart = 0;
-        About = null;
+        (About, AsksForJson) = (null, false);
         _underWay = null;
         _beside = [];
         AnswerStarted = false;
@@ -185,6 +188,13 @@ public sealed class Exchange : ITimed, IInputOwner
         _targetStart = restStart;
         var rest = Request.Target[restStart..];
         if (rest.IsEmpty || rest[0] != '/') _rootedTarget = [(byte)'/', .. rest];
+    }
+
+    /// <summary>Gives the target another spelling of its path.</summary>
+    public void ReplacePath(ReadOnlySpan<byte> path, bool asksForJson)
+    {
+        _rootedTarget = [.. path, .. Target[Path.Length..]];
+        AsksForJson = asksForJson;
     }
 
     /// <summary>

@@ -50,7 +50,11 @@ public interface IReplicantIndex
 /// <param name="Operator">How its replicas are kept the same.</param>
 /// <param name="Sites">The sites that hold a replica, at least one.</param>
 /// <param name="Record">What the table keeps of it; null where only the plan matters.</param>
-public sealed record Replicant(string MetaId, ReplicationOperator Operator, ImmutableArray<string> Sites, ReplicantRecord? Record = null);
+public sealed record Replicant(string MetaId, ReplicationOperator Operator, ImmutableArray<string> Sites, ReplicantRecord? Record = null)
+{
+    /// <summary>Whether no command can give another site a copy of it.</summary>
+    public bool IsNeverCopied { get; init; }
+}
 
 /// <summary>The index of an agent that holds no replicants.</summary>
 public sealed class EmptyReplicantIndex : IReplicantIndex

@@ -107,7 +107,9 @@ public sealed class Planner
         var refusal = new PlanRefusal(
             PlanRefusalKind.OtherSites,
             $"{replicant.MetaId} is replicated at {string.Join(" & ", replicant.Sites)}, and the scope names {plan}; leave the scope out, "
-            + "or change the sites with 'cheops replicants add-site' and 'remove-site'",
+            + (replicant.IsNeverCopied
+                ? "or take a site away with 'cheops replicants remove-site'. No site can be added, since it cannot be copied"
+                : "or change the sites with 'cheops replicants add-site' and 'remove-site'"),
             409);
         return new PlanResult(null, refusal, []) { Asked = plan };
     }

@@ -139,7 +139,7 @@ public sealed record ResourceProfile
     public ImmutableArray<ResourceReference> References { get; init; } = [];
 
     /// <summary>Paths below an item that are followed by the id of another resource, such as <c>/os-volume_attachments</c>, and whose it is.</summary>
-    public FrozenDictionary<string, (string Service, string Resource)> IdsBelow { get; init; } = FrozenDictionary<string, (string Service, string Resource)>.Empty;
+    public ImmutableArray<IdBelow> IdsBelow { get; init; } = [];
 
     /// <summary>What its service makes in other services, for their own site alone, to answer requests.</summary>
     public ImmutableArray<MadeKind> Makes { get; init; } = [];
@@ -178,7 +178,10 @@ public sealed record ResourceProfile
 
     /// <summary>Why no command copies a resource of this kind, and what to do instead; empty when one may.</summary>
     public string WhyNeverCopied =>
-        Copy.Refused.Length == 0 && IsVerbatim ? "it is stored byte for byte. Send it again, with a scope" : Copy.Refused;
+        Copy.Refused.Length > 0 ? Copy.Refused
+        : IsVerbatim ? "it is stored byte for byte. Send it again, with a scope"
+        : Visibility == Visibility.Local ? $"{Name} belong to their site (the profile says visibility: local)"
+        : Instead;
 
     /// <summary>What its resources upload; null for a kind that is no upload.</summary>
     public UploadProfile? Upload { get; init; }
@@ -250,6 +253,19 @@ public sealed record ResourceProfile
 /// <param name="Service">The other service.</param>
 /// <param name="Resource">The kind.</param>
 public sealed record MadeKind(string Request, string Service, string Resource);
+
+/// <summary>A kind of resource whose id may follow a path below another's item.</summary>
+public sealed class IdBelow(string path, string service, string resource)
+{
+    /// <summary>The path below the item, with its leading slash.</summary>
+    public string Path => path;
+
+    /// <summary>The kind's service.</summary>
+    public string Service => service;
+
+    /// <summary>The kind.</summary>
+    public string Resource => resource;
+}
 
 /// <summary>Who chooses the id of a new resource.</summary>
 public enum IdChooser

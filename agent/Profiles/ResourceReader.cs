@@ -5,23 +5,7 @@ using Cheops.Agent.Translation.Json;
 namespace Cheops.Agent.Profiles;
 
 /// <summary>Reads the resources of one service.</summary>
-/// <remarks>
-/// <code>
-/// resource = { "description"?, "collection": path, "alsoAt"?: [path], "interchangeable"?: [variable], "recordedAs"?: name, "item"?: path,
-///              "variables"?: { variable: { "field": field, "read"?: path } }, "id"?: field, "idChosenBy"?: service | client, "idShape"?: any | uuid,
-///              "naturalKey"?: [field], "names"?: unique | shared, "sameness"?: [field], "createdAt"?: field, "guard"?: field, "deletionGuard"?: field,
-///              "ends"?: atOnce | later, "rest"?: rest, "belongsTo"?: site | user | parent, "contains"?: variable, "defines"?: variables, "lookup"?: target, "listsOf"?: name, "instead"?: text, "project"?: field, "references"?: { field: { "resource": [[service "/"] name],
-///              "dependency": requirement | reliance | composition } }, "visibility"?: global | local | none,
-///              "siteSpecific"?: [field], "alsoSiteSpecific"?: [field], "siteSpecificExcept"?: [field=value], "fixed"?: [field], "choosable"?: [field], "preferred"?: [field], "bookkeeping"?: [field], "equalBy"?: [field], "spreads"?: whole | contents, "divisible"?: [field], "indivisible"?: [field=value], "summed"?: [field], "actions"?: { path: operation | never | local },
-///              "never"?: [mark], "staysHere"?: [mark], "idsBelow"?: { path: [service "/"] name }, "makes"?: { create | path: [service "/" name] }, "owners"?: field, "handedOn"?: [field], "passwords"?: [field], "identity"?, "operations"?: { kind: { "method", "action"?, "contentType"?: [type], "idempotent"?, "creates"? } },
-///              "resolution"?: { kind: { kind: both | first | second | inOrder | reverse } }, content }
-/// content  = "verbatim"?: [type], "upload"?: { "of": name, "idParameter": name }, "places"?: [field | path | header ":"]
-/// revision = { "field"?: [field], "parameter"?: [name], "header"?: [name] }, as the resource's member "revision"
-/// further  = "newId"?: field, "about"?: { "item": path, "suffix"?: text, "failure"?: text }, "items"?: byPath | none,
-///              "readAt"?: path, "renamedBy"?: field
-/// rest     = { "status": field, "values": [text], "failed"?: [text], "begun"?: [text], "task"?: field, "reason"?: field }
-/// </code>
-/// </remarks>
+/// <remarks><c>docs/profile-format.md</c> lists the members.</remarks>
 internal sealed class ResourceReader
 {
     internal const string AField = "a field, names joined by dots such as metadata.name or spec.volumes[].name";
@@ -184,8 +168,14 @@ internal sealed class ResourceReader
         var needed = item.Variables.Intersect(collection.Variables).Except(resource.Interchangeable).Except(resource.Variables.Keys);
         foreach (var variable in resource.AlsoAt.SelectMany(path => needed.Except(path.Variables)).Distinct())
             document.Mistake(document.PathOf("alsoAt"), $"it lacks the variable '{variable}' of the collection '{collection}', which is not interchangeable");
-        foreach (var (path, (service, name)) in resource.IdsBelow.Where(one => !resource.References.Any(reference => (reference.Service, reference.Resource) == one.Value)))
-            document.Mistake(document.PathOf("idsBelow"), $"'{path}' is followed by the id of a {service}/{name}, to which none of 'references' refers");
+        foreach (var below in resource.IdsBelow)
+        {
+            if (resource.References.Any(reference => reference.Service == below.Service && reference.Resource == below.Resource)) continue;
+            document.Mistake(
+                document.PathOf("idsBelow"),
+                $"'{below.Path}' is followed by the id of a {below.Service}/{below.Resource}, to which none of 'references' refers");
+        }
+
         foreach (var field in resource.HandedOn.Except(resource.Sameness))
             document.Mistake(document.PathOf("handedOn"), $"'{field.Text}' is no field of 'sameness', by which other sites are told");
     }
@@ -253,20 +243,23 @@ internal sealed class ResourceReader
 
     private static FieldPath? ReadInnerField(string text) => FieldPath.Parse(text) is { Segments.Length: > 1 } field && !field.Segments.Contains(FieldPath.Each) ? field : null;
 
-    private FrozenDictionary<string, (string, string)>? ReadIdsBelow(ProfileObject document)
+    private ImmutableArray<IdBelow>? ReadIdsBelow(ProfileObject document)
     {
         if (document.Object("idsBelow") is not { } all)
             return null;
-        var below = new Dictionary<string, (string, string)>();
-        foreach (var (name, element, path) in all.Members)
+        var below = new List<IdBelow>();
+        foreach (var (name, _, path) in all.Members)
         {
             if (PathTemplate.Parse(name, out _) is not { Variables.IsEmpty: true })
                 all.Mistake(path, $"'{name}' is not a path below an item, such as /members");
-            else if (all.TextOf(element, path) is { } target)
-                below[name.TrimEnd('/')] = ReadTarget(target);
+            foreach (var target in all.Texts(name))
+            {
+                var (service, resource) = ReadTarget(target);
+                below.Add(new IdBelow(name.TrimEnd('/'), service, resource));
+            }
         }
 
-        return below.ToFrozenDictionary();
+        return [.. below];
     }
 
     private ImmutableArray<MadeKind>? ReadMakes(ProfileObject document)

@@ -195,6 +195,9 @@ internal sealed class InferredKind
                 && variable.Name.EndsWith("id", StringComparison.OrdinalIgnoreCase)
             : made.Name != _body.Name && OpenApiDocument.Responds(path, "post", "201")
                 && made.Fields.Exists(field => _usual.Contains(field.Name));
+
+        // An action's rule holds for all paths below it, so it is "never" only if none of them changes anything.
+        if (path.Changes && _actions.GetValueOrDefault(action) == "never") _actions[action] = "operation";
         if (!isOfSite && below.Any(ApiPath.IsVariable)) return;
         if (isOfSite) _actions[action] = "local";
         else _actions.TryAdd(action, path.Changes ? "operation" : "never");

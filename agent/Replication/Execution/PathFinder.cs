@@ -103,13 +103,13 @@ internal sealed class PathFinder(ReplicationContext context, ReplicaIds ids, Job
         return address.FitsRecord ? address : new("", AddressKind.Unknown);
     }
 
-    private static FoundPath GiveUp(Search search)
+    private FoundPath GiveUp(Search search)
     {
         var (status, collection, read) = (search.Response.Status, search.Operation.Replicant.Collection, search.AtGuess);
         if (search.Id.Length == 0)
         {
             var uuid = PathCandidates.OnlyUuidIn(search.Response.Body);
-            if (uuid is null && status != 201) return Nothing;
+            if (uuid is null && status != 201) return IsCovered(search) ? Nothing : Nothing with { Warning = NoSignOfCreate(collection) };
             var field = uuid?.Key is { Length: <= 64 } name && !name.Any(char.IsControl) ? name : null;
             var line = ProfileAdvice.ItemLine(collection, null, field);
             return Unknown(new(uuid?.Value ?? "", AddressKind.Unknown, field ?? ""), "the response names no path", line);
@@ -128,6 +128,23 @@ internal sealed class PathFinder(ReplicationContext context, ReplicaIds ids, Job
             ? Unknown(unconfirmed, $"the path by its id gives {read.Status}", ProfileAdvice.ItemLine(collection, null, null))
             : new(unconfirmed);
     }
+
+    // A copy has its id already. Without a profile, each later write below a replicant gets a warning of its own.
+    private bool IsCovered(Search search)
+    {
+        var key = search.Operation.Replicant;
+        for (var above = search.Path.TrimEnd('/'); search.Resource.Collection.IsConvention && above.LastIndexOf('/') > 0;)
+        {
+            if (ids.IsReplicaAt(key, above = above[..above.LastIndexOf('/')])) return true;
+        }
+
+        return key.MetaId.Length > 0;
+    }
+
+    private static string NoSignOfCreate(string collection) =>
+        "executed, but the response names no path, so later changes of what it has made are not replicated. A profile needs "
+        + $"{ProfileAdvice.ItemLine(collection, collection, null)}, \"idChosenBy\": \"client\" for a field of the request, "
+        + "or \"items\": \"none\" if nothing is made";
 
     private static FoundPath Unknown(ReplicaAddress address, string reason, string line) =>
         new(address, $"made, but later changes may not be replicated: {reason}. A profile needs {line}");

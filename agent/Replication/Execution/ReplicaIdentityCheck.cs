@@ -179,7 +179,7 @@ internal sealed class ReplicaIdentityCheck(ReplicationContext context, RequestBu
             var isWrong = item.Status is 404 or 410
                 ? !attempt.Retry.MayBeExecuted
                 : item.Status == 200 && context.ResourceOf(job.Operation) is { } resource
-                    && PathCandidates.IdIn(resource, item.Body.Span) is { } id && id != address.Id;
+                    && PathCandidates.GuessedIdIn(resource, item.Body.Span) is { } id && id != address.Id;
             if (!isWrong) return await CheckIdentityAsync(attempt);
         }
 

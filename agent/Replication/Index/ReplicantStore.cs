@@ -28,6 +28,8 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
 
     public DividedContainers Containers { get; } = new(profiles, table);
 
+    public PathHints Hints { get; } = new(profiles, isComplete: table.Count == 0);
+
     /// <summary>Held while records change. Groups apply their entries concurrently, and a moving replicant is in two of them.</summary>
     public Lock Gate { get; } = new();
 
@@ -207,7 +209,7 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
     /// <inheritdoc/>
     public bool TryToLocal(string service, string resource, ReadOnlySpan<byte> metaId, out string localId)
     {
-        localId = ByMetaId(service, resource, metaId)?.LocalIds.GetValueOrDefault(site) ?? "";
+        localId = ByMetaId(service, resource, metaId) is { } record ? AddressByProfile(record)?.ToString() ?? "" : "";
         return localId.Length > 0;
     }
 
@@ -234,8 +236,8 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
 
     /// <inheritdoc/>
     public string ResourceOf(ReplicantKey key, string resource, string id) =>
-        profiles.For(key.Service).Resources.GetValueOrDefault(resource) is { } kind
-        && (kind.Collection.IsConvention || (kind.HasParents && !IdShape.IsUnique(id)))
+        profiles.For(key.Service).Resources.GetValueOrDefault(resource) is not { } kind
+        || kind.Collection.IsConvention || (kind.HasParents && !IdShape.IsUnique(id))
             ? key.Collection
             : resource;
 
@@ -252,8 +254,15 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
 
         // An alias may be that of a lost replica, or of a path that ends in something else than the id.
         bool Has(ReplicantRecord candidate, ReadOnlySpan<byte> wanted) =>
-            spaces == OfMetaIds || candidate.AddressAt(site)?.Id == Encoding.UTF8.GetString(wanted);
+            spaces == OfMetaIds || AddressByProfile(candidate)?.Id == Encoding.UTF8.GetString(wanted);
     }
+
+    // The field that a profile names as the id is the one that ends the path. A replica from before that profile has another on record.
+    private ReplicaAddress? AddressByProfile(ReplicantRecord record) =>
+        record.AddressAt(site) is { Kind: AddressKind.Elsewhere, Detail: var path } address
+        && profiles.For(record.Key.Service).Paths.Match(Encoding.UTF8.GetBytes(path)) is { Kind: PathKind.Item, Resource.Id: not null }
+            ? address with { Id = Uri.UnescapeDataString(path[(path.LastIndexOf('/') + 1)..]) }
+            : record.AddressAt(site);
 
     // The one collection that holds all resources of a kind; null where their paths differ in more than the id.
     private string? CollectionOf(string service, string resource)
@@ -303,6 +312,7 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
         if (record.Shares.Length > 0) AddSitesWithShares(record);
         if (IsUncertain(record)) FlagUncertain(record.Key, recordKey);
         if (!updatesAliases) return;
+        Hints.Add(record, mayPredateProfile: false);
         if (Containers.IsContainer(record)) Containers.Set(record.Key, isListed: true);
         if (HasOtherId(record)) Flag(IndexKeys.Service(record.Key.Service), recordKey);
         if (HasOtherId(record) || IsByConvention(record))
@@ -351,8 +361,10 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
         foreach (var space in MetaIdSpaces) ReleasePath((char)space, key, recordKey);
         table.Remove(recordKey);
 
-        // A container that has only moved to another group stays listed.
-        if (Containers.IsContainer(record) && Find(key) is null) Containers.Set(key, isListed: false);
+        // A replicant that has only moved to another group stays listed.
+        if (Find(key) is not null) return;
+        Hints.Remove(key);
+        if (Containers.IsContainer(record)) Containers.Set(key, isListed: false);
     }
 
     /// <summary>Removes a record whose aliases lead to another group's record by now, under the <see cref="Gate"/>.</summary>

@@ -221,7 +221,10 @@ internal sealed class ResourceIndex : IReplicantIndex
     }
 
     private Replicant ToReplicant(ReplicantRecord record) =>
-        new(record.Key.MetaId, (ReplicationOperator)record.Operator, _groups.SitesOf(record.Group), record);
+        new(record.Key.MetaId, (ReplicationOperator)record.Operator, _groups.SitesOf(record.Group), record)
+        {
+            IsNeverCopied = _profiles.For(record.Key.Service).Resources.GetValueOrDefault(record.Resource) is { WhyNeverCopied: not "" },
+        };
 
     // ---- look-ups by key and by service ----
 

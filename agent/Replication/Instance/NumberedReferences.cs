@@ -25,6 +25,7 @@ internal sealed record ReferenceMismatch(int Status, string Reason)
 /// <summary>
 /// Keeps a number that a site has counted up from naming another resource at another site. The origin of an operation reads what each
 /// number names there, and records its <see cref="Likeness"/> with the operation. Every other site reads for itself and compares.
+/// A replicant's number can name no other resource, so it only has to name one.
 /// </summary>
 /// <remarks>All reads are the user's. What the user may not read, or what is not JSON, is not compared.</remarks>
 internal sealed class NumberedReferences(ReplicationContext context, ReplicaReader reader, IdTranslation translation)
@@ -60,7 +61,7 @@ internal sealed class NumberedReferences(ReplicationContext context, ReplicaRead
             Add(referents, operation, reference.Service, reference.Resource, number, reference.Field.Text);
         referents.RemoveAll(one => isShared(one.Key));
         if (referents.Count == 0) return operation;
-        if (referents.Count > Bounds.NumberedReferencesMax) return null;
+        if (referents.Count(one => IdShape.IsCounted(one.Key.MetaId)) > Bounds.NumberedReferencesMax) return null;
 
         var words = new List<string>();
         foreach (var referent in referents)
@@ -106,7 +107,8 @@ internal sealed class NumberedReferences(ReplicationContext context, ReplicaRead
             if (reply.Response is not { } response || ServiceStatus.IsBusy(response.Status))
                 throw new IOException($"{key.DisplayPath()} cannot be read: {reply.Describe()}");
             var theirs = new Likeness(main, numbers);
-            if (LikenessOf(referent, response)?.DiffersFrom(theirs, isQuiet) == true) return new(409, Differs(operation, referent, theirs));
+            if (IdShape.IsCounted(number) && LikenessOf(referent, response)?.DiffersFrom(theirs, isQuiet) == true)
+                return new(409, Differs(operation, referent, theirs));
 
             // A create may make its parent, and a scope may give another service to another site.
             if (response.Status is 404 or 410 && referent.Field != None && service == operation.Replicant.Service)
@@ -123,8 +125,9 @@ internal sealed class NumberedReferences(ReplicationContext context, ReplicaRead
     private string Reason(Operation operation, Referent referent, string found)
     {
         var (path, place) = (referent.Key.DisplayPath(), referent.Field == None ? "the path" : $"'{referent.Field}'");
+        var advice = $"say 'cheops replicants add-site {path} {context.Site}' at {operation.Origin} first";
         return $"{place} names {path} of {operation.Origin}, and {context.Site} has {found}; "
-            + $"say 'cheops replicants add-site {path} {context.Site}' at {operation.Origin} first";
+            + context.AdviseCopy(referent.Key, referent.Resource, advice);
     }
 
     // ---- finding the numbers ----
@@ -135,10 +138,10 @@ internal sealed class NumberedReferences(ReplicationContext context, ReplicaRead
         var path = operation.Target.Split('?')[0].TrimEnd('/');
         var match = profile.Paths.Match(Encoding.ASCII.GetBytes(path));
         var action = Encoding.ASCII.GetString(match.Action);
-        if (action.LastIndexOf('/') is > 0 and var last && IdShape.IsCounted(action.AsSpan(last + 1))
-            && match.Resource!.IdsBelow.TryGetValue(action[..last], out var below))
+        if (action.LastIndexOf('/') is > 0 and var last && IdShape.Of(action.AsSpan(last + 1)) == IdKind.Number)
         {
-            Add(referents, operation, below.Service, below.Resource, action[(last + 1)..], action[..last]);
+            foreach (var below in match.Resource!.IdsBelow.Where(below => below.Path == action[..last]))
+                Add(referents, operation, below.Service, below.Resource, action[(last + 1)..], below.Path);
         }
 
         // The last segment is the collection's name, or the id of the operation's own resource.
@@ -171,6 +174,9 @@ internal sealed class NumberedReferences(ReplicationContext context, ReplicaRead
     {
         var own = operation.Replicant.Service;
         if (service == Profile.AnyService) service = own;
+
+        // A replicant's number names it or nothing, and another service need not have it at the same site.
+        if (service != own && !IdShape.IsCounted(number)) return;
         var profile = context.Profiles.For(service);
         if (!IsServedHere(operation, service) || profile.Resources.GetValueOrDefault(resource) is not { } kind) return;
         var match = service == own ? profile.Paths.Match(Encoding.ASCII.GetBytes(operation.Target.Split('?')[0])) : default;
@@ -187,11 +193,13 @@ internal sealed class NumberedReferences(ReplicationContext context, ReplicaRead
 
     // An operator's copy has no user's credential.
     private Task<ServiceReply> ReadAsync(
-        Operation operation, Referent referent, CancellationToken cancellation, ReadOptions options = ReadOptions.None) => reader.GetAsync(
-            operation with { Replicant = referent.Key },
-            referent.Key.ItemPath(),
-            InstanceClient.IsSiteOperation(operation) ? ReadOptions.WithFallback : options,
-            cancellation);
+        Operation operation, Referent referent, CancellationToken cancellation, ReadOptions options = ReadOptions.None)
+    {
+        var (key, path) = (referent.Key, referent.Key.ItemPath());
+        if (!IdShape.IsCounted(key.MetaId)) path = translation.Translate(path, context.ProfileOf(key), key.Service, Direction.ToLocal);
+        if (InstanceClient.IsSiteOperation(operation)) options = ReadOptions.WithFallback;
+        return reader.GetAsync(operation with { Replicant = key }, path, options, cancellation);
+    }
 
     private Likeness? LikenessOf(Referent referent, BufferedResponse response)
     {

@@ -95,7 +95,6 @@ internal sealed class ReplicaCopier(
 
         var (copy, body) = (resource.Copy, original.Read!.Reply.Response!.Body);
         var reason = resource.WhyNeverCopied.Length > 0 ? resource.WhyNeverCopied
-            : resource.Instead.Length > 0 ? resource.Instead
             : original.Record.Method != "PUT" && context.CollectionOf(key) is null
                 ? "its path does not say in which collection it was created"
             : Termination.IsTerminating(resource.Rules.Resources, body) ? "it is being deleted"

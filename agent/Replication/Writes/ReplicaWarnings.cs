@@ -3,7 +3,6 @@ using Cheops.Agent.Calls;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Json;
-using Cheops.Agent.Translation.Text;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
@@ -53,7 +52,7 @@ internal static class ReplicaWarnings
         return operation.StepAt(site) switch
         {
             SiteStep.Applied when operation.IsRefused => "carried out there, and refused elsewhere",
-            SiteStep.Applied when result is { Excerpt.Length: > 0 } && ReplicaAddress.Parse(result.LocalId).IsUncertain => result.Excerpt,
+            SiteStep.Applied when operation.Kind == OperationKind.Create && result is { Excerpt.Length: > 0 } => result.Excerpt,
             SiteStep.Applied or SiteStep.Removed => null,
             SiteStep.Skipped when operation.IsRefused => null,
             SiteStep.Failed when result is { Status: > 0 and < 400 } =>

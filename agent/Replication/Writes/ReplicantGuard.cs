@@ -5,7 +5,6 @@ using Cheops.Agent.Interception;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Index;
-using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Replication.Writes.Steps;
@@ -13,15 +12,17 @@ using Cheops.Agent.Requests;
 using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Agent.Translation.Text;
-using Cheops.Proto.Operations;
+using Cheops.Proto;
+using Cheops.Proto.Http;
 using Cheops.Proto.Problems;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Agent.Replication.Writes;
 
 /// <summary>
-/// Keeps a write from changing one replica alone in silence. A write of a replica whose path is not known is refused. A write below a
-/// replicant, or of a whole collection that no profile describes, gets a warning that names the replicants' sites.
+/// Keeps a write from changing one replica alone in silence. Another spelling of a replicant's path becomes its own
+/// (<see cref="PathSpellings"/>). A write of a replica whose path is not known is refused (<see cref="UnknownPaths"/>). A write below a
+/// replicant, a batch, and a write of a whole collection that no profile describes get a warning.
 /// </summary>
 /// <remarks>
 /// A path below a replicant may be an action, a search, or a collection with the site's own resources. Only the first should reach all
@@ -30,22 +31,51 @@ namespace Cheops.Agent.Replication.Writes;
 internal sealed class ReplicantGuard(WriteParts parts) : IWriteGuard
 {
     private readonly string _site = parts.Context.Site;
+    private readonly PathSpellings _spellings = new(parts);
+    private readonly UnknownPaths _unknown = new(parts);
 
     /// <inheritdoc/>
     public bool MayApply(in PlannedRequest request, Plan plan)
     {
         // Another site's agent examines what is sent there.
         if (!parts.Index.Any || plan is SitePlan { IsLocal: false } || RequestPlanner.IsRead(request.Exchange.Request)) return false;
-        return parts.Index.Store.MayHaveUncertain(request.Service) || parts.Index.MayBeNested(request.Service, request.Exchange.Path)
-            || MovesAndLocks.HasDestination(request.Exchange.Request) || !CollectionOfBatch(request).IsEmpty;
+        return _unknown.MayApply(request) || parts.Index.MayBeNested(request.Service, request.Exchange.Path)
+            || MovesAndLocks.HasDestination(request.Exchange.Request) || (plan is not AllPlan && !CollectionOfBatch(request).IsEmpty)
+            || MayBeOtherPath(request, plan);
     }
 
     /// <inheritdoc/>
     public async ValueTask<(Plan Plan, Problem? Refusal)> CheckAsync(PlannedRequest request, Plan plan)
     {
         await Scheduling.Yield();
+        var exchange = request.Exchange;
+        if (MayBeOtherPath(request, plan))
+        {
+            parts.Index.Store.Hints.Complete(parts.Index.Store);
+            if (request.Profile.Paths.Match(exchange.Path).Kind == PathKind.None && _unknown.WhyNotUndescribed(request) is { } undescribed)
+                return (plan, undescribed);
+            if (await _spellings.RespellAsync(request) && parts.Index.Find(request.Service, exchange.ResourcePath) is { } respelled)
+            {
+                if (WhyNotRespelled(request, plan, respelled) is { } elsewhere) return (plan, elsewhere);
+                plan = AtSitesOf(respelled) with { Replicant = respelled };
+            }
+        }
+
         if (plan is not AllPlan && new MovesAndLocks(parts.Index).WhyNotHereAlone(request) is { } refusal) return (plan, refusal);
-        if (plan is not AllPlan) WarnOfBatch(request);
+        if (plan is not AllPlan && !CollectionOfBatch(request).IsEmpty)
+        {
+            try
+            {
+                var isGuess = request.Profile.Paths.Match(exchange.Path).Kind == PathKind.Convention;
+                WarnOfBatch(request, isGuess ? await exchange.PeekBodyAsync(Bounds.BodyMemorySizeMax) : Absent.Bytes);
+            }
+            catch (IOException e)
+            {
+                if (e is not HttpRefusalException) exchange.NoteClientGone();
+                return (plan, e is HttpRefusalException refused ? ReplicationProblems.BadBody(refused) : CallProblems.Lost());
+            }
+        }
+
         var named = (plan as AllPlan)?.Replicant;
         if (RequestShape.Of(request, named).Shape is not { Kind: not null } shape) return (plan, null);
 
@@ -53,36 +83,68 @@ internal sealed class ReplicantGuard(WriteParts parts) : IWriteGuard
         var isPart = shape is { Resource.IsOfParent: true, MetaId: "" };
         if (isPart && plan is SpreadPlan && AtParent(request, plan) is { } atParent) return (atParent, null);
         if (named is null && !(isPart && (request.MayBeElsewhere || plan is SpreadPlan))) WarnOfOthers(request, plan, shape.Resource);
-
-        var (problem, isOwn) = await CheckPathAsync(request, shape, named?.Record);
+        var (problem, isOwn) = await _unknown.CheckAsync(request, shape, named?.Record);
         return (isOwn ? new SitePlan(_site, IsLocal: true) : plan, problem);
     }
+
+    private bool MayBeOtherPath(in PlannedRequest request, Plan plan) =>
+        plan is not AllPlan { Replicant: not null }
+        && (parts.Index.Store.Hints.MayHaveAny || PathSpellings.MayBeUnusual(request.Exchange.ResourcePath))
+        && !AboutFinder.OnlyReads(request.Exchange, request.Profile);
+
+    // The request was planned, and its user established, for another resource. That holds only where all replicas are meant anyway.
+    private static Problem? WhyNotRespelled(in PlannedRequest request, Plan plan, Replicant replicant) =>
+        (request.MayBeElsewhere && request.Profile.Identity != IdentityRule.FrontProxy)
+        || (plan is AllPlan && Composition.Means(plan, replicant.Sites))
+            ? null
+            : ReplicationProblems.NotReplicable(
+                $"the path is another spelling of {Encoding.ASCII.GetString(request.Exchange.ResourcePath)}, which is replicated at "
+                + $"{string.Join(" & ", replicant.Sites)}. Nothing was changed: use that path, and name these sites or none");
+
+    private AllPlan AtSitesOf(Replicant replicant) =>
+        new(replicant.Operator, [.. replicant.Sites.Select(site => new SitePlan(site, site == _site))]);
 
     // Null unless the parent is a replicant. A scope that lacks some of its sites gets the usual warning.
     private AllPlan? AtParent(in PlannedRequest request, Plan plan)
     {
         if (parts.Index.FindParent(request.Service, request.Exchange.Path) is not { } parent) return null;
-        if (parent.Sites.All(Composition.SitesOf(plan).Contains))
-            return new AllPlan(parent.Operator, [.. parent.Sites.Select(site => new SitePlan(site, site == _site))]);
+        if (parent.Sites.All(Composition.SitesOf(plan).Contains)) return AtSitesOf(parent);
         WarnOfOthers(request, plan, request.Profile.Paths.Match(request.Exchange.Path).Resource!);
         return null;
     }
 
-    // A path in the place of an item that the profile keeps from replication may change any item of that collection. Empty for others.
-    private static ReadOnlySpan<byte> CollectionOfBatch(in PlannedRequest request)
+    // A request to a word in the place of an item may change any item of that collection: if the profile keeps it from replication, or
+    // if no profile describes it and it posts JSON. Empty for others.
+    private ReadOnlySpan<byte> CollectionOfBatch(in PlannedRequest request)
     {
+        var (head, paths) = (request.Exchange.Request, request.Profile.Paths);
         var path = request.Exchange.Path.TrimEnd((byte)'/');
-        if (request.Profile.Paths.Match(path) is not { Kind: PathKind.Collection, Resource.Instead.Length: > 0 }) return default;
-        var above = path[..path.LastIndexOf((byte)'/')];
-        return request.Profile.Paths.Match(above).Kind == PathKind.Collection ? above : default;
+        var above = path[..Math.Max(0, path.LastIndexOf((byte)'/'))];
+        var isBatch = paths.Match(path) switch
+        {
+            { Kind: PathKind.Collection, Resource.Instead.Length: > 0 } => paths.Match(above).Kind == PathKind.Collection,
+            { Kind: PathKind.Convention } match => head.Method == HttpMethod.Post
+                && head.TryGet(KnownField.ContentType, out var type) && head.Value(type).IndexOf("json"u8) >= 0
+                && parts.Index.Store.IsCollection(request.Service, above) && IdShape.Of(Encoding.ASCII.GetString(match.Id)) == IdKind.Name,
+            _ => false,
+        };
+        return isBatch ? above : default;
     }
 
-    private void WarnOfBatch(in PlannedRequest request)
+    // Without a profile the request may as well be a search or a create, so its body must name a replicant, or be too large to tell.
+    private void WarnOfBatch(in PlannedRequest request, ReadOnlyMemory<byte>? body)
     {
-        var collection = CollectionOfBatch(request);
-        if (collection.IsEmpty || !parts.Index.ListCollection(request.Service, collection).Any(member => member.Sites.Length > 1)) return;
+        var (service, collection) = (request.Service, Encoding.ASCII.GetString(CollectionOfBatch(request)));
+        var mayChangeReplica = body is { Length: <= Bounds.BodyMemorySizeMax } whole
+            ? PathCandidates.ValuesIn(whole.Span).Any(value =>
+                parts.Index.Store.AtItem(service, IndexKeys.ItemPath(new(service, collection, value), value)) is { } record
+                && parts.IsSharedHere(record))
+            : parts.Index.ListCollection(service, CollectionOfBatch(request)).Any(member => member.Sites.Length > 1);
+        if (!mayChangeReplica) return;
+
         var instead = request.Profile.Paths.Match(request.Exchange.Path).Resource!.Instead;
-        var text = $"{Encoding.ASCII.GetString(collection)} has replicants, and this request reaches {_site} alone: {instead}";
+        var text = $"{collection} has replicants, and this request reaches {_site} alone: "
+            + (instead.Length > 0 ? instead : "if it changes any of them, send one request for each to its own path");
         request.Exchange.ResponseEdits.Added.Add("Warning"u8, WarningHeader.Of(_site, text));
     }
 
@@ -119,70 +181,5 @@ internal sealed class ReplicantGuard(WriteParts parts) : IWriteGuard
         bool MissesSites(ImmutableArray<Replicant> replicants) => replicants.Any(replicant => replicant.Sites.Except(reached).Any());
 
         void Warn(string text) => exchange.ResponseEdits.Added.Add("Warning"u8, WarningHeader.Of(_site, text));
-    }
-
-    // IsOwn says that the path only looks like that of a replica, and has a resource of this site's own.
-    private async Task<(Problem? Problem, bool IsOwn)> CheckPathAsync(PlannedRequest request, RequestShape shape, ReplicantRecord? named)
-    {
-        var (store, service) = (parts.Index.Store, request.Service);
-        var path = Encoding.ASCII.GetString(request.Exchange.Path).TrimEnd('/');
-        if (named is not null)
-        {
-            if (!IsShared(named)) return default;
-            var isLost = named.LocalIds.Keys.Any(site => named.AddressAt(site)?.Kind == AddressKind.Unknown);
-            if (named.AddressAt(_site) is not { IsUncertain: true } here) return (isLost ? Refusal(named, null, null) : null, false);
-            var item = await ReadAsync(request, named.Key, shape, named.Key.ItemPath(here.Id));
-            var id = item is { Status: 200 } ? PathCandidates.IdIn(shape.Resource, item.Body.Span) : null;
-            var isAnother = id is not null && id != here.Id;
-            var isByLocalId = !path.Split('/').Contains(Uri.EscapeDataString(named.Key.MetaId));
-            if (isAnother && isByLocalId && !NamesSites(request)) return (null, true);
-            return (isLost || isAnother || item is { Status: 404 or 410 } ? Refusal(named, null, null) : null, false);
-        }
-
-        var segments = path.Split('/');
-        for (var at = segments.Length - 1; at > 0; at--)
-        {
-            if (IdShape.IsUnique(segments[at]) && store.UncertainById(service, segments[at]) is { } known && IsShared(known)
-                && string.Join('/', segments[..at]) is var above && parts.Instance.Ids.MetaPathOf(known.Key, above) != known.Key.Collection)
-            {
-                var field = known.AddressAt(_site) is { Kind: AddressKind.Unknown, Detail: not "" and var name } ? name : "id";
-                return (Refusal(known, above, field), false);
-            }
-        }
-
-        // The path may have any of a replica's fields in place of its id, so only the resource itself shows whether it is one.
-        if (shape.MetaId.Length == 0) return default;
-        var key = new ReplicantKey(service, shape.Collection, shape.MetaId);
-        var collection = parts.Instance.Ids.MetaPathOf(key, key.Collection);
-        return store.MayHaveUncertain(service, collection)
-            && await ReadAsync(request, key, shape, key.ItemPath()) is { Status: 200 } read
-            && PathCandidates.IdIn(shape.Resource, read.Body.Span) is { } found
-            && store.ByLocalId(service, collection, Encoding.UTF8.GetBytes(found)) is { } record
-            && record.AddressAt(_site) is { IsUncertain: true } && IsShared(record)
-                ? (Refusal(record, record.Key.Collection, PathCandidates.MemberWith(read.Body, shape.MetaId)), false)
-                : default;
-    }
-
-    private static bool NamesSites(in PlannedRequest request) =>
-        request.Workflow?.Scope.LocationOf(request.Service, addressed: true) is not null;
-
-    // A replicant that was taken from all other sites is changed like a resource of this site's own.
-    private bool IsShared(ReplicantRecord record) => parts.Groups.SitesOf(record.Group).Any(site => site != _site);
-
-    private async Task<BufferedResponse?> ReadAsync(PlannedRequest request, ReplicantKey key, RequestShape shape, string path)
-    {
-        var reader = parts.Instance.Operations.Read(Principal.ClientOf(request, [_site], parts.Credentials), key, shape.Resource.Name);
-        var target = request.Exchange.Path.EndsWith("/"u8) ? $"{path}/" : path;
-        return (await parts.Instance.Reader.GetAsync(reader, target, ReadOptions.None, parts.Context.Closing)).Response;
-    }
-
-    private Problem Refusal(ReplicantRecord record, string? aboveItem, string? idField)
-    {
-        var (key, sites) = (record.Key, parts.Groups.SitesOf(record.Group));
-        return ReplicationProblems.NotReplicable(
-            $"the resource was made at {string.Join(" & ", sites)}, and its path at each site is not known. Nothing was changed. "
-            + $"For new resources, put {ProfileAdvice.ItemLine(key.Collection, aboveItem, idField)} into a profile of {key.Service}. "
-            + $"To change this one site by site, say 'cheops replicants remove-site {key.DisplayPath()} SITE --keep-replica' "
-            + "for all sites but one");
     }
 }

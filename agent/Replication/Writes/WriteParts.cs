@@ -1,3 +1,4 @@
+using Cheops.Agent.Calls;
 using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Index;
@@ -8,6 +9,7 @@ using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Replication.Writes.Steps;
 using Cheops.Agent.Replication.Writes.Verbatim;
+using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Writes;
 
@@ -49,4 +51,17 @@ internal sealed record WriteParts
     public required BlobStore Blobs { get; init; }
 
     public required OperatorPolicies Policies { get; init; }
+
+    /// <summary>Whether another site has a replicant. One that was taken from all others is changed like this site's own.</summary>
+    public bool IsShared(ReplicantRecord record) => Groups.SitesOf(record.Group).Any(site => site != Context.Site);
+
+    /// <summary>Whether this site has a replica of a replicant that <see cref="IsShared"/>.</summary>
+    public bool IsSharedHere(ReplicantRecord record) => record.LocalIds.ContainsKey(Context.Site) && IsShared(record);
+
+    /// <summary>Reads a target of this site's service as the client of a request that is no operation yet.</summary>
+    public Task<ServiceReply> ReadAsClientAsync(PlannedRequest request, ReplicantKey key, string resource, string target)
+    {
+        var reader = Instance.Operations.Read(Principal.ClientOf(request, [Context.Site], Credentials), key, resource);
+        return Instance.Reader.GetAsync(reader, target, ReadOptions.None, Context.Closing);
+    }
 }

@@ -10,7 +10,7 @@ using Cheops.Proto;
 namespace Cheops.Agent.Translation.Changes;
 
 /// <summary>
-/// Finds the references of one streamed body whose values are numbers that a site has counted up, bare or at the end of a URL. It reads
+/// Finds the references of one streamed body whose values are numbers, of a site or of a replicant, bare or at the end of a URL. It reads
 /// JSON, a JSON Patch, and both encodings of a form.
 /// </summary>
 internal sealed class NumberReader
@@ -23,6 +23,8 @@ internal sealed class NumberReader
     private readonly JsonCursor<Referring>? _cursor;
     private readonly List<DeclaredReference> _found = [];
     private readonly ArrayBufferWriter<byte> _held = new();
+    private int _counted;
+    private int _made;
 
     /// <summary>Creates a reader. The media type is in lower case without parameters.</summary>
     public NumberReader(ImmutableArray<ResourceReference> references, string mediaType)
@@ -61,7 +63,7 @@ internal sealed class NumberReader
         }
     }
 
-    /// <summary>Ends the body. It gives each reference once, and at most <see cref="Bounds.NumberedReferencesMax"/> + 1.</summary>
+    /// <summary>Ends the body. It gives each reference once, of each sort up to <see cref="Bounds.NumberedReferencesMax"/> + 1.</summary>
     public List<DeclaredReference> Complete()
     {
         var body = _held.WrittenSpan.ToArray();
@@ -108,11 +110,16 @@ internal sealed class NumberReader
     private void Add(FieldPath field, string value)
     {
         if (UrlTranslator.PathStart(Encoding.UTF8.GetBytes(value)) >= 0) value = value.Split('?')[0].TrimEnd('/').Split('/')[^1];
-        if (!IdShape.IsCounted(value)) return;
+        if (IdShape.Of(value) != IdKind.Number) return;
+
+        // Replicants have a bound of their own, so that many of them hide no number of a site.
+        ref var count = ref IdShape.IsCounted(value) ? ref _counted : ref _made;
         foreach (var reference in _references)
         {
-            if (reference.Field != field || _found.Count > Bounds.NumberedReferencesMax) continue;
-            if (!_found.Exists(one => one.Reference == reference && one.Id == value)) _found.Add(new DeclaredReference(reference, value));
+            if (reference.Field != field || count > Bounds.NumberedReferencesMax) continue;
+            if (_found.Exists(one => one.Reference == reference && one.Id == value)) continue;
+            _found.Add(new DeclaredReference(reference, value));
+            count++;
         }
     }
 

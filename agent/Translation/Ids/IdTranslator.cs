@@ -59,9 +59,10 @@ internal sealed class IdTranslator(ServiceProfile service, Direction direction, 
     {
         other = "";
         if (id.Length is 0 or > Bounds.LocalIdSizeMax) return false;
-        if (serviceName == service.Name && service.Resources.GetValueOrDefault(resource) is { HasParents: true } kind
-            && !IdShape.IsUnique(Encoding.UTF8.GetString(id)))
+        if (serviceName == service.Name && service.Resources.GetValueOrDefault(resource) is { HasParents: true } kind)
         {
+            // A unique id is known by its kind, unless its replicant is from before the profile.
+            if (IdShape.IsUnique(Encoding.UTF8.GetString(id)) && TryMap(serviceName, resource, id, inPath, out other)) return true;
             if (ResourcePaths.AboveItemsNear(kind, service.Paths.Match(near)) is not { } aboveItem) return false;
             resource = aboveItem;
         }

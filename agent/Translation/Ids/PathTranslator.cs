@@ -54,7 +54,8 @@ internal sealed class PathTranslator(IdTranslator ids, int depth = 0)
         for (var count = 0; at < normalized.Length && count < Bounds.TranslatedSegmentsMax; count++)
         {
             var (rawEnd, end) = (EndOf(path, raw), EndOf(normalized, at));
-            if (end > at + 1 && TryItem(normalized[..end], out var address))
+            var suffix = SuffixOf(path[raw..rawEnd]);
+            if (end > at + 1 && TryItem(normalized[..(end - suffix)], out var address))
             {
                 if (address.Kind == AddressKind.Elsewhere)
                 {
@@ -68,7 +69,7 @@ internal sealed class PathTranslator(IdTranslator ids, int depth = 0)
                     PercentEncoding.Write(address.Id, output, inQuery: false);
                 }
 
-                copied = rawEnd;
+                copied = rawEnd - suffix;
             }
 
             (raw, at) = (rawEnd, end);
@@ -78,6 +79,13 @@ internal sealed class PathTranslator(IdTranslator ids, int depth = 0)
         output.Write(path[copied..]);
         return true;
     }
+
+    // The length of a format suffix, as in '/ID.json'. Only after a generated number is it certainly no part of a name.
+    private int SuffixOf(ReadOnlySpan<byte> segment) =>
+        ids.Direction == Direction.ToLocal && segment.IndexOf((byte)'.') is > 1 and var dot && char.IsAsciiDigit((char)segment[1])
+        && PathNormalizer.IsPlain(segment) && IdShape.IsMadeNumber(Encoding.ASCII.GetString(segment[1..dot]))
+            ? segment.Length - dot
+            : 0;
 
     private bool TryItem(ReadOnlySpan<byte> normalized, out ReplicaAddress address)
     {
@@ -93,9 +101,17 @@ internal sealed class PathTranslator(IdTranslator ids, int depth = 0)
                 return !collection.IsEmpty
                     && ids.TryTranslateSegment(service, Encoding.UTF8.GetString(collection), match.Id, normalized, out address);
             case PathKind.Action when match.Action.LastIndexOf((byte)'/') is > 0 and var last:
-                return match.Resource!.IdsBelow.TryGetValue(Encoding.UTF8.GetString(match.Action[..last]), out var other)
-                    && ids.TryTranslateSegment(other.Service, other.Resource, match.Action[(last + 1)..], normalized, out address)
-                    && address.Kind != AddressKind.Elsewhere;
+                var below = Encoding.UTF8.GetString(match.Action[..last]);
+                foreach (var other in match.Resource!.IdsBelow)
+                {
+                    if (other.Path == below
+                        && ids.TryTranslateSegment(other.Service, other.Resource, match.Action[(last + 1)..], normalized, out address))
+                    {
+                        return address.Kind != AddressKind.Elsewhere;
+                    }
+                }
+
+                return false;
             default:
                 return false;
         }

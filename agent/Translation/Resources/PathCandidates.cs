@@ -11,12 +11,50 @@ namespace Cheops.Agent.Translation.Resources;
 /// <summary>Finds the paths at which a new resource may be, and judges whether the resource that is read there is the new one.</summary>
 public static class PathCandidates
 {
-    /// <summary>The id in a body's conventional fields; null for none.</summary>
+    /// <summary>The id in the profile's field of a body, else in a conventional one; null for none.</summary>
     public static string? IdIn(ResourceProfile resource, ReadOnlySpan<byte> body)
     {
         var reader = new BodyIdReader(resource);
         reader.Feed(body);
         return reader.ByProfile ?? reader.ByConvention;
+    }
+
+    /// <summary>The id by which a path is guessed. A profile that names another field has come after the guess.</summary>
+    public static string? GuessedIdIn(ResourceProfile resource, ReadOnlySpan<byte> body)
+    {
+        var reader = new BodyIdReader(resource);
+        reader.Feed(body);
+        return reader.ByConvention ?? reader.ByProfile;
+    }
+
+    /// <summary>The values of a representation that may be on record as its id, by any profile.</summary>
+    public static List<string> PossibleIdsIn(ResourceProfile resource, ReadOnlySpan<byte> body)
+    {
+        var ids = new List<string?> { GuessedIdIn(resource, body), IdIn(resource, body) };
+        foreach (var field in resource.Rules.Fields.Addresses) ids.Add(JsonFields.Read(field, body));
+        return [.. ids.Where(IsSegment).OfType<string>().Distinct()];
+    }
+
+    /// <summary>The texts and numbers at any depth of a JSON body that may be a segment of a path.</summary>
+    public static HashSet<string> ValuesIn(ReadOnlySpan<byte> body)
+    {
+        var values = new HashSet<string>();
+        try
+        {
+            for (var reader = new Utf8JsonReader(body); reader.Read();)
+            {
+                var value = reader.TokenType == JsonTokenType.String ? reader.GetString()
+                    : reader.TokenType == JsonTokenType.Number ? Encoding.UTF8.GetString(reader.ValueSpan)
+                    : null;
+                if (IsSegment(value)) values.Add(value!);
+            }
+        }
+        catch (Exception e) when (e is JsonException or InvalidOperationException)
+        {
+            // The service judges the rest.
+        }
+
+        return values;
     }
 
     /// <summary>The paths that the response to a create suggests besides the one by its id, the most likely first.</summary>

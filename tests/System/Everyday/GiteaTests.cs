@@ -105,6 +105,38 @@ public sealed class GiteaTests(GiteaServers servers) : IAsyncLifetime
             : string.Concat(all.EnumerateArray().Select(branch => branch.GetProperty("commit").Text("message").Trim()));
     }
 
+    [Fact]
+    public async Task AnOrganizationsLabelsAndNamesInAnotherCaseMeanTheSameAtEachSite()
+    {
+        var (labels, repo, spelled) = ($"/orgs/{_name}/labels", $"/repos/{_name}/Shop", $"/repos/{_name.ToUpperInvariant()}/shop");
+        await SendAsync(1, Both, "POST", "/orgs", new { username = _name });
+        await SendAsync(1, Both, "POST", $"/orgs/{_name}/repos", new { name = "Shop" });
+        await HoldsAsync(repo, found => found.Text("name"), "Shop");
+        await DirectAsync(1, "POST", labels, new { name = "own", color = "#000000" });
+        await DirectAsync(2, "POST", labels, new { name = "other", color = "#000000" });
+        await DirectAsync(2, "POST", labels, new { name = "third", color = "#000000" });
+
+        var own = (await SendAsync(1, null, "GET", labels))[0].Text("id");
+        var refused = await _sites.SendAsync(1, null, "POST", $"/api/v1{repo}/issues", $$"""{"title": "a", "labels": [{{own}}]}""");
+        Assert.Contains($"add-site /api/v1{labels}/{own} Site2", refused.Json.Text("message"), StringComparison.Ordinal);
+
+        // The capitals are known again after a start.
+        await _sites.Mesh[1].EndAsync();
+        await _sites.Mesh[1].StartAsync();
+        await _sites.Mesh.LinkedAsync();
+        var label = (await SendAsync(1, null, "POST", labels, new { name = "bug", color = "#ff0000" })).GetProperty("id");
+        var made = await SendAsync(1, null, "POST", $"{spelled}/issues", new { title = "shared", labels = new[] { label } });
+        await HoldsAsync($"{repo}/issues", all => string.Concat(all.EnumerateArray().Select(LabelsOf)), "bug");
+        await SendAsync(2, null, "DELETE", $"{spelled}/issues/{made.Text("number")}/labels/{label}");
+        await HoldsAsync($"{repo}/issues", all => string.Concat(all.EnumerateArray().Select(LabelsOf)), "");
+
+        await GitAsync("init", "--initial-branch=main", ".");
+        await CommitAndPushAsync("first", $"http://boss:boss-secret@{_sites.Agent(1).Authority}/{_name}/SHOP.git");
+        await HoldsAsync($"{repo}/branches", all => all.ValueKind == JsonValueKind.Array ? Each(all, "name") : "", "main");
+
+        static string LabelsOf(JsonElement issue) => Each(issue.GetProperty("labels"), "name");
+    }
+
     private static string Each(JsonElement list, string member) =>
         string.Join(' ', list.EnumerateArray().Select(element => element.Text(member)).Order(StringComparer.Ordinal));
 

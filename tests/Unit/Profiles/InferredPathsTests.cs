@@ -46,6 +46,8 @@ public sealed class InferredPathsTests
           /books/: { post: { responses: { 201: { schema: { properties: { id: { type: integer }, isbn: { type: string } } } } } } }
           /books/{isbn}/: { get: {} }
           /books/{isbn}/lend/: { post: {} }
+          /books/{isbn}/files/: { get: {} }
+          /books/{isbn}/files/{filepath}: { put: {} }
           /rules: { post: { responses: { 201: { schema: { properties: { id: { type: integer }, rule_name: {}, file_name: {} } } } } } }
           /rules/{name}: { get: {} }
         definitions:
@@ -73,7 +75,7 @@ public sealed class InferredPathsTests
     [InlineData("books", "collection", "/v1/books/")]
     [InlineData("books", "item", "/v1/books/{id}/")]
     [InlineData("books", "id", "isbn")]
-    [InlineData("books", "actions", "{/lend:operation}")]
+    [InlineData("books", "actions", "{/files:operation,/lend:operation}")]
     [InlineData("shelves", "collection", "/v1/member/shelves")]
     [InlineData("shelves", "alsoAt", "[/v1/clubs/{owner}/shelves]")]
     [InlineData("shelves", "item", "/v1/shelves/{owner}/{id}")]
@@ -94,7 +96,9 @@ public sealed class InferredPathsTests
     public void What_the_document_does_not_say_is_told()
     {
         var kinds = Infer(Library, out var leftOut);
-        Assert.Equal(["/member", "/members/{membername}", "/drafts/shelves", Loans[3..] + "/{index}.{format}"], leftOut);
+        Assert.Equal(
+            ["/member", "/members/{membername}", "/drafts/shelves", Loans[3..] + "/{index}.{format}", "/books/{isbn}/files/{filepath}"],
+            leftOut);
         string[] names = ["books", "holds", "loans", "notes", "rules", "scans", "shelves"];
         Assert.Equal(names, kinds.Select(kind => kind.Key).Order(StringComparer.Ordinal));
         Assert.Contains("name it in 'id'", (string)kinds["rules"]!["description"]!, StringComparison.Ordinal);

@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Identity;
+using Cheops.Proto.Operations;
 using Cheops.Store.Bodies;
 using Cheops.Tests.Unit.Collaboration;
 
@@ -391,6 +392,158 @@ public sealed class ItemPathTests : IAsyncLifetime
         Assert.Null((await AskAsync("Site1", "DELETE", "/notes")).Field("Warning"));
         Assert.Contains("at Site1, Site2, and", (await AskAsync("Site1", "DELETE", "/items")).Field("Warning"), StringComparison.Ordinal);
     }
+
+    [Theory]
+    [InlineData("plain", "/products/1.json", "")]
+    [InlineData("plain", "/products/META.json", "")]
+    [InlineData("plain", "/products/01", Both)]
+    [InlineData("plain", "/products//1", "")]
+    [InlineData("plain", "/products/./1;v=2", "")]
+    [InlineData("plain", "/products/%31/", "")]
+    [InlineData("described", "/products/1.json", Both)]
+    [InlineData("described", "/products/META.json", "")]
+    public async Task Another_spelling_of_a_path_reaches_all_replicas(string service, string path, string scope)
+    {
+        _service = service;
+        Set(tracker => tracker.Route = tracker.Leniently);
+        _two.Add("/products", "own");
+        path = path.Replace("META", $"{Json(await CreateAsync("/products", "tea"))["id"]}", StringComparison.Ordinal);
+
+        Assert.Null((await AskAsync("Site1", "PATCH", path, scope, """{"state":"closed"}""")).Field("Warning"));
+        Assert.True(IsClosed(_one["tea"]) && IsClosed(_two["tea"]) && !IsClosed(_two["own"]));
+        var sent = _sites["Site1"].Log.Single(entry => entry.Asked.FirstLine.StartsWith("PATCH", StringComparison.Ordinal)).Asked;
+        Assert.Equal(path.EndsWith(".json", StringComparison.Ordinal) ? "application/json" : null, sent.Field("Accept"));
+    }
+
+    [Theory]
+    [InlineData("tea", "TEA")]
+    [InlineData("Tea", "tea")]
+    public async Task A_name_in_another_case_is_the_replicant_only_where_the_service_says_so(string name, string other)
+    {
+        Set(tracker => (tracker.PathField, tracker.SendsLocation) = ("title", true));
+        await CreateAsync("/items", name);
+        _one.Add("/items", other);
+        Assert.Null((await AskAsync("Site1", "DELETE", $"/items/{other}")).Field("Warning"));
+        AssertTitles([name], [name]);
+
+        Set(tracker => tracker.Route = tracker.Leniently);
+        AssertHas($"spelling of /items/{name}", (await AskAsync("Site1", "DELETE", $"/items/{other}", "Site2", status: 422)).Content);
+        await AskAsync("Site1", "DELETE", $"/items/{other}");
+        AssertTitles([], []);
+    }
+
+    [Fact]
+    public async Task A_name_in_the_place_of_an_id_does_not_change_one_replica_alone()
+    {
+        _service = "described";
+        await CreateAsync("/products/", "tea");
+        _one.Add("/products", "own");
+        _one.Route = path => path switch { "/products/tea" => "/products/1", "/products/own" => "/products/2", _ => path };
+
+        AssertHas("its path on record is /products/", (await AskAsync("Site1", "DELETE", "/products/tea", status: 422)).Content);
+        await AskAsync("Site1", "DELETE", "/products/own");
+        AssertTitles(["tea"], ["tea"]);
+    }
+
+    [Fact]
+    public async Task An_equal_copy_under_a_similar_path_is_not_taken_for_the_replica()
+    {
+        await CreateAsync("/items", "tea");
+        _one.Items["/ITEMS/1"] = _one["tea"].DeepClone().AsObject();
+
+        AssertHas("may be another spelling of /items/1", (await AskAsync("Site1", "DELETE", "/ITEMS/1")).Field("Warning"));
+        AssertTitles(["tea"], ["tea"]);
+    }
+
+    [Fact]
+    public async Task A_create_whose_response_shows_nothing_says_what_a_profile_needs()
+    {
+        var tea = Json(await CreateAsync("/items", "tea"))["id"];
+        Set(tracker => (tracker.Created, tracker.CreatedStatus) = (_ => (new JsonObject { ["ok"] = true }, ""), 200));
+
+        var made = await AskAsync("Site1", "POST", "/notes", Both, """{"title":"note"}""");
+        AssertHas("names no path, so later changes", made.Field("Warning"));
+        AssertHas("\\\"collection\\\": \\\"/notes\\\"", made.Field("Warning"));
+        Assert.Null((await AskAsync("Site1", "POST", $"/items/{tea}/stir", Both, """{"title":"once"}""")).Field("Warning"));
+    }
+
+    [Theory]
+    [InlineData("/items/_bulk", """{"title":"batch","docs":[{"_id":"tea"}]}""", true)]
+    [InlineData("/items/_bulk", """{"title":"batch","docs":[{"_id":"mate"}]}""", false)]
+    [InlineData("/items", """{"title":"mate","like":"tea"}""", false)]
+    public async Task A_batch_that_names_a_replicant_says_that_it_reaches_one_site(string path, string body, bool warns)
+    {
+        Set(tracker => (tracker.PathField, tracker.SendsLocation) = ("title", true));
+        await CreateAsync("/items", "tea");
+
+        var warning = (await AskAsync("Site1", "POST", path, body: body, status: 201)).Field("Warning");
+        Assert.Equal(warns, warning?.Contains("/items has replicants, and this request reaches Site1", StringComparison.Ordinal) == true);
+        Assert.Equal(2, _one.Items.Count);
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("\t?")]
+    [InlineData("\t-")]
+    public async Task A_replica_that_an_earlier_profile_knew_by_another_field_is_not_changed_alone(string address)
+    {
+        _service = "described";
+        Set(tracker => tracker.PathField = "number");
+        _one.Add("/others", "other");
+        await CreateAsync(Issues, "shared");
+        RecordAsBefore(record => record with { LocalIds = record.LocalIds.SetItem("Site1", $"2{address}") });
+
+        AssertHas("remove-site", (await AskAsync("Site1", "DELETE", $"{Issues}/1", status: 422)).Content);
+        if (address.Length == 0) return;
+
+        // This site's own issue has the replica's id as its number.
+        _one.Add(Issues, "own");
+        await AskAsync("Site1", "DELETE", $"{Issues}/2");
+        AssertTitles(["other", "shared"], ["shared"]);
+    }
+
+    [Fact]
+    public async Task A_number_is_not_taken_for_the_id_that_was_recorded_before_the_profile()
+    {
+        _service = "described";
+        Set(tracker => tracker.PathField = "number");
+        _one.Add("/others", "other");
+        var metaId = Json(await CreateAsync(Issues, "shared"))["number"];
+        RecordAsBefore(record => record with { LocalIds = record.LocalIds.SetItem("Site1", $"2\t{Issues}/1") });
+        _one.Add(Issues, "own");
+
+        Assert.Equal([$"{metaId}", "2"], Json(await AskAsync("Site1", "GET", Issues)).AsArray().Select(issue => $"{issue!["number"]}"));
+        await AskAsync("Site1", "DELETE", $"{Issues}/2");
+        AssertTitles(["other", "shared"], ["shared"]);
+        await AskAsync("Site1", "DELETE", $"{Issues}/1");
+        AssertTitles(["other"], []);
+    }
+
+    [Fact]
+    public async Task A_replica_of_a_kind_that_the_profile_has_left_out_is_not_changed_alone()
+    {
+        _service = "described";
+        await CreateAsync("/products/", "tea");
+        _one.Add("/items", "mate");
+        RecordAsBefore(record => record with
+        {
+            Key = record.Key with { Collection = "/items" },
+            LocalIds = record.LocalIds.SetItem("Site1", "2"),
+        });
+
+        AssertHas("the profile does not describe its path", (await AskAsync("Site1", "DELETE", "/items/2", status: 422)).Content);
+    }
+
+    // Makes Site1's one record look like one from the time without a profile.
+    private void RecordAsBefore(Func<ReplicantRecord, ReplicantRecord> change)
+    {
+        var store = _sites["Site1"].Replication!.Index.Store;
+        var record = store.FindAll(_ => true).Single();
+        store.Remove(record.Group, record.Key);
+        store.Write(change(record) with { Resource = "resources" }, updatesAliases: true);
+    }
+
+    private static void AssertHas(string part, string? text) => Assert.Contains(part, text, StringComparison.Ordinal);
 
     private static JsonNode Json(Asked response) => JsonNode.Parse(response.Content)!;
 

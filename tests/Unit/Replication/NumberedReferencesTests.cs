@@ -106,6 +106,28 @@ public sealed class NumberedReferencesTests
         Assert.DoesNotContain(pair.Got("Site2"), got => got.FirstLine.StartsWith("GET /suppliers/2", StringComparison.Ordinal));
     }
 
+    [Theory]
+    [InlineData("", "say 'cheops replicants add-site /suppliers/")]
+    [InlineData(""", "copy": { "refused": "it has a secret" } """, "it cannot be copied: it has a secret")]
+    public async Task A_replicant_that_a_site_of_the_scope_lacks_is_refused_with_advice_that_works(string ofSuppliers, string advice)
+    {
+        await using var pair = await StartAsync(ofSuppliers);
+        var third = new Stock();
+        pair.Sites["Site3"].Services["app"] = asked => Task.FromResult<string?>(third.Respond(asked));
+        var mill = JsonNode.Parse((await pair.AskAsync("POST", "/suppliers", $"Scope: Site1 & Site3\r\n{Json}", "{}")).Content)!["id"];
+
+        foreach (var number in (string[])["2", $"{mill}"])
+        {
+            var refused = await pair.AskAsync("POST", "/products", Both + Json, $$"""{"supplier":{{number}}}""");
+            Assert.Equal((422, 1, 0), (StatusOf(refused), _first.Writes, _second.Writes));
+            Assert.Contains(advice, JsonNode.Parse(refused.Content)!["detail"]!.ToString(), StringComparison.Ordinal);
+        }
+
+        var elsewhere = await pair.AskAsync("PATCH", $"/suppliers/{mill}", Both + Json, "{}");
+        Assert.Equal(409, StatusOf(elsewhere));
+        Assert.Equal(ofSuppliers.Length == 0, elsewhere.Content.Contains("add-site", StringComparison.Ordinal));
+    }
+
     [Fact]
     public async Task What_the_user_may_not_read_is_not_called_different()
     {

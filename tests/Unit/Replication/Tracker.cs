@@ -39,11 +39,17 @@ internal sealed class Tracker
     /// <summary>Gives the body and the headers of the response to a create; null for the usual ones.</summary>
     public Func<JsonObject, (JsonNode? Body, string Headers)>? Created { get; set; }
 
+    /// <summary>The status that goes with <see cref="Created"/>.</summary>
+    public int CreatedStatus { get; set; } = 201;
+
     /// <summary>The status for a path without a trailing slash; 0 where none is needed.</summary>
     public int WithoutSlash { get; set; }
 
     /// <summary>Whether reads miss every item, as an index that lags does.</summary>
     public bool IsLagging { get; set; }
+
+    /// <summary>Gives the path that the service takes a request's for.</summary>
+    public Func<string, string> Route { get; set; } = static path => path;
 
     /// <summary>Lets a request fail with 503.</summary>
     public Func<string, bool> IsBusy { get; set; } = static _ => false;
@@ -59,7 +65,7 @@ internal sealed class Tracker
         var (method, path) = (asked.FirstLine.Split(' ')[0], asked.FirstLine.Split(' ')[1].Split('?')[0]);
         if (IsBusy($"{method} {path}")) return Answer(503, null);
         if (WithoutSlash != 0 && !path.EndsWith('/')) return Answer(WithoutSlash, null, $"Location: {path}/\r\n");
-        path = path.TrimEnd('/');
+        path = Route(path.TrimEnd('/'));
         var body = asked.Content.Length > 0 ? JsonNode.Parse(asked.Content)!.AsObject() : [];
         if (path == "/me") return Answer(200, new JsonObject { ["login"] = "ada" });
         if (method == "POST" && path.EndsWith("/sell", StringComparison.Ordinal)) return Sell(path[..^"/sell".Length]);
@@ -68,7 +74,7 @@ internal sealed class Tracker
             if (PathField == "title" && Items.ContainsKey($"{ItemsAt.GetValueOrDefault(path, path)}/{body["title"]}"))
                 return Answer(409, null);
             var made = Add(path, body);
-            if (Created?.Invoke(Items[made]) is var (created, headers)) return Answer(201, created, headers);
+            if (Created?.Invoke(Items[made]) is var (created, headers)) return Answer(CreatedStatus, created, headers);
             var shown = CreatedField is null ? Wrapped(Items[made]) : new JsonObject { [CreatedField] = Items[made]["id"]!.DeepClone() };
             return Answer(CreatedField is null ? 201 : 200, shown, SendsLocation ? $"Location: {made}\r\n" : "");
         }
@@ -77,6 +83,15 @@ internal sealed class Tracker
         if (method == "DELETE") Items.Remove(path);
         foreach (var (name, value) in body) item[name] = value?.DeepClone();
         return Answer(200, Wrapped(item));
+    }
+
+    /// <summary>Takes every usual spelling of a path, as routers do.</summary>
+    public string Leniently(string path)
+    {
+        path = Uri.UnescapeDataString(path).Split(';')[0].Replace(".json", "", StringComparison.Ordinal);
+        path = path.Replace("//", "/", StringComparison.Ordinal).Replace("/./", "/", StringComparison.Ordinal);
+        path = path.Replace("/0", "/", StringComparison.Ordinal);
+        return Items.Keys.FirstOrDefault(known => known.Equals(path, StringComparison.OrdinalIgnoreCase)) ?? path;
     }
 
     private JsonObject Wrapped(JsonObject item) => Wrapper is null ? item : new JsonObject { [Wrapper] = item.DeepClone() };

@@ -44,6 +44,12 @@ internal sealed class CheckReferences(
 
         bool IsShared(ReplicantKey key) =>
             index.FindByMetaId(key.Service, Encoding.ASCII.GetBytes(key.ItemPath())) is { } record
-            && groups.SitesOf(record.Group) is var holders && sites.All(holders.Contains);
+            && sites.All(one => record.LocalIds.ContainsKey(one) || IsLeftOut(one)
+                || groups.Find(record.Group)?.BacklogOf(record.Key).IsAwaitedAt(one) == true);
+
+        // Such a site executes nothing of the change.
+        bool IsLeftOut(string one) =>
+            (write.Replicant ?? index.FindParent(write.Request.Service, write.Request.Exchange.Path)?.Record) is { } changed
+            && !changed.LocalIds.ContainsKey(one) && !write.Group.BacklogOf(changed.Key).IsAwaitedAt(one);
     }
 }

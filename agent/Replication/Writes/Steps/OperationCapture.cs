@@ -149,6 +149,7 @@ internal sealed class OperationCapture(ReplicationContext context, SealedCredent
         if (request.User is { } user) proxy?.AddAttributes(forwarded, user);
         var own = HeaderLines.Where(
             BufferedResponse.HeadersOf(head, NotRecorded).Span, name => IsRecorded(name) && proxy?.IsUserHeader(name) != true);
+        if (request.Exchange.AsksForJson) own = HeaderLines.With(own, "Accept", "application/json");
         return (byte[])[.. "Host: "u8, .. head.Authority, .. "\r\n"u8, .. own, .. forwarded.Written];
     }
 

@@ -8,6 +8,7 @@ using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Text;
 using Cheops.Proto.Operations;
+using Cheops.Proto.Problems;
 
 namespace Cheops.Agent.Replication.Writes.Steps;
 
@@ -21,11 +22,7 @@ internal sealed class ResolveItemPath(ReplicationContext context, LocalInstance 
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
         var (operation, key) = (write.Operation, write.Operation.Replicant);
-        if (write.Replicant is { } record)
-        {
-            write.Operation = WithMetaPath(write, record);
-            return null;
-        }
+        if (write.Replicant is { } record) return UseMetaPath(write, record);
 
         var values = new Dictionary<string, string>();
         var isCreate = operation.Kind == OperationKind.Create;
@@ -50,19 +47,38 @@ internal sealed class ResolveItemPath(ReplicationContext context, LocalInstance 
 
     private static PathMatch MatchOf(WriteContext write) => write.Request.Profile.Paths.Match(write.Request.Exchange.Path);
 
-    // A path without the replica's id has nothing to translate, so it is replaced as a whole.
-    private Operation WithMetaPath(WriteContext write, ReplicantRecord record)
+    private Problem? UseMetaPath(WriteContext write, ReplicantRecord record)
     {
         var (operation, key) = (write.Operation, record.Key);
         var path = operation.Target.Split('?')[0];
         var below = Encoding.ASCII.GetString(MatchOf(write).Action).TrimEnd('/') + (path.EndsWith('/') ? "/" : "");
-        if (path.Length <= below.Length || !path.EndsWith(below, StringComparison.Ordinal)) return operation;
+        if (path.Length <= below.Length || !path.EndsWith(below, StringComparison.Ordinal)) return null;
         var item = path[..^below.Length];
         var slash = item.LastIndexOf('/');
-        item = record.AddressAt(context.Site)?.Kind == AddressKind.Elsewhere ? key.ItemPath()
+
+        // An item's path without the meta-id may name another resource at another site, so it is replaced as a whole.
+        var isShared = write.Request.Exchange.About is not null
+            || (Uri.UnescapeDataString(item[(slash + 1)..]) == key.MetaId && record.AddressAt(context.Site)?.Kind != AddressKind.Elsewhere);
+        var shared = !isShared ? PathAtAllSites(write, record)
             : slash > 0 ? instance.Ids.MetaPathOf(key, item[..slash]) + item[slash..]
             : item;
-        return operation with { Target = item + below + operation.Target[path.Length..] };
+        if (shared is null)
+        {
+            return ReplicationProblems.NotReplicable(
+                $"the resource is on record as {key.DisplayPath()}, where the profile has no item. Nothing was changed. Use the profile "
+                + "that it was made with, or take it from all sites but one with 'cheops replicants remove-site --keep-replica'");
+        }
+
+        write.Operation = operation with { Target = shared + below + operation.Target[path.Length..] };
+        return null;
+    }
+
+    // No site translates the key's path if a later profile has no item there. A path that all replicas have needs no translation.
+    private static string? PathAtAllSites(WriteContext write, ReplicantRecord record)
+    {
+        var path = record.Key.ItemPath();
+        if (write.Request.Profile.Paths.Match(Encoding.ASCII.GetBytes(path)).Kind is PathKind.Item or PathKind.Convention) return path;
+        return record.LocalIds.Values.Select(record.Key.ItemPath).Distinct().ToArray() is [var only] ? only : null;
     }
 
     private async Task<(string Value, WriteOutcome? Failure)> ValueOfAsync(Operation operation, string name, VariableSource source)

@@ -1,0 +1,71 @@
+using System.Collections.Concurrent;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Translation.Text;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Index;
+
+/// <summary>Where a replicant may be although a path is none of its aliases. A hint proves nothing: a read of the service does.</summary>
+/// <remarks>The hints are in memory only, since they depend on the present profiles. After a start, one scan restores them.</remarks>
+internal sealed class PathHints(ProfileSet profiles, bool isComplete)
+{
+    private readonly ConcurrentDictionary<string, string> _withCapitals = new(StringComparer.OrdinalIgnoreCase);
+    private readonly ConcurrentDictionary<string, string> _earlier = new();
+    private readonly Lock _scan = new();
+    private volatile bool _isComplete = isComplete;
+    private volatile bool _hasAny;
+
+    /// <summary>Whether there may be a hint; false is certain. It never blocks.</summary>
+    public bool MayHaveAny => _hasAny || !_isComplete;
+
+    /// <summary>Adds the hints of the records from before the start, unless that is done.</summary>
+    public void Complete(ReplicantStore store)
+    {
+        if (_isComplete) return;
+        lock (_scan)
+        {
+            if (_isComplete) return;
+            store.Visit(record =>
+            {
+                Add(record, mayPredateProfile: true);
+                return true;
+            });
+            _isComplete = true;
+        }
+    }
+
+    /// <summary>The path of a replicant that has capitals, and differs from a normalized path in case at most; null for none.</summary>
+    public string? WithCapitals(string service, string path) => _withCapitals.TryGetValue(service + path, out var found) ? found : null;
+
+    /// <summary>Whether a collection may have replicants whose ids were found by another profile than the present one.</summary>
+    public bool HasEarlier(string service, string collection) => _earlier.ContainsKey(service + collection);
+
+    public void Add(ReplicantRecord record, bool mayPredateProfile)
+    {
+        var key = record.Key;
+        var kind = profiles.For(key.Service).Resources.GetValueOrDefault(record.Resource);
+        if (kind is null || (mayPredateProfile && DependsOnIdField(kind, record))) Put(_earlier, key.Service, key.Collection);
+
+        // The parts of a replicant are found through it, so those that have no name of their own need no hint.
+        var hasCapitals = key.MetaId.AsSpan().ContainsAnyInRange('A', 'Z') || key.Collection.AsSpan().ContainsAnyInRange('A', 'Z');
+        if (hasCapitals && !IdShape.IsUnique(key.MetaId)) Put(_withCapitals, key.Service, key.ItemPath());
+    }
+
+    public void Remove(ReplicantKey key)
+    {
+        if (_hasAny && WithCapitals(key.Service, key.ItemPath()) == key.ItemPath())
+            _withCapitals.TryRemove(key.Service + key.ItemPath(), out _);
+    }
+
+    // A record does not say from which field its ids are. A name that all sites have, or a UUID, is the id by any profile that fits.
+    private static bool DependsOnIdField(ResourceProfile kind, ReplicantRecord record) =>
+        kind.Id is { } field
+        && record.LocalIds.Values.Any(id => id != record.Key.MetaId && !(IdShape.IsUnique(id) && field.Segments[^1] is "id" or "uuid"));
+
+    private void Put(ConcurrentDictionary<string, string> hints, string service, string path)
+    {
+        if (!hints.ContainsKey(service + path) && hints.Count < Bounds.PathHintsMax) hints[service + path] = path;
+        _hasAny = true;
+    }
+}
