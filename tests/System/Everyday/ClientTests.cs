@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Cheops.Tests.System.Everyday.Conformance;
 using Cheops.Tests.System.Harness;
 
 namespace Cheops.Tests.System.Everyday;
