@@ -48,11 +48,13 @@ public sealed class StockClientTests(StockServers servers)
         await using var sites = await servers.SitesAsync("stock", hasProfile ? EverydayServers.ExampleProfile("stock") : null);
         var name = $"{Guid.NewGuid():N}";
         var made = await sites.SendAsync(1, "Site1 & Site2", "POST", "/api/suppliers/", $$"""{"name":"{{name}}"}""");
+        var item = $"/api/suppliers/{made.Json.Text("id")}";
+        await Wait.UntilAsync("Site2 has it", async () => (await sites.SendAsync(2, "Site2", "GET", $"{item}/")).Status == 200);
 
-        var changed = await sites.SendAsync(2, null, "PATCH", $"/api/suppliers/{made.Json.Text("id")}.json", """{"city":"Kiel"}""");
-        Assert.Equal(200, changed.Status);
+        var changed = await sites.SendAsync(2, null, "PATCH", $"{item}.json", """{"city":"Kiel"}""");
+        Assert.True(changed.Status == 200, $"{changed.Status} {changed.Body}\n{sites.Mesh.Logs()}");
         await Wait.UntilAsync("Site1 has the change", async () =>
-            (await sites.SendAsync(1, null, "GET", $"/api/suppliers/{made.Json.Text("id")}.json")).Json.Text("city") == "Kiel");
+            (await sites.SendAsync(1, null, "GET", $"{item}.json")).Json.Text("city") == "Kiel");
     }
 }
 
