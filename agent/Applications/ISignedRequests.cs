@@ -13,4 +13,7 @@ public interface ISignedRequests
 
     /// <summary>Whether a signed read of a path certainly is about one resource, and so cannot be a list.</summary>
     bool NamesOneResource(ReadOnlySpan<byte> path);
+
+    /// <summary>Whether a signed change can be replicated: it needs no read, and its record keeps all that is signed.</summary>
+    bool IsReplicable(RequestHead request);
 }

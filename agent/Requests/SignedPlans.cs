@@ -18,6 +18,7 @@ internal static class SignedPlans
     {
         if (planned.Plan is not { } plan || plan is SitePlan || (plan is FirstPlan && !Composition.IsComposed(plan))) return planned;
         if (profile.Rules.Signatures is not { } signatures || !signatures.IsSigned(exchange.Request)) return planned;
+        if (plan is AllPlan && !Composition.IsComposed(plan) && signatures.IsReplicable(exchange.Request)) return planned;
         var (names, known) = (Composition.SitesOf(plan), mesh.Sites);
         var isRead = RequestPlanner.IsRead(exchange.Request);
         if (names.Length > 1 && !(isRead && signatures.NamesOneResource(exchange.Path)))

@@ -26,6 +26,13 @@ internal sealed class S3Signatures : ISignedRequests
     /// <remarks>One segment is a bucket, or a key where the host names the bucket. The path alone does not show which.</remarks>
     public bool NamesOneResource(ReadOnlySpan<byte> path) => path.Trim((byte)'/').Contains((byte)'/');
 
+    /// <inheritdoc/>
+    /// <remarks>Only the deletion of the objects that its body names. No record has the headers <c>Scope</c> and <c>Date</c>.</remarks>
+    public bool IsReplicable(RequestHead request) =>
+        request.Method == Proto.Http.HttpMethod.Post && TargetParts.QueryOf(request.Target).TrimEnd((byte)'=').SequenceEqual("delete"u8)
+        && request.TryGet(KnownField.Authorization, out var line) && request.Value(line) is var value
+        && value.StartsWith("AWS4-"u8) && value.IndexOf(";scope"u8) < 0 && !request.TryGet(KnownField.Date, out _);
+
     private static bool Has(ReadOnlySpan<byte> query, ReadOnlySpan<byte> start)
     {
         while (!query.StartsWith(start))

@@ -192,6 +192,9 @@ public sealed class ListQuery
     /// <summary>By what the elements are sorted, the first key first; empty when that is not known.</summary>
     public ImmutableArray<SortKey> Sort { get; }
 
+    /// <summary>The query for a site's first page, where no profile has <c>next</c>.</summary>
+    public string FirstQuery => QueryAt(Position is null ? null : Start, Limit);
+
     /// <summary>What a site is asked for.</summary>
     /// <param name="from">What to go on after; empty for the beginning.</param>
     /// <param name="limit">The most elements; null to leave that to the site.</param>

@@ -30,18 +30,20 @@ internal sealed class PagePlanner(ListQuery query, ListProfile lists, ListSurvey
             throw new NotJoinedException($"the request has '{query.PositionName}' with two numbers; send one of them");
         if (query is { SitesPosition: not null, HasPlaces: false, IsCorrected: false } && surveys.Length > 0
             && await WithoutSitesPositionAsync(answering) is { } plain) return plain;
-        if (query is not { IsByPage: true, Position: { } page, HasPlaces: false, IsCorrected: false }) return null;
+        if (query is not { IsByPage: true, Position: { } page, IsCorrected: false }) return null;
 
-        // Page 1 is the second page where a request without a number gives another one.
+        // Page 1 is the second page where a request without a number gives another one. Sites that have a place were not asked for it.
         var first = lists.FirstPage ?? 1;
         foreach (var site in lists.FirstPage is null ? answering : [])
         {
+            var own = surveys.FirstOrDefault(survey => survey.Place.Site == site);
+            if (own is { Place.From.Length: > 0 }) continue;
             if (await probe(site, query.QueryAt(null, query.Limit)) is not { First: { } element }) continue;
-            if (element != surveys.FirstOrDefault(survey => survey.Place.Site == site)?.First) first = 0;
+            if (element != own?.First) first = 0;
             break;
         }
 
-        if (query.Limit is not null || SizeOfSites() is not null || EchoedLimit(out _) is not null
+        if (query.HasPlaces || query.Limit is not null || SizeOfSites() is not null || EchoedLimit(out _) is not null
             || _next.Any(static next => next.HasLinks))
             return first == query.Start ? null : query.StartingAt(first, first);
 
@@ -74,7 +76,9 @@ internal sealed class PagePlanner(ListQuery query, ListProfile lists, ListSurvey
         if (query.PositionName.Length == 0 && seen.FindIndex(static next => next.Word.Length > 0) is >= 0 and var unknown)
             throw NextUrl.Unknown((surveys.ElementAtOrDefault(unknown) ?? largest).Place.Site, seen[unknown].Word);
 
-        var hasLinks = query.HasPlaces || seen.Exists(static next => next.HasLinks);
+        // A member that is null at one site may have a number at another, and is then no link.
+        var hasLinks = query.HasPlaces
+            || (seen.Exists(static next => next.HasLinks) && !seen.Exists(static next => next.Word.Length > 0));
         var ofSites = query;
         if (limit is null && !hasLinks && EchoedLimit(out var name) is { } echoed) ofSites = query.WithLimit(name, (limit = echoed).Value);
         var size = limit ?? SizeOfSites() ?? (hasLinks ? null : await SecretSizeAsync(largest));
@@ -108,7 +112,7 @@ internal sealed class PagePlanner(ListQuery query, ListProfile lists, ListSurvey
         foreach (var site in answering)
         {
             var with = surveys.FirstOrDefault(survey => survey.Place.Site == site);
-            var without = await probe(site, plain.QueryAt(plain.Position is null ? null : plain.Start, plain.Limit));
+            var without = await probe(site, plain.FirstQuery);
             matters |= with?.First != without?.First
                 || (with is { IsWhole: true } && without is { IsWhole: true } && with.Count != without.Count);
             if ((with?.First ?? without?.First) is not null) having++;

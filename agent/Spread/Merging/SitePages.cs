@@ -53,7 +53,14 @@ internal sealed class SitePages(ListQuery query, bool hasLinks)
         (IsGuess, IsDoubtful) = (false, false);
         var next = NextUrl.Of(frame, body);
         _hasLinks |= next.HasLinks;
-        if (next.Query is { } linked) return new ListPlace(site) { From = linked };
+        if (next.Query is { } linked)
+        {
+            // Only the query of a link is followed, and that of the first page would give that page again.
+            if (linked.Split('&').ToHashSet().SetEquals(query.FirstQuery.Split('&')))
+                throw new NotJoinedException($"{site}'s list has its next page at another path; name one site in the scope");
+            return new ListPlace(site) { From = linked };
+        }
+
         if (next.Word.Length > 0 && query.PositionName.Length == 0) throw NextUrl.Unknown(site, next.Word);
 
         var isFull = count == _limit;

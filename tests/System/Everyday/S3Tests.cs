@@ -9,10 +9,10 @@ public sealed class S3Tests(S3Servers servers)
         import sys, urllib.request, boto3, botocore.exceptions
         session = boto3.Session("admin", "admin-secret", region_name="us-east-1")
 
-        def s3(scope=None, url=sys.argv[1]):
+        def s3(scope=None, url=sys.argv[1], when="before-sign"):
             client = session.client("s3", endpoint_url=url)
             if scope:
-                client.meta.events.register("before-sign.s3", lambda request, **_: request.headers.add_header("Scope", scope))
+                client.meta.events.register(when + ".s3", lambda request, **_: request.headers.__setitem__("Scope", scope))
             return client
 
         def show(name, action):
@@ -44,6 +44,14 @@ public sealed class S3Tests(S3Servers servers)
         show("buckets", lambda: s3("everywhere").list_buckets())
         show("unknown", lambda: s3("Site9").list_buckets())
         show("here", lambda: s3().list_objects_v2(Bucket="signed"))
+
+        for scope in (None, "Site2"):
+            s3(scope).create_bucket(Bucket="batch")
+            s3(scope).put_object(Bucket="batch", Key="old", Body=b"old")
+        for when in ("before-sign", "before-send"):
+            both = s3("Site1 & Site2", when=when)
+            show("batch", lambda: both.delete_objects(Bucket="batch", Delete={"Objects": [{"Key": "old"}]})["Deleted"])
+            print("left", [s3(scope).list_objects_v2(Bucket="batch")["KeyCount"] for scope in (None, "Site2")])
         """;
 
     [Fact]
@@ -69,6 +77,10 @@ public sealed class S3Tests(S3Servers servers)
             buckets SignedRequest
             unknown ScopeNotPossible
             here NoSuchBucket
+            batch SignedRequest
+            left [1, 1]
+            batch [{'Key': 'old'}]
+            left [0, 0]
             """,
             ran.Succeeded().Output.Trim());
     }

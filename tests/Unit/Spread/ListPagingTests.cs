@@ -74,6 +74,9 @@ public sealed class ListPagingTests : ListingSites
     [InlineData(Paging.Headers, "?limit=4")]
     [InlineData(Paging.Headers, "?limit=1&page=1")]
     [InlineData(Paging.SparseLinks, "?limit=4")]
+    [InlineData(Paging.LinksFromZero, "")]
+    [InlineData(Paging.LinksFromZero, "?page=0")]
+    [InlineData(Paging.NextNumber, "?page=1")]
     [InlineData(Paging.Offset, "?limit=4")]
     public async Task Links_lead_through_every_element_once(Paging paging, string query)
     {
@@ -286,6 +289,13 @@ public sealed class ListPagingTests : ListingSites
         }
 
         Assert.Equal(["Site1", "Site2", "Site2", "Site2", "Site3", "Site3"], seen.Order(StringComparer.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_link_that_differs_only_in_its_path_does_not_give_the_first_page_again()
+    {
+        AllSay("items", """{"items":[{"id":"SITE"}],"next":"/v1/things/page/2?kind=tea"}""");
+        Assert.Equal(422, Status(await GetAsync($"{Things}?kind=tea")));
     }
 
     [Fact]

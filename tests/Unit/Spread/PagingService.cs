@@ -23,6 +23,10 @@ public enum Paging
     Clamped,
     /// <summary><c>offset</c> and <c>limit</c>, with a member <c>next</c> only where there is a next page.</summary>
     SparseLinks,
+    /// <summary><c>page</c> from 0, three elements each, with <c>_links.next.href</c>.</summary>
+    LinksFromZero,
+    /// <summary><c>page</c> from 1, three elements each, with the next page's number or null in <c>meta.next</c>.</summary>
+    NextNumber,
 }
 
 /// <summary>A service with one collection, which numbers its resources from 1.</summary>
@@ -64,12 +68,12 @@ internal sealed class PagingService
         var query = (target.ElementAtOrDefault(1) ?? "").Split('&', StringSplitOptions.RemoveEmptyEntries).Select(pair => pair.Split('='))
             .ToDictionary(pair => pair[0], pair => int.Parse(pair[1], CultureInfo.InvariantCulture));
         var limit = Paging == Paging.Numbers ? 3 : Math.Min(query.GetValueOrDefault("limit", 3), Paging == Paging.CappedOffset ? 2 : 50);
-        var page = query.GetValueOrDefault("page", Paging == Paging.FromZero ? 0 : 1);
+        var page = query.GetValueOrDefault("page", Paging is Paging.FromZero or Paging.LinksFromZero ? 0 : 1);
         var offset = Paging switch
         {
             Paging.None => 0,
-            Paging.Numbers or Paging.Headers => (page - 1) * limit,
-            Paging.FromZero => page * limit,
+            Paging.Numbers or Paging.Headers or Paging.NextNumber => (page - 1) * limit,
+            Paging.FromZero or Paging.LinksFromZero => page * limit,
             Paging.Clamped => Math.Min(page - 1, Math.Max(0, Things.Count - 1) / limit) * limit,
             _ => query.GetValueOrDefault("offset"),
         };
@@ -90,6 +94,13 @@ internal sealed class PagingService
             Paging.SparseLinks when hasMore => Json(
                 200, new JsonObject { ["things"] = rows, ["next"] = $"{Path}?limit={limit}&offset={offset + limit}" }),
             Paging.SparseLinks => Json(200, new JsonObject { ["things"] = rows }),
+            Paging.LinksFromZero => Json(200, new JsonObject
+            {
+                ["things"] = rows,
+                ["_links"] = hasMore ? new JsonObject { ["next"] = new JsonObject { ["href"] = $"{Path}?page={page + 1}" } } : [],
+            }),
+            Paging.NextNumber => Json(
+                200, new JsonObject { ["things"] = rows, ["meta"] = new JsonObject { ["next"] = hasMore ? page + 1 : null } }),
             _ => Json(200, rows),
         };
     }
