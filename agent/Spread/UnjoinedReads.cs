@@ -164,7 +164,8 @@ internal sealed class UnjoinedReads(string site, Places places, IBodyStore bodie
 
     private static ListSurvey AllThatIsFound(ListSurvey? before, ListSurvey next)
     {
-        if (before is null || (!MayHaveFound(before) && next is { Verdict: ListVerdict.List, Count: > 0 })) return next;
+        if (before is null || (!MayHaveFound(before) && next is { Count: > 0, HasOnlyNames: false } && next.Name == before.Name))
+            return next;
         if (!MayHaveFound(next) || next.IsSameAs(before)) return before;
         throw new NotJoinedException(
             $"{before.Place.Site} and {next.Place.Site} find different things, and only the lists of a GET are joined. "

@@ -6,7 +6,7 @@ namespace Cheops.Tests.System.Everyday;
 public sealed class S3Tests(S3Servers servers)
 {
     private const string Client = """
-        import sys, urllib.request, boto3, botocore.exceptions
+        import sys, time, urllib.request, boto3, botocore.exceptions
         session = boto3.Session("admin", "admin-secret", region_name="us-east-1")
 
         def s3(scope=None, url=sys.argv[1], when="before-sign"):
@@ -51,7 +51,10 @@ public sealed class S3Tests(S3Servers servers)
         for when in ("before-sign", "before-send"):
             both = s3("Site1 & Site2", when=when)
             show("batch", lambda: both.delete_objects(Bucket="batch", Delete={"Objects": [{"Key": "old"}]})["Deleted"])
-            print("left", [s3(scope).list_objects_v2(Bucket="batch")["KeyCount"] for scope in (None, "Site2")])
+            end = time.monotonic() + (30 if when == "before-send" else 0)
+            while any(left := [s3(at).list_objects_v2(Bucket="batch")["KeyCount"] for at in (None, "Site2")]) and time.monotonic() < end:
+                time.sleep(0.1)
+            print("left", left)
         """;
 
     [Fact]

@@ -108,10 +108,10 @@ public sealed class UnjoinedReadsTests : ListingSites
 
     [Theory]
     [InlineData("{}", 404)]
-    [InlineData("""{"items":[]}""", 200)]
+    [InlineData("""{"docs":[],"bookmark":"nil"}""", 200)]
     public async Task A_search_by_POST_gives_the_results_of_the_only_site_that_has_any(string nothing, int status)
     {
-        const string Found = """{"items":[{"id":1}]}""";
+        const string Found = """{"docs":[{"_id":"a"}],"bookmark":"g1"}""";
         foreach (var name in Names) Says(name, "shop", name == "Site2" ? Found : nothing, name == "Site2" ? 200 : status);
         var answer = await Sites.WithTimeAsync(Sites["Site1"].AskAsync("shop", "POST", "/v1/find", "Scope: everywhere\r\n", "{}"));
         Assert.Equal((200, Found), (Status(answer), answer.Content));
