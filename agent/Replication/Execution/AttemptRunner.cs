@@ -45,6 +45,7 @@ internal sealed class AttemptRunner(
         try
         {
             if (job.Operation.IsRepair()) return await repairer.RunAsync(attempt);
+            if (job.Operation.IsDoneAt(context.Site)) return new(await outcomes.DoneAsync(job, response: null));
             if (verbatim.Handles(job.Operation)) return await verbatim.RunAsync(attempt);
             return await (job.Decides ? DecideAsync(attempt) : readiness.FollowUntilReadyAsync(attempt, FollowAsync));
         }

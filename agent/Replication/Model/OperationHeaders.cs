@@ -27,6 +27,7 @@ internal static class OperationHeaders
     private const string Repairs = "Cheops-Repairs";
     private const string Project = "project=";
     private const string Replaces = "Cheops-Replaces";
+    private const string Done = "Cheops-Done";
 
     /// <summary>What a deletion replaces that only records that a resource is gone.</summary>
     public const string Nothing = "nothing";
@@ -54,6 +55,12 @@ internal static class OperationHeaders
 
     /// <summary>What <see cref="Replacing"/> has recorded; empty when that site had no such resource.</summary>
     public static string ReplacedBy(Operation operation) => operation.Header(Replaces);
+
+    /// <summary>Records that a site has executed a deletion already, as a part of another request.</summary>
+    public static Operation DoneAt(this Operation deletion, string site) => deletion.WithHeader(Done, site);
+
+    public static bool IsDoneAt(this Operation operation, string site) =>
+        operation.Kind == OperationKind.Delete && operation.Header(Done) == site;
 
     /// <summary>Marks a request of the agent's own, which gets the headers of its kind's <c>copy</c>.</summary>
     /// <param name="operation">The request.</param>

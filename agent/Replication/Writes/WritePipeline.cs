@@ -59,7 +59,10 @@ internal sealed class WritePipeline
             When(
                 w => w.Source == SiteSource.Unresolved,
                 new ResolveSites(site, parts.Index, parts.Groups, deletions, parts.Policies, capture)),
-            When(w => w.Source == SiteSource.Collection, new DeleteCollection(context, instance, parts.Policies, capture, CommitAsync)),
+            When(w => w.Members.Any(member => member.Sites.Length > 1), new RefuseSiteToken()),
+            When(
+                w => w.Source == SiteSource.Collection,
+                new DeleteCollection(context, parts.Groups, instance, parts.Sender, parts.DryRuns, parts.Policies, capture, CommitAsync)),
 
             // What is stored byte for byte is never adopted, filtered or repaired, so it has steps of its own.
             When(w => w.Shape.Resource.IsVerbatim, new VerbatimWrites(verbatim, openGroup, new Submit(capture, instance.Client))),
@@ -70,7 +73,7 @@ internal sealed class WritePipeline
         _commit =
         [
             // Admit: everything that can refuse the write before anything is changed.
-            When(w => !w.Request.Profile.SiteTokens.IsEmpty && w.Sites.Length > 1, new RefuseSiteToken()),
+            When(w => w.Sites.Length > 1, new RefuseSiteToken()),
             When(Always, openGroup),
             new(Always, w => w.Policy.AdmitAsync(w)),
             When(w => w.Replicant is not null, RefuseUnfitRevision),

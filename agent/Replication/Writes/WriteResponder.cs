@@ -34,7 +34,10 @@ internal sealed class WriteResponder(ReplicationContext context, IdTranslation t
 
             // The client's own request carries its workflow on, so it is preferred whenever its body can be sent again.
             if (outcome is WriteOutcome.RunLocally local && write.Original is not { Kept: null or { NotKept: null } })
-                outcome = await SendCapturedAsync(write, local.Replicant);
+            {
+                var reply = await sender.SendAsync(write.Operation, local.Replicant, write.Spools);
+                outcome = WriteOutcome.Of(reply, _site, write.Request.Service);
+            }
         }
         catch (Exception e) when (ProblemOf(e, write.LastOperationId) is { } problem)
         {
@@ -69,15 +72,6 @@ internal sealed class WriteResponder(ReplicationContext context, IdTranslation t
                 await RespondDecidedAsync(write, decided);
                 break;
         }
-    }
-
-    private async Task<WriteOutcome> SendCapturedAsync(WriteContext write, ReplicantRecord? replicant)
-    {
-        var (reply, service) = (await sender.SendAsync(write.Operation, replicant, write.Spools), write.Request.Service);
-        if (reply.Response is { } response) return new WriteOutcome.Relay(response);
-        return new WriteOutcome.Reject(reply.Kind == ReplyKind.Lost
-            ? CallProblems.Lost() with { Detail = $"{service} at {_site} may have carried the request out: {reply.Detail}" }
-            : CallProblems.NotConnected(_site, service, new IOException(reply.Detail)));
     }
 
     private ValueTask RespondUnchangedAsync(WriteContext write, WriteOutcome.Unchanged unchanged)

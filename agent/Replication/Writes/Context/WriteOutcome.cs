@@ -1,4 +1,6 @@
+using Cheops.Agent.Calls;
 using Cheops.Agent.Interception;
+using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Operations;
 using Cheops.Proto.Problems;
@@ -43,6 +45,13 @@ internal abstract record WriteOutcome
         /// <summary>Why a lost replica does not come back now; null for nothing.</summary>
         public string? RepairWarning { get; init; }
     }
+
+    /// <summary>The outcome of a request that this site's service has got outside any group.</summary>
+    public static WriteOutcome Of(ServiceReply reply, string site, string service) => reply.Response is { } response
+        ? new Relay(response)
+        : new Reject(reply.Kind == ReplyKind.Lost
+            ? CallProblems.Lost() with { Detail = $"{service} at {site} may have carried the request out: {reply.Detail}" }
+            : CallProblems.NotConnected(site, service, new IOException(reply.Detail)));
 
     public static implicit operator WriteOutcome?(Problem? problem) => problem is null ? null : new Reject(problem);
 }

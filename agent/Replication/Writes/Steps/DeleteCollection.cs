@@ -1,7 +1,8 @@
-using Cheops.Agent.Calls;
+using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Translation.Ids;
 using Cheops.Proto.Operations;
@@ -10,13 +11,17 @@ using Cheops.Proto.Scopes;
 namespace Cheops.Agent.Replication.Writes.Steps;
 
 /// <summary>
-/// Deletes a collection, or the part of it that a selector chooses. This site's service lists what is meant. Each replicant in the list is
-/// deleted by a write of its own, and the request then deletes the rest at this site.
+/// Deletes a collection, or the part of it that a selector chooses. Each replicant is deleted by a write of its own. Where a dry run
+/// shows that the service takes the request, the listed replicants go first, and the request then deletes the rest at this site. Most
+/// services refuse such a request, so any other gets it first, and the other sites delete what it has deleted.
 /// </summary>
 /// <remarks><c>submit</c> runs the pipeline's steps after the capture for one replicant.</remarks>
 internal sealed class DeleteCollection(
     ReplicationContext context,
+    GroupRegistry groups,
     LocalInstance instance,
+    DirectSender sender,
+    DryRuns dryRuns,
     OperatorPolicies policies,
     OperationCapture capture,
     Func<WriteContext, Task<WriteOutcome>> submit) : IWriteStep
@@ -24,35 +29,62 @@ internal sealed class DeleteCollection(
     /// <inheritdoc/>
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
-        var operation = write.Operation;
+        var (operation, site) = (write.Operation, context.Site);
         write.Request.Exchange.WatchClient();
         var listed = new ListedIds(write.Shape.Resource);
         var target = instance.Ids.LocalTarget(operation);
-        var reply = await instance.Reader.GetAsync(operation, target, ReadOptions.None, context.Closing, piece =>
+        var list = await instance.Reader.GetAsync(operation, target, ReadOptions.None, context.Closing, piece =>
         {
             listed.Feed(piece.Span);
             return default;
         });
-        if (reply.Response is not { Status: 200 } || !listed.IsWhole)
+
+        WriteOutcome result = new WriteOutcome.RunLocally();
+        if (!listed.IsWhole || list.Response?.Status != 200 || await dryRuns.RunAsync(operation, asSent: true) is not { Status: 200 })
         {
-            var reason = reply.Response is { Status: not 200 } response
-                ? $"it answered {response.Status} when it was asked what is to be deleted"
-                : $"it did not tell what is to be deleted: {reply.Detail}";
-            return CallProblems.NotConnected(context.Site, write.Request.Service, new IOException(reason));
+            // Nothing is deleted here while the other sites could not follow.
+            foreach (var group in write.Members.Select(member => groups.Find(member.Record!.Group)).OfType<ISiteGroup>().Distinct())
+                await group.BarrierAsync(context.Closing);
+            result = WriteOutcome.Of(await sender.SendAsync(operation, null, write.Spools), site, write.Request.Service);
+            if (result is WriteOutcome.Relay { Response.Status: >= 300 and < 500 }) return result;
         }
 
         var query = operation.Target[operation.Target.Split('?')[0].Length..];
         foreach (var replicant in write.Members)
         {
             var record = replicant.Record!;
-            if (record.AddressAt(context.Site) is not { } address || !listed.Has(address.Id)) continue;
+            if (record.AddressAt(site) is not { } address) continue;
             var deletion = operation with { Replicant = record.Key, Target = record.Key.ItemPath() + query };
+            if (result is not WriteOutcome.RunLocally && await IsGoneAsync(deletion, record))
+            {
+                // What no list has shown may have been gone before, and may not be what the selector means.
+                if (!listed.Has(address.Id) && (query.Length > 0 || result is not WriteOutcome.Relay { Response.Status: < 300 }))
+                {
+                    write.Warn($"{record.Key.DisplayPath()} is gone at {site}, and is not deleted at its other sites");
+                    continue;
+                }
+
+                deletion = deletion.DoneAt(site);
+            }
+            else if (result is not (WriteOutcome.RunLocally or WriteOutcome.Relay { Response.Status: 202 }) || !listed.Has(address.Id))
+            {
+                continue;
+            }
+
             using var member = write.ForMember(replicant, policies.Of((ReplicationOperator)record.Operator), deletion);
             await capture.ReissueAsync(member, member.Sites);
             if (await submit(member) is var outcome && !IsSettled(member, outcome)) return outcome;
         }
 
-        return new WriteOutcome.RunLocally();
+        return result;
+    }
+
+    private async Task<bool> IsGoneAsync(Operation deletion, ReplicantRecord record)
+    {
+        var query = new ContentQuery(deletion, record.LocalIds[context.Site], ReadOptions.None);
+        var read = await instance.Contents.ReadAsync(query, context.Closing);
+        return read.IsGone || read.IsOtherThan(record, context.Site)
+            || (read.Content is not null && context.IsTerminating(deletion, read.Reply.Response!));
     }
 
     // Another client may have deleted the replicant since it was listed. A resource that proves to be this site's own goes with the rest.

@@ -1,6 +1,7 @@
 using System.Text;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Agent.Translation.Changes;
 using Cheops.Proto.Http;
 
 namespace Cheops.Agent.Replication.Writes.Steps;
@@ -12,10 +13,16 @@ internal sealed class RefuseSiteToken : IWriteStep
     public ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
         var head = write.Request.Exchange.Request;
+        if (write.Request.Profile.SiteTokens is not { IsEmpty: false } schemes) return default;
         var scheme = head.TryGet(KnownField.Authorization, out var line) ? Encoding.Latin1.GetString(head.Value(line)).Split(' ')[0] : "";
-        if (!write.Request.Profile.SiteTokens.Contains(scheme, StringComparer.OrdinalIgnoreCase)) return default;
+
+        // A query names a token by its scheme, or as RFC 6750 has it.
+        var query = Encoding.Latin1.GetString(TargetParts.QueryOf(write.Request.Exchange.Target));
+        var sent = query.Split('&').Select(Forms.NameOf).Select(static name => name == "access_token" ? "Bearer" : name).Prepend(scheme);
+        if ((scheme = sent.FirstOrDefault(one => schemes.Contains(one, StringComparer.OrdinalIgnoreCase))) is null) return default;
+        var sites = write.Sites.Union(write.Members.SelectMany(member => member.Sites));
         return new(ReplicationProblems.NotReplicable(
             $"a credential of the scheme '{scheme}' holds only at the site that has issued it (the profile says siteTokens), "
-            + $"and this is a change at {string.Join(" & ", write.Sites)}. Use a credential that all of them accept, such as a password"));
+            + $"and this is a change at {string.Join(" & ", sites)}. Use a credential that all of them accept, such as a password"));
     }
 }
