@@ -21,6 +21,15 @@ internal interface IReplicaIds : IIdMap
 
     /// <summary>Whether a path is that of a collection that has replicants.</summary>
     bool IsCollection(string service, ReadOnlySpan<byte> path);
+
+    /// <summary>
+    /// Notes the id that the service has given to a new resource. A service that was put back to a backup, or counts from its highest
+    /// number, may give a replica's again. That replica is then verified before any operation reaches it.
+    /// </summary>
+    /// <param name="created">The new resource, with its meta-id if it has one.</param>
+    /// <param name="localId">Its id here.</param>
+    /// <returns>Whether another replicant's replica had the id.</returns>
+    bool NoteCreated(ReplicantKey created, string localId);
 }
 
 /// <summary>
@@ -44,6 +53,9 @@ internal sealed class IdTranslation(IReplicaIds ids)
     /// <summary>Whether a normalized path names a replicant here.</summary>
     public bool IsReplicaAt(string service, string path) => ids.CollectionOfReplicaAt(service, path) is not null;
 
+    /// <inheritdoc cref="IReplicaIds.NoteCreated"/>
+    public bool NoteCreated(ReplicantKey created, string localId) => ids.NoteCreated(created, localId);
+
     /// <summary>Translates a request for the instance here; and says how its answer is.</summary>
     /// <exception cref="IOException">The client was lost while a small body was read.</exception>
     public async ValueTask<Rewriting> PrepareAsync(PlannedRequest request)
@@ -52,7 +64,7 @@ internal sealed class IdTranslation(IReplicaIds ids)
         var service = request.Profile.Named(request.Service);
         var target = request.Question is { } question ? question.Target.ToArray() : exchange.Target.ToArray();
         var resource = ResourceOf(service, target, out var resourceName);
-        var local = ToLocal(target, service);
+        var (local, isPost) = (ToLocal(target, service), head.MethodBytes.SequenceEqual("POST"u8));
 
         // A service here was given local ids, and goes on with them: whoever asks by these is answered in the same.
         var isOfService = exchange.Origin.Link is null && ReferenceEquals(local, target) && new HeadFields(head).HasAny(service.Correlation.Match);
@@ -70,11 +82,21 @@ internal sealed class IdTranslation(IReplicaIds ids)
 
         BodySource? ToMeta(ResponseHead answered, BodySource answer, HeadEdits edits)
         {
+            var isCreate = answered.Status == 201 && isPost && resource is not null;
+            if (isCreate && answered.TryGet(KnownField.Location, out var location)
+                && IsReused(CreatedId.InLocation(service, TargetParts.PathOf(local), answered.Value(location))))
+            {
+                return null;
+            }
+
             TranslateLinks(answered, edits, service);
             if (!IsJson(answered) || New(Direction.ToMeta) is not { IsNeeded: true } translator) return null;
             edits.Removed |= KnownField.ContentLength.Bit();
-            return new TranslatedBody(answer, translator);
+            return isCreate ? new CreatedBody(answer, translator, new(resource!), IsReused) : new TranslatedBody(answer, translator);
         }
+
+        bool IsReused(string? id) =>
+            id is not null && ids.NoteCreated(new(service.Name, Encoding.ASCII.GetString(TargetParts.PathOf(local)).TrimEnd('/'), ""), id);
     }
 
     /// <summary>Translates the answer to an operation.</summary>

@@ -53,6 +53,7 @@ internal sealed class OutcomeBuilder(ReplicationContext context, ReplicaIds ids,
     private async Task<ExecutionOutcome> CreatedAsync(ExecutionJob job, BufferedResponse response, string localId)
     {
         var (address, warning) = await _paths.FindAsync(job, response, localId);
+        if (response.Status == 201) ids.NoteCreated(job.View.Key, address.Id);
 
         // The journal has the guess, and not all of the response that has disproved it.
         if (!address.HasIdInPath && address.ToString() != localId && journal.Find(job.Operation.Id) is not null)

@@ -17,7 +17,7 @@ namespace Cheops.Agent.Replication.Index;
 /// Readers take no lock. A path is looked up as a local id first, since a resource that exists here owns its name. An alias leaves
 /// <c>I</c> only after it is under <c>M</c>, and readers try the two in that order, so they never miss it in between.
 /// </remarks>
-internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplicantTable table) : IReplicaIds
+internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplicantTable table, UnverifiedReplicas unverified) : IReplicaIds
 {
     private const int KeyOnStackMax = 512;
 
@@ -226,6 +226,24 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
         var record = ByLocalId(service, resource, segment);
         metaId = record?.AddressAt(site) is { HasIdInPath: true } ? record.Key.MetaId : "";
         return metaId.Length > 0;
+    }
+
+    /// <inheritdoc/>
+    public bool NoteCreated(ReplicantKey created, string localId)
+    {
+        if (IdShape.Of(localId) != IdKind.Number || AtItem(created.Service, IndexKeys.ItemPath(created, localId)) is not { } record)
+            return false;
+        if (!HasOtherId(record) || record.LocalIds[site] != localId || record.Key.MetaId == created.MetaId) return false;
+        try
+        {
+            unverified.Add(new(record.Key, record.Group, record.Resource, "", Suspicion.Created));
+        }
+        catch (TableException)
+        {
+            // The resource exists all the same, and its client must learn of it. A check shows the replica as different.
+        }
+
+        return true;
     }
 
     /// <summary>Finds, by its meta-id, a replicant whose replica here has another id.</summary>

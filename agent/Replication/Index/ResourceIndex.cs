@@ -28,9 +28,9 @@ internal sealed class ResourceIndex : IReplicantIndex
     public ResourceIndex(string site, ProfileSet profiles, IReplicantTable table, IGroupProgress groups)
     {
         (_site, _profiles, _table, _groups) = (site, profiles, table, groups);
-        Store = new ReplicantStore(site, profiles, table);
-        Expected = new ExpectedReplicants(profiles);
         Unverified = new UnverifiedReplicas(table);
+        Store = new ReplicantStore(site, profiles, table, Unverified);
+        Expected = new ExpectedReplicants(profiles);
         _updater = new RecordUpdater(site, Store, new GroupNotes(table), groups);
     }
 

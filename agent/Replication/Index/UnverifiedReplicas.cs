@@ -19,7 +19,7 @@ internal enum Suspicion : byte
     /// <summary>The change was below the item, or was an action, so the representation need not show it.</summary>
     Unseen = 2,
 
-    /// <summary>The replica was created after the state that the site's data have.</summary>
+    /// <summary>The replica was created after the state that the site's data have, or the service has given its id again.</summary>
     Created = 4,
 
     /// <summary>The replica was deleted after the state that the site's data have.</summary>

@@ -35,6 +35,9 @@ internal sealed class ReplicaIds(ReplicationContext context, IdTranslation trans
     /// <summary>Whether a path of a replicant's service names any replicant here.</summary>
     public bool IsReplicaAt(ReplicantKey key, string path) => translation.IsReplicaAt(key.Service, path);
 
+    /// <inheritdoc cref="IReplicaIds.NoteCreated"/>
+    public bool NoteCreated(ReplicantKey created, string localId) => translation.NoteCreated(created, localId);
+
     /// <summary>A body of an operation with this site's ids.</summary>
     public ReadOnlyMemory<byte> ToLocal(Operation operation, ReadOnlyMemory<byte> body)
     {

@@ -54,6 +54,26 @@ public sealed class RestoredSiteTests
         Assert.Equal("Site1=applied; Site2=applied; Site3=missing", await shops.ReplicasAsync("Site1", $"/v1/numbers/{id}"));
     }
 
+    [Theory]
+    [InlineData("")]
+    [InlineData(All)]
+    public async Task An_id_that_a_service_gives_again_beside_a_running_agent_is_not_the_replica(string scope)
+    {
+        await using var shops = await StartAsync();
+        var id = IdIn(await shops.ChangeAsync("POST", "/v1/numbers", """{"n":1}""", All));
+        shops["Site3"].Held = shops["Site3"].Held.Clear();
+        var other = IdIn(await shops.ChangeAsync("POST", "/v1/numbers", """{"n":"other"}""", scope, at: "Site3"));
+        Assert.NotEqual(id, other);
+
+        await shops.ChangeAsync("PATCH", $"/v1/numbers/{id}", """{"n":2}""");
+        await shops.Sites.PassAsync(3_000);
+        Assert.Equal("other", shops["Site3"].ValueOf("/v1/numbers/300", "n"));
+        Assert.Equal("Site1=applied; Site2=applied; Site3=missing", await shops.ReplicasAsync("Site1", $"/v1/numbers/{id}"));
+
+        await shops.ChangeAsync("PATCH", $"/v1/numbers/{other}", """{"n":3}""", at: "Site3");
+        Assert.Equal(("3", "2"), (shops["Site3"].ValueOf("/v1/numbers/300", "n"), shops["Site1"].ValueOf("/v1/numbers/100", "n")));
+    }
+
     [Fact]
     public async Task A_deleted_resource_that_is_back_is_told()
     {
