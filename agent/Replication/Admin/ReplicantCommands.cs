@@ -83,13 +83,15 @@ internal sealed class ReplicantCommands(
         var lacking = await outcomes.AwaitAsync(group, first, deadline.Token);
         if (command.Recreates && first.Repair is { } repair && repair.Results.Any(result => result?.Status == ServiceResult.NoReplica))
             lacking = await outcomes.AwaitAsync(group, await outcomes.RunAsync(command, deadline.Token), deadline.Token);
+        checks.Forget(key);
         if (lacking.Count == 0) return ApiAnswer.Json(200, json => StatusJson.Repair(json, key, first.Observations));
 
         var repaired = first.Observations
             .Where(seen => seen.Condition != ReplicaCondition.Same && lacking.All(other => other.Site != seen.Site))
             .Select(seen => $"{seen.Site} is repaired");
         var advice = first.Repair?.IsDiverged != true || first.Repair.Results.Any(result => result?.Status == 401) ? ""
-            : reconciler.WhyNotRecreated(first.Original!) is { Length: > 0 } reason ? $". Change it by hand there, since {reason}"
+            : reconciler.WhyNotRecreated(first.Original!) is { Length: > 0 } reason
+                ? $". Change it by hand there. It cannot be recreated: {reason}"
             : command.Recreates ? ""
             : $". 'cheops replicants repair {key.DisplayPath()} --recreate' deletes a replica that cannot be changed, "
                 + "with whatever its service deletes with it, and copies it anew";

@@ -33,7 +33,7 @@ internal sealed class ReplicantFinder(ReplicationContext context, ReplicantSearc
     {
         string[] services = service.Length > 0
             ? [service]
-            : [.. context.Mesh.Sites.Where(site => site.IsSelf).SelectMany(site => site.Services.Keys)];
+            : [.. context.Mesh.Sites.Where(site => site.IsSelf).SelectMany(site => site.Services.Keys).Order(StringComparer.Ordinal)];
         var bytes = Encoding.UTF8.GetBytes(path);
 
         // A service whose profile names the path goes before those that fit it by convention only.

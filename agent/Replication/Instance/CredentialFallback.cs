@@ -26,9 +26,8 @@ internal sealed record FallbackOptions(bool MayUseSiteCredential, Func<Task<IRea
 /// </remarks>
 internal sealed class CredentialFallback(string site, IServiceCredentials credentials, ProfileSet profiles, TimeProvider time)
 {
-    private const string Advice =
-        "It goes on when the same user changes it again, or with 'cheops operations retry', by which the site carries it out itself; "
-        + "'skip' leaves it out";
+    private const string ByOperator = "with 'cheops operations retry', by which the site carries it out itself; 'skip' leaves it out";
+    private const string Advice = $"It goes on when the same user changes it again, or {ByOperator}";
 
     /// <summary>Finds the caller as whom an operation is sent again.</summary>
     /// <param name="operation">The operation.</param>
@@ -50,7 +49,7 @@ internal sealed class CredentialFallback(string site, IServiceCredentials creden
             {
                 return mayUseSiteCredential
                     ? (await SiteCallerAsync(service, cancellation), "")
-                    : (null, $"{site} does not take the user's credential. {Advice}");
+                    : (null, $"{site} does not take the user's credential. It goes on {ByOperator}");
             }
 
             var user = await credentials.FindUserAsync(service, token, cancellation);

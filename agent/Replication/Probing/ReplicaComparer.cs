@@ -108,6 +108,7 @@ internal sealed class ReplicaComparer(
         var other = rules.WithoutControllerFields(described.Body, response.Body);
         return ResourceDiff.Differences(WithIgnoredFields(resource, record, isReplica), own, other, comparison == Comparison.Whole) switch
         {
+            null when !ResourceContent.Of(response.Body.Span).IsJson => differs with { Detail = ResourceContent.Itself },
             null => differs with { Detail = "what cannot be compared" },
             { IsEmpty: true } => differs with { Condition = ReplicaCondition.Same },
             { } fields => differs with { Detail = string.Join(", ", fields) },

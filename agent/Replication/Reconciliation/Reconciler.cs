@@ -71,7 +71,7 @@ internal sealed class Reconciler(
 
         // Plan. A resource that the operator has replaced becomes a replica, and is then repaired like one.
         var replaces = request.ReplacesOthers && policy.MayReplaceOthers;
-        var taken = observations.RemoveAll(site => !(replaces && site is { IsInTheWay: true, IsOfOldAgent: false }));
+        var taken = observations.RemoveAll(site => !(replaces && site is { IsInTheWay: true, IsOfOldAgent: false, DiffersInBytes: false }));
         var seen = ImmutableArray.CreateRange(observations, site => taken.Contains(site) ? site with { IsReplica = true } : site);
         string[] refusing = [.. group.Sites.Where(site => request.Refused.Any(operation => operation.StepAt(site) == SiteStep.Failed))];
         if (request.Trigger == RepairTrigger.ReturnCommand) refusing = [.. request.Added];

@@ -127,14 +127,16 @@ internal static class RepairPlanner
                 $"{refused.Site} does not let you see whether it has {key.MetaId}: {refused.Detail}", 403);
         }
 
-        var other = observations.FirstOrDefault(site => site is { Condition: ReplicaCondition.Differs, IsReplica: false });
-        if (replacesOthers || other is null) return null;
+        var other = observations.FirstOrDefault(site => site is { Condition: ReplicaCondition.Differs, IsReplica: false }
+            && (!replacesOthers || site.DiffersInBytes));
+        if (other is null) return null;
         return NameConflict(key, other, $"{other.Site} --replace", $"at {self}, which changes it to what {self} has", whyNeverCopied);
     }
 
     private static Problem NameConflict(ReplicantKey key, ReplicaObservation other, string arguments, string where, string whyNeverCopied)
     {
         var conflict = ReplicationProblems.NameConflict(key, other, $"cheops replicants add-site {key.DisplayPath()} {arguments}", where);
+        if (whyNeverCopied.Length == 0 && other.DiffersInBytes) whyNeverCopied = "Cheops copies only resources in JSON";
         return whyNeverCopied.Length == 0 ? conflict : conflict with
         {
             Detail = $"{other.Site} has a different {key.MetaId} of its own ({other.Detail}), so one of the two needs another name. "

@@ -19,9 +19,11 @@ internal sealed class ReplicaChecks(ReplicationContext context, GroupRegistry gr
 
     private readonly ExpiringMap<ReplicantKey, ReplicaCheck[]> _last = new(Bounds.RecentChangesMax, TimeSpan.MaxValue, context.Time);
 
-    /// <summary>The last check of a site's replica, if it found the replica missing or different; else null.</summary>
-    public ReplicaCheck? LastWrongAt(ReplicantKey key, string site) =>
-        _last.Find(key)?.FirstOrDefault(check => check.Site == site && check.IsWrong);
+    /// <summary>The last check of a site's replica; null when none is remembered.</summary>
+    public ReplicaCheck? LastAt(ReplicantKey key, string site) => _last.Find(key)?.FirstOrDefault(check => check.Site == site);
+
+    /// <summary>Drops the last check of a replicant that a repair has changed.</summary>
+    public void Forget(ReplicantKey key) => _last.Remove(key);
 
     /// <summary>Checks replicants that are about to be shown, the suspect and the stale ones first. It waits for a moment only.</summary>
     public async Task RefreshAsync(IEnumerable<ReplicantRecord> shown)
@@ -99,16 +101,23 @@ internal sealed class ReplicaChecks(ReplicationContext context, GroupRegistry gr
         if (asked.Length == 0) return [.. sites.Select(site => recorded[site]!)];
 
         var (described, unread) = await DescribeAsync(record, withData, cancellation);
-        foreach (var observed in await probe.ObserveAsync(described, described.Content is null ? asked : asked.Except([context.Site])))
+        if (described.Content is not null && !IsUnconfirmed(context.Site)) asked = [.. asked.Except([context.Site])];
+        foreach (var observed in await probe.ObserveAsync(described, asked))
         {
+            // A resource that shows no identity has none to be confirmed.
+            var check = IsUnconfirmed(observed.Site) && observed.Identity is not ("" or ResourceIdentity.ByName)
+                ? new(observed.Site, ReplicaState.Unconfirmed)
+                : FromObservation(observed);
+
             // Without this site's content, the others can say only that they have a replica.
-            var check = FromObservation(observed);
             recorded[observed.Site] = check.State == ReplicaState.Same && unread is not null
                 ? new(observed.Site, ReplicaState.Unknown, unread)
                 : check;
         }
 
         return [.. sites.Select(site => recorded[site] ?? new ReplicaCheck(site, ReplicaState.Same))];
+
+        bool IsUnconfirmed(string site) => ReplicaCheck.RecordedState(record, backlog, site) == ReplicaState.Unconfirmed;
     }
 
     // The reason is null where the content is read, and where this site's own state says why it is not.
@@ -143,9 +152,7 @@ internal sealed class ReplicaChecks(ReplicationContext context, GroupRegistry gr
     {
         if (backlog?.OpenAt(site) is > 0 and var behind) return new(site, ReplicaState.Behind, $"{behind} operations wait there");
         var state = ReplicaCheck.RecordedState(record, backlog, site);
-        return state is ReplicaState.Known or ReplicaState.KnownByNameOnly
-            ? null
-            : new(site, state) { IsGone = state == ReplicaState.Missing };
+        return state is ReplicaState.Awaited or ReplicaState.Missing ? new(site, state) { IsGone = state == ReplicaState.Missing } : null;
     }
 
     private static ReplicaCheck FromObservation(ReplicaObservation observed) => observed switch

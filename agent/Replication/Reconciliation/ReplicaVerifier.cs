@@ -125,7 +125,7 @@ internal sealed class ReplicaVerifier
             return NoReplica("what has the replica's id there may be another resource");
 
         var evidence = differing is null ? "it may lack changes" : $"it differs from that of {differing.Site} ({differing.Detail})";
-        return Behind($"{evidence}; 'cheops replicants repair {key.DisplayPath()}' at another site brings it up to date");
+        return Behind($"it needs 'cheops replicants repair {key.DisplayPath()}' at another site: {evidence}");
     }
 
     private async Task<ServiceResult?> FindDeletedAsync(UnverifiedReplica replica)
@@ -172,5 +172,5 @@ internal sealed class ReplicaVerifier
     private ServiceResult NoReplica(string reason) => Behind(reason) with { Status = ServiceResult.NoReplica };
 
     private ServiceResult Behind(string reason) =>
-        new(0, "", Excerpts.Of($"{Site} was put back to a backup, has lost its data or was removed for a while, and {reason}"));
+        new(0, "", Excerpts.Of($"{Site} was restored, emptied or removed, and {reason}"));
 }

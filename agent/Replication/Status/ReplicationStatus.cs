@@ -41,8 +41,13 @@ internal sealed class ReplicationStatus(
         var replicas = (group?.Sites ?? [.. record.LocalIds.Keys]).Select(member =>
         {
             var (pending, state) = (backlog?.OpenAt(member) ?? 0, ReplicaCheck.RecordedState(record, backlog, member));
+            var last = checks.LastAt(record.Key, member);
+
+            // A check compares an unconfirmed replica only if that shows no identity.
+            if (state == ReplicaState.Unconfirmed && last is { State: ReplicaState.Same } or { IsWrong: true })
+                state = ReplicaState.KnownByNameOnly;
             var seemsIntact = pending == 0 && state is ReplicaState.Known or ReplicaState.KnownByNameOnly;
-            var finding = seemsIntact ? checks.LastWrongAt(record.Key, member) : null;
+            var finding = seemsIntact && last is { IsWrong: true } ? last : null;
             return new ReplicaView(member, record.LocalIds.GetValueOrDefault(member), pending, finding?.State ?? state, finding);
         });
         return new(record, [.. replicas], backlog?.MovingTo ?? [], conflicts.WritersOf(record.Key) ?? []);

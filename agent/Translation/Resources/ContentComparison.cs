@@ -64,9 +64,20 @@ internal sealed class ContentComparison
 
     // A service of another version may not show the field at all.
     private bool IsDerivedDifferently(FieldPath field) =>
-        ResourceContent.At(_own.Item, field.Segments[..^1]) is JsonObject own && own.TryGetPropertyValue(field.Segments[^1], out var here)
-        && ResourceContent.At(_wanted.Item, field.Segments[..^1]) is JsonObject wanted
-        && wanted.TryGetPropertyValue(field.Segments[^1], out var there) && !JsonNode.DeepEquals(here, there);
+        Shows(_own.Item, field, out var here) && Shows(_wanted.Item, field, out var there) && !JsonNode.DeepEquals(here, there);
+
+    // A field within a member that is null is null too.
+    private static bool Shows(JsonObject item, FieldPath field, out JsonNode? value)
+    {
+        value = item;
+        foreach (var name in field.Segments)
+        {
+            if (value is null) break;
+            if (value is not JsonObject holder || !holder.TryGetPropertyValue(name, out value)) return false;
+        }
+
+        return true;
+    }
 
     private JsonObject ComparedFields(ResourceContent content)
     {

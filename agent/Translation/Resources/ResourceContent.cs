@@ -11,11 +11,11 @@ namespace Cheops.Agent.Translation.Resources;
 /// <remarks>It is encoded as the representation with two more members, so that ids and references are found in it as in any body.</remarks>
 internal sealed class ResourceContent
 {
+    /// <summary>The name under which a representation that is no JSON object has its hash, and differs.</summary>
+    public const string Itself = "its content";
+
     private const string PartsMember = "cheops:parts";
     private const string HashesMember = "cheops:hashes";
-
-    // The name under which a representation that is no JSON object has its hash.
-    private const string Itself = "its content";
 
     private readonly JsonObject _parts;
     private readonly JsonObject _hashes;
@@ -84,7 +84,8 @@ internal sealed class ResourceContent
         var others = other.ElementsOf(part).ConvertAll(KeyOf);
         return ElementsOf(part).FindAll(element => !others.Remove(KeyOf(element)));
 
-        string KeyOf(JsonObject element) => string.Join('\0', part.Fields.Select(name => TextOf(element[name])));
+        string KeyOf(JsonObject element) =>
+            string.Join('\0', part.Fields.Select(name => TextOf(element[name] ?? At(element, name.Split('.')))));
     }
 
     /// <summary>Records the hash of the data at a path below the item; empty for no data.</summary>

@@ -118,6 +118,18 @@ public sealed partial class KubernetesReplicationTests
         await QuietAsync();
     }
 
+    // kubectl creates in protobuf, and applies and patches in JSON.
+    [Fact]
+    public async Task ANumberAsLongAsAJointVersionStaysAsWritten()
+    {
+        var number = "1" + new string('0', 32);
+        await DoAsync(1, Both, "", "create", "configmap", "supply", $"--from-literal=made={number}");
+        await DoAsync(2, "", "", "patch", "configmap", "supply", "-p", $$$"""{"data":{"resourceVersion":"{{{number}}}"}}""");
+        await BothComeToAsync("configmap", "supply", "{.data.made} {.data.resourceVersion}", $"{number} {number}");
+        await DoAsync(1, "", "", "delete", "configmap", "supply");
+        await QuietAsync();
+    }
+
     [Fact]
     public async Task ADayOnWhichMuchGoesWrongAtTheOtherSite()
     {

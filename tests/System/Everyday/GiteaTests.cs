@@ -37,12 +37,19 @@ public sealed class GiteaTests(GiteaServers servers) : IAsyncLifetime
         var comment = (await SendAsync(1, "everywhere", "POST", $"{issue}/comments", new { body = "first" })).Text("id");
         await HoldsAsync($"{repo}/issues/comments", all => Each(all, "body"), "first", "first own");
         await SendAsync(2, null, "PATCH", $"{repo}/issues/comments/{comment}", new { body = "second" });
+        Assert.Equal(500, (await _sites.SendAsync(1, null, "PATCH", $"/api/v1{issue}", """{"assignees": ["typo"]}""")).Status);
         await SendAsync(2, null, "PATCH", issue, new { state = "closed" });
         await HoldsAsync($"{repo}/issues/comments", all => Each(all, "body"), "second", "own second");
         await HoldsAsync($"{repo}/issues?state=closed&labels=bug", all => Each(all, "title"), "shared");
         foreach (var list in (string[])[$"{repo}/issues?state=all", $"/repos/issues/search?state=all&owner={_name}"])
             Assert.Equal("own shared", Each(await SendAsync(1, "everywhere", "GET", list), "title"));
         (await _sites.Mesh[1].CheopsAsync("replicants", "check")).Succeeded();
+
+        await DirectAsync(2, "POST", $"{repo}/milestones", new { title = "own" });
+        var milestone = (await _sites.DirectAsync(2, "GET", $"/api/v1{repo}/milestones")).Json[0].GetProperty("id");
+        await DirectAsync(2, "PATCH", $"{repo}/issues/2", new { milestone, assignees = (string[])["boss"] });
+        var differences = (await _sites.Mesh[1].CheopsAsync("replicants", "check")).Output;
+        Assert.Contains("milestone.title, assignees", differences, StringComparison.Ordinal);
 
         await SendAsync(2, null, "DELETE", $"{issue}/labels/{label}");
         await HoldsAsync($"{repo}/issues?state=all&labels=bug", all => Each(all, "title"), "");
@@ -77,6 +84,8 @@ public sealed class GiteaTests(GiteaServers servers) : IAsyncLifetime
         var withToken = await Client.PostAsync(
             _sites.Agent(1), $"/api/v1/repos/boss/{_name}/issues", """{"title": "a"}""", null, ("Authorization", $"token {token}"));
         Assert.Contains("holds only at the site", withToken.Json.Text("message"), StringComparison.Ordinal);
+        withToken = await Client.PostAsync(_sites.Agent(1), $"/api/v1/repos/boss/{_name}/issues?token={token}", """{"title": "a"}""", null);
+        Assert.Contains("holds only at the site", withToken.Json.Text("message"), StringComparison.Ordinal);
 
         // A repository of that name has commits of its own, however equal its fields are.
         await DirectAsync(2, "POST", "/user/repos", new { name = $"{_name}-own" });
@@ -88,9 +97,13 @@ public sealed class GiteaTests(GiteaServers servers) : IAsyncLifetime
         await HoldsAsync(branches, Messages, "first");
         await GitAsync("clone", UrlOf(_sites.Agent(1), "/@everywhere"), "clone");
         await GitAsync("-C", "clone", "fetch", UrlOf(_sites.Agent(1), "/@Site2"));
+        await Poll.UntilAsync("the sites are equal", async () => (await _sites.Mesh[1].CheopsAsync("replicants", "check")).ExitCode == 0);
+        var merge = await _sites.SendAsync(1, null, "POST", $"/api/v1/repos/boss/{_name}/pulls/1/merge", """{"Do": "merge"}""");
+        Assert.Contains("Merge with git", merge.Json.Text("message"), StringComparison.Ordinal);
 
         // Site2's branch has moved on past the agents, so its git refuses the next push in a response with the status 200.
         await CommitAndPushAsync("aside", UrlOf(_sites.Direct(2), ""));
+        Assert.Contains("branches", (await _sites.Mesh[1].CheopsAsync("replicants", "check")).Output, StringComparison.Ordinal);
         await CommitAndPushAsync("third", UrlOf(_sites.Agent(1), ""));
         await Poll.UntilAsync("the push is failed at Site2", async () =>
             (await _sites.Mesh[1].CheopsAsync("operations")).Output.Contains("failed", StringComparison.Ordinal));

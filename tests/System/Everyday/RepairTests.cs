@@ -69,6 +69,9 @@ public sealed class StockRepairTests(StockServers servers) : RepairTests(servers
         await DirectAsync(2, "POST", "/api/suppliers/", new { name = $"{Name}-own" });
         var supplier = (await ShareAsync("POST", "/api/suppliers/", new { name = Name, city = "Nantes" })).Json.GetProperty("id");
         var product = await ShareAsync("POST", "/api/products/", hasProfile ? new { name = Name, supplier } : new { name = Name });
+
+        // The application deletes no collection, so nothing in it is deleted.
+        Assert.Equal(405, (await Sites.SendAsync(1, null, "DELETE", "/api/products/")).Status);
         await DirectAsync(2, "PATCH", await PathAsync(2, "products", Name), new { price = 9 });
         await IsRepairedAsync("price", $"/api/products/{product.Json.GetProperty("id")}");
 
@@ -155,5 +158,64 @@ public sealed class CouchRepairTests(CouchServers servers) : RepairTests(servers
         await DirectAsync(1, "PUT", $"/{Name}/old", new { id = 5 });
         (await ReplicantsAsync("add-site", $"/{Name}/old", "Site2")).Succeeded();
         Assert.Equal(5, (await DirectAsync(2, "GET", $"/{Name}/old")).Json.GetProperty("id").GetInt32());
+    }
+
+    [Fact]
+    public async Task AViewIsJoinedAndTheDeletionOfADatabaseReachesItsReplicas()
+    {
+        await StartAsync("couch", EverydayServers.ExampleProfile("couch"));
+        foreach (var site in (int[])[1, 2])
+        {
+            await DirectAsync(site, "PUT", $"/{Name}");
+            await DirectAsync(site, "PUT", $"/{Name}/own{site}", new { v = site });
+        }
+
+        await ShareAsync("PUT", $"/{Name}/tea", new { v = 7 });
+        await ShareAsync("PUT", $"/{Name}/_design/d", new { views = new { v = new { map = "function (d) { emit(d.v, 1) }" } } });
+        var rows = (await Sites.SendAsync(1, "everywhere", "GET", $"/{Name}/_design/d/_view/v")).Json.GetProperty("rows");
+        Assert.Equal(["own1", "own2", "tea"], rows.EnumerateArray().Select(row => row.GetProperty("id").GetString()).Order());
+
+        Assert.Equal(200, (await Sites.SendAsync(1, null, "DELETE", $"/{Name}")).Status);
+        await Wait.UntilAsync("the replica is gone", async () => (await Sites.DirectAsync(2, "GET", $"/{Name}/tea")).Status == 404);
+        await DirectAsync(2, "GET", $"/{Name}/own2");
+    }
+}
+
+[Collection(WithDav.Name)]
+[Trait("Needs", "everyday")]
+public sealed class DavRepairTests(DavServers servers) : RepairTests(servers)
+{
+    [Fact]
+    public async Task AnEventIsComparedByItsBytesAndNeverTakesTheOneOfAnotherSite()
+    {
+        await StartAsync("dav", null);
+        foreach (var site in (int[])[1, 2]) await DirectAsync(site, "MKCALENDAR", $"/ann/{Name}/");
+        Assert.EndsWith("201", await PutAsync(Sites.Agent(1), "shared", "tea"), StringComparison.Ordinal);
+        await Wait.UntilAsync("the sites are the same", async () => (await ReplicantsAsync("check")).ExitCode == 0);
+        Assert.Contains("known by name only", (await ReplicantsAsync()).Output, StringComparison.Ordinal);
+        await PutAsync(Sites.Direct(2), "shared", "coffee");
+        Assert.Contains("differs", (await ReplicantsAsync("check")).Output, StringComparison.Ordinal);
+
+        foreach (var site in (int[])[1, 2]) await PutAsync(Sites.Direct(site), "own", $"of {site}");
+        Assert.Contains("needs another name", await PutAsync(Sites.Agent(1), "own", "new"), StringComparison.Ordinal);
+        var replaced = await ReplicantsAsync("add-site", $"/ann/{Name}/own.ics", "Site2", "--replace");
+        Assert.Contains("needs another name", replaced.Error, StringComparison.Ordinal);
+        Assert.DoesNotContain("own.ics", (await ReplicantsAsync()).Output, StringComparison.Ordinal);
+
+        Assert.Equal(201, (await Sites.SendAsync(1, Both, "MKCALENDAR", $"/ann/{Name}-both/")).Status);
+        var moved = await Sites.SendAsync(1, null, "MOVE", $"/ann/{Name}/own.ics", null, ("Destination", $"/ann/{Name}-both/own.ics"));
+        Assert.Equal(422, moved.Status);
+    }
+
+    // The response's body and status.
+    private async Task<string> PutAsync(Uri server, string id, string summary)
+    {
+        var body = string.Join(
+            "\r\n", "BEGIN:VCALENDAR", "VERSION:2.0", "PRODID:cheops", "BEGIN:VEVENT", $"UID:{id}", "DTSTAMP:20300101T000000Z",
+            "DTSTART:20300101T100000Z", $"SUMMARY:{summary}", "END:VEVENT", "END:VCALENDAR", "");
+        var put = await Sites.RunAsync(
+            "curl", "-s", "-u", "ann:any", "-X", "PUT", "-H", $"Scope: {Both}", "-H", "Content-Type: text/calendar", "-w", "%{http_code}",
+            "--data-binary", body, $"http://{server.Authority}/ann/{Name}/{id}.ics");
+        return put.Succeeded().Output;
     }
 }

@@ -35,6 +35,12 @@ internal sealed record RequestShape(ResourceProfile Resource, string Collection,
         var match = request.Profile.Paths.Match(path);
         var contentType = head.TryGet(KnownField.ContentType, out var type) ? head.Value(type) : default;
         var rule = OperationRules.Of(match, head.MethodBytes, contentType, out var refusal);
+        if (request.Exchange.About is not null && rule is not null
+            && request.Profile.Paths.Match(request.Exchange.Path).Resource!.Instead is { Length: > 0 } instead)
+        {
+            return NotReplicable(head, Encoding.ASCII.GetString(request.Exchange.Path), instead);
+        }
+
         var query = TargetParts.QueryOf(request.Exchange.Target);
         var isDryRun = !query.IsEmpty && match.Resource is { } kind && RequestMarks.AnyIn(kind, Encoding.ASCII.GetString(query));
         if (refusal is not null && !isDryRun) return NotReplicable(head, Encoding.ASCII.GetString(path), refusal);

@@ -45,6 +45,10 @@ internal sealed class MovesAndLocks(ResourceIndex index)
         var (head, service) = (request.Exchange.Request, request.Service);
         if (!HasDestination(head) || DestinationOf(head) is not { Length: > 0 } destination) return null;
         var touched = (index.Find(service, destination) ?? index.Find(service, request.Exchange.Path))?.Record;
+
+        // What comes from outside a replicant gets no warning for its own path.
+        if (touched is null && index.FindAbove(service, request.Exchange.Path) is null)
+            touched = index.FindAbove(service, destination)?.Record;
         var above = index.AddressOf(service, destination) + "/";
         var moved = head.MethodBytes.SequenceEqual("MOVE"u8) ? index.AddressOf(service, request.Exchange.Path) + "/" : above;
         if (touched is null) index.Visit(record => (touched = IsBelow(record.Key) ? record : null) is null);
