@@ -1,8 +1,10 @@
+using System.Text;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Bodies;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Requests;
+using Cheops.Agent.Translation.Text;
 using Cheops.Proto.Http;
 using Cheops.Proto.Problems;
 using Cheops.Store.Bodies;
@@ -33,6 +35,8 @@ internal sealed class FirstThatWorks(string site, Places places, IBodyStore bodi
         var decision = new FirstDecision(exchange.Request.IsIdempotent, alternatives.Length);
         var trail = new PlanTrail();
         var isComposed = Composition.IsComposed(plan);
+        var (number, isOfItem) = RequestPlanner.IsRead(exchange.Request) ? default : SiteNumberIn(exchange);
+        var mayHaveOwn = "";
         Call? kept = null;
         Call last;
         var step = new FirstStep(FirstAction.TryNext, 0, true);
@@ -51,6 +55,14 @@ internal sealed class FirstThatWorks(string site, Places places, IBodyStore bodi
             }
 
             trail.Add(alternative, last.Outcome);
+            if (isOfItem && last is { HasAnswer: true, Outcome: { Kind: AttemptKind.Answered, Status: 400 or 409 or 412 or 422 } })
+            {
+                // The site has refused a change of its own resource. The next one may have any other under that number.
+                kept?.Release();
+                await AnswerAsync(exchange, last, trail, CallProblems.Lost());
+                return;
+            }
+
             step = decision.Next(last.Outcome);
 
             if (kept is not null && Supersedes(last.Outcome, kept.Outcome, exchange.Request))
@@ -60,6 +72,8 @@ internal sealed class FirstThatWorks(string site, Places places, IBodyStore bodi
             }
 
             if (step.Action != FirstAction.TryNext) break;
+            if (number is not null && last.Outcome is not { Kind: AttemptKind.Answered, Status: 404 or 410 })
+                mayHaveOwn = $", where {number} may be another resource";
             if (kept is null && (last.Outcome.Kind == AttemptKind.Answered || (isComposed && last is { HasAnswer: true, Outcome.Kind: AttemptKind.NotReached }))) kept = last;
             else last.Release();
             if (body?.NotKept is not { } lost) continue;
@@ -71,14 +85,25 @@ internal sealed class FirstThatWorks(string site, Places places, IBodyStore bodi
         }
 
         // Whoever asked for several sites is to see in their own tool that they got something else.
-        if (isComposed && step.Index > 0 && last.Outcome is { Kind: AttemptKind.Answered, Status: < 400 })
+        if ((isComposed || mayHaveOwn.Length > 0) && step.Index > 0 && last.Outcome is { Kind: AttemptKind.Answered, Status: < 400 })
         {
             kept?.Release();
-            await AnswerAsync(exchange, last, trail, CallProblems.Lost(), WarningHeader.Of(site, $"carried out at {alternatives[step.Index]}, since it did not work at {PlanShape.First(alternatives[..step.Index])}"));
+            var (done, failed) = (alternatives[step.Index], PlanShape.First(alternatives[..step.Index]));
+            var warning = WarningHeader.Of(site, $"carried out at {done}, since it did not work at {failed}{mayHaveOwn}");
+            await AnswerAsync(exchange, last, trail, CallProblems.Lost(), warning);
             return;
         }
 
         await ConcludeAsync(exchange, step, kept, last, trail);
+    }
+
+    // A number that each site counts for itself, as the item's id or before an action; null for none.
+    private static (string? Number, bool IsOfItem) SiteNumberIn(Exchange exchange)
+    {
+        var segments = Encoding.Latin1.GetString(exchange.Path).TrimEnd('/').Split('/');
+        var at = Array.FindLastIndex(segments, static segment => IdShape.Of(segment) == IdKind.Number && !IdShape.IsUnique(segment));
+        var isPost = exchange.Request.MethodBytes.SequenceEqual("POST"u8);
+        return at < 2 || at < segments.Length - 2 ? default : (segments[at], at == segments.Length - 1 && !isPost);
     }
 
     // Why several sites did not work together is kept only until an application has answered. A site that refuses a reader may have the

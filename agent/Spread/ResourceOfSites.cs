@@ -92,6 +92,13 @@ internal sealed class ResourceOfSites(string site, Places places, IReplicantInde
             exchange.ResponseEdits.Added.Add("Warning"u8, AnotherAt(chosen.Site, others));
         }
 
+        if (chosen is not null && !isRead && !IdShape.IsUnique(id) && sites.Shown is null && asked.Missing.Any()
+            && ReplicantAt(request.Service, path) is null)
+        {
+            var text = $"the request goes to {chosen.Site}; a site that is missing may have another {id}: {asked.WhoIsMissing()}";
+            exchange.ResponseEdits.Added.Add("Warning"u8, WarningHeader.Of(site, text));
+        }
+
         if (chosen is null && !isUnique && asked.WhyNone() is { Status: 403 or 429 } refusing)
         {
             asked.Release(but: refusing);

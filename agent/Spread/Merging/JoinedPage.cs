@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Translation.Json;
 
@@ -111,11 +112,15 @@ internal sealed class JoinedPage(ListQuery query, ListProfile lists)
         if (Next is not null && SampleQuery.Length == 0 && query.PositionName.Length > 0 && HasNumberAt(place))
             url = query.IsByPage ? ValueOf(PageNumber.NextPage, null) : $"{(query.Position ?? 0) + _count}";
         edits.RemoveAll(edit => edit.Path.SequenceEqual(place));
-        edits.AddRange(NextUrl.OfOneSite(place).Select(static path => new FrameEdit(path, null)));
+        edits.AddRange(NextUrl.OfOneSite(place).Select(path => new FrameEdit(path, IsAlwaysThere(path) ? "null" : null)));
         if (url is null && NextUrl.IsNone(ElementFields.Read(_sites[0].Frame, place.AsSpan(), out _))) return edits;
         edits.Add(new FrameEdit(place, url is null ? "null" : isInside ? $$"""{"href":{{url}}}""" : url));
         return edits;
     }
+
+    // Services that have this member beside the elements give it on the first page too, and their clients read it unchecked.
+    private bool IsAlwaysThere(ImmutableArray<string> path) =>
+        path is ["previous"] && JsonTree.TryParse(_sites[0].Frame) is JsonObject frame && frame.ContainsKey("previous");
 
     /// <summary>What a member or header says of this page, as JSON; null when that is not known.</summary>
     /// <param name="number">What it says.</param>
