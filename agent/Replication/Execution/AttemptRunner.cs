@@ -85,7 +85,7 @@ internal sealed class AttemptRunner(
             case ReplyKind.Unreachable when !isRepetition:
                 return new(ExecutionOutcome.Without(OutcomeKind.NotExecuted, 503, reply.Detail));
             case ReplyKind.Responded when isDone:
-                return new(await DoneAsync(job, reply.Response!));
+                return new(await DoneAsync(attempt with { Job = job }, reply.Response!));
             case ReplyKind.Responded when isBlocked:
                 retry.MayBeExecuted = isRepetition;
                 return AttemptResult.RetryAfterPredecessor;
@@ -144,7 +144,8 @@ internal sealed class AttemptRunner(
         (job, var reply) = await SendAsync(attempt, check);
         if (await IsUndeletedAsync(job, reply, cancellation) is not { } isUndeleted) return AttemptResult.RetryLater;
         if (isUndeleted) return new(Fail(job, ExecutionOutcome.Refused(reply.Response!), reply.Response!));
-        if (reply.Response is { } response && IsSuccess(response, job, isRepetition: true)) return new(await DoneAsync(job, response));
+        if (reply.Response is { } response && IsSuccess(response, job, isRepetition: true))
+            return new(await DoneAsync(attempt with { Job = job }, response));
 
         // A 401 is no refusal here: the site goes on trying, with the credentials that the operation may fall back to.
         var isRefused = reply.Response is { } refusal && ServiceStatus.IsRefusal(refusal.Status);
@@ -301,6 +302,9 @@ internal sealed class AttemptRunner(
         || (isRepetition && response.Status is 404 or 410
             && job is { Operation.Kind: OperationKind.Delete } or { Operation.Kind: OperationKind.Update, Replicant.IsTerminating: true });
 
-    private ValueTask<ExecutionOutcome> DoneAsync(ExecutionJob job, BufferedResponse response) =>
-        outcomes.DoneAsync(job, response.Status < 400 ? response : null);
+    private async ValueTask<ExecutionOutcome> DoneAsync(Attempt attempt, BufferedResponse response)
+    {
+        await identity.RenewAsync(attempt);
+        return await outcomes.DoneAsync(attempt.Job, response.Status < 400 ? response : null);
+    }
 }

@@ -67,8 +67,8 @@ internal sealed class OutcomeBuilder(ReplicationContext context, ReplicaIds ids,
         if (job.Operation.Kind != OperationKind.Delete || job.Replicant is null || response.Status >= 400) return false;
         if (Termination.IsGone(context.RulesOf(job.Operation).Resources, response.Body)) return false;
 
-        // Some services respond with the last state of a resource that is gone, so a read has the last word.
-        var mayRemain = response.Status == 202 || context.IsTerminating(job.Operation, response)
+        // Some services respond with the last state of a resource that is gone, so a read has the last word. A query may name a part.
+        var mayRemain = response.Status == 202 || context.IsTerminating(job.Operation, response) || job.Operation.Target.Contains('?')
             || context.ResourceOf(job.Operation) is { EndsLater: true };
         return mayRemain && (await replicas.ReadItemAsync(job, CancellationToken.None)).Response is { Status: 200 };
     }

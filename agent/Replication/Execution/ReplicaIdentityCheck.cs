@@ -89,6 +89,24 @@ internal sealed class ReplicaIdentityCheck(ReplicationContext context, RequestBu
         return new(ReadIdentityAsync(attempt, known));
     }
 
+    /// <summary>Records the identity anew after a change that has set it. A user's document may have a field of that name.</summary>
+    public async ValueTask RenewAsync(Attempt attempt)
+    {
+        var (job, resource) = (attempt.Job, context.ResourceOf(attempt.Operation));
+        if (job is not { Operation.Kind: OperationKind.Update, Replicant: { } record } || resource?.Sameness.IsEmpty != true) return;
+        var known = record.Identities.GetValueOrDefault(_site, "");
+        if (known is "" or ResourceIdentity.ByName or ServiceResult.Given) return;
+
+        // A large body is not looked at.
+        var sent = ResourceIdentity.Of(resource, job.Operation.Body.Span);
+        if (job.Operation.BodyHash.IsEmpty && ResourceIdentity.AreSame(known, sent) != false) return;
+        if ((await replicas.ReadItemAsync(job, context.Closing)).Response is { Status: 200 } item
+            && IdentityOf(job, item) is { Length: > 0 } identity && identity != known)
+        {
+            attempt.Context.RememberIdentity(record, identity);
+        }
+    }
+
     /// <summary>The outcome of an operation that must not be sent; null when it may be sent, or must be retried.</summary>
     public ExecutionOutcome? OutcomeOf(ExecutionJob job, IdentityCheckResult check)
     {

@@ -26,7 +26,9 @@ internal sealed record FallbackOptions(bool MayUseSiteCredential, Func<Task<IRea
 /// </remarks>
 internal sealed class CredentialFallback(string site, IServiceCredentials credentials, ProfileSet profiles, TimeProvider time)
 {
-    private const string ByOperator = "with 'cheops operations retry', by which the site carries it out itself; 'skip' leaves it out";
+    private const string ByOperator =
+        "with 'cheops operations retry', by which the site carries it out itself, in its own name; 'skip' leaves it out";
+
     private const string Advice = $"It goes on when the same user changes it again, or {ByOperator}";
 
     /// <summary>Finds the caller as whom an operation is sent again.</summary>

@@ -166,7 +166,7 @@ internal sealed class ReplicaCopier(
         };
         if (resource is not { Copy.Fields.IsEmpty: false })
         {
-            var whole = WithoutId(original.Content.Item, resource, byPut ? served.MetaId : null);
+            var whole = WithoutId(original, resource, byPut ? served.MetaId : null);
             return create.WithBody(resource is null ? whole : RequestBodies.WithoutSiteSpecific(resource, "application/json", whole));
         }
 
@@ -217,10 +217,14 @@ internal sealed class ReplicaCopier(
         : throw new IOException($"{key.Service} at {context.Site} answered {response.Status}{Explained(reply)}");
 
     // A service that chooses its ids must not get another site's. In a document that is put under a name, any other id is the user's.
-    private static byte[] WithoutId(JsonObject representation, ResourceProfile? resource, string? name)
+    private static byte[] WithoutId(Original original, ResourceProfile? resource, string? name)
     {
-        var root = representation.DeepClone().AsObject();
-        OwnValues.RemoveRevisions(root);
+        var root = original.Content.Item.DeepClone().AsObject();
+
+        // In such a document an 'etag' is the user's too, unless the response has it as its own.
+        var tag = ResourceContent.TextOf(root["etag"]).Trim('"');
+        var isUsers = name is not null && !original.Read!.Reply.Response!.Header("ETag").Contains($"\"{tag}\"", StringComparison.Ordinal);
+        if (resource?.Revision is null) OwnValues.RemoveRevisions(root, but: isUsers ? "etag" : "");
         if (resource?.IdChosenBy != IdChooser.Client)
         {
             var holder = resource?.Id is { Segments.Length: 2 } path && root[path.Segments[0]] is JsonObject inner ? inner : root;

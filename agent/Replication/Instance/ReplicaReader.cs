@@ -29,6 +29,9 @@ internal enum ReadOptions
 
     /// <summary>Of a body that is too large for memory, an outline will do (<see cref="BufferedResponse.IsOutline"/>).</summary>
     Outline = 4,
+
+    /// <summary>With the operation's own headers, by which a client may act for another user. Those of its body are left out.</summary>
+    WithHeaders = 8,
 }
 
 /// <summary>The resources that have a natural key.</summary>
@@ -58,7 +61,9 @@ internal sealed class ReplicaReader(ReplicationContext context, InstanceClient c
     {
         target = WithLocalParents(onBehalfOf.Replicant, target);
         target = ResourcePaths.ReadPathOf(context.ProfileOf(onBehalfOf.Replicant).Paths.Match(Encoding.UTF8.GetBytes(target))) ?? target;
-        var address = HeaderLines.Pick(onBehalfOf.Headers, OperationHeaders.Address);
+        var address = options.HasFlag(ReadOptions.WithHeaders)
+            ? HeaderLines.Where(onBehalfOf.Headers.Span, IsOfCaller)
+            : HeaderLines.Pick(onBehalfOf.Headers, OperationHeaders.Address);
         var takesOutline = options.HasFlag(ReadOptions.Outline);
         var accept = options.HasFlag(ReadOptions.InBodyEncoding) && context.BinaryFormatOf(onBehalfOf) is { } format
             ? Encoding.ASCII.GetBytes($"Accept: {format.MediaType}, application/json\r\n")
@@ -76,6 +81,9 @@ internal sealed class ReplicaReader(ReplicationContext context, InstanceClient c
             return Task.FromResult((request, (IAsyncDisposable?)null));
         }
     }
+
+    private static bool IsOfCaller(string name) => !OperationHeaders.IsForAgents(name)
+        && !Array.Exists(["Accept", "Content-", "If-", "Range"], start => name.StartsWith(start, StringComparison.OrdinalIgnoreCase));
 
     /// <summary>Pages through a list, at most <see cref="Bounds.LookupPagesMax"/> pages, for the resources with a natural key.</summary>
     /// <param name="onBehalfOf">Supplies the service, the user and the client's address.</param>

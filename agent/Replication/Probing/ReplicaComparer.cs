@@ -5,6 +5,7 @@ using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Proto.Http;
@@ -34,10 +35,11 @@ internal sealed class ReplicaComparer(
         try
         {
             // The asking site may know the outcome of an operation here before this site's index does, such as that the replica is gone.
+            // A site that is cut off or removed can only tell what it has.
             if (comparison is null && index.Find(described.Replicant) is { } record && groups.Find(record.Group) is { IsReady: true } group
                 && group.BacklogOf(record.Key).OpenAt(_site) > 0)
             {
-                await group.BarrierAsync(context.Closing);
+                await group.BarrierAsync(context.Closing).IgnoringErrors();
             }
 
             return await ReadAndCompareAsync(described, comparison, wanted);

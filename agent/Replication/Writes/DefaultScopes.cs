@@ -31,7 +31,7 @@ internal sealed class DefaultScopes(
         if (request.Workflow is not null || scopesOf(request.Service).IsEmpty) return false;
         var head = request.Exchange.Request;
         var match = request.Profile.Paths.Match(request.Exchange.Path);
-        return match.Resource is { Visibility: Visibility.Global, IsPart: false, Instead: "", Upload: null }
+        return match.Resource is { Visibility: Visibility.Global, IsPart: false, IsOfParent: false, Instead: "", Upload: null }
             && OperationRules.MayCreate(
                 match, head.MethodBytes, head.TryGet(KnownField.ContentType, out var type) ? head.Value(type) : default);
     }

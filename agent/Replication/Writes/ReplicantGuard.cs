@@ -114,17 +114,20 @@ internal sealed class ReplicantGuard(WriteParts parts) : IWriteGuard
     }
 
     // A request to a word in the place of an item may change any item of that collection: if the profile keeps it from replication, or
-    // if no profile describes it and it posts JSON. Empty for others.
+    // if no profile describes it and it posts JSON. So may such a POST to the collection itself. Empty for others.
     private ReadOnlySpan<byte> CollectionOfBatch(in PlannedRequest request)
     {
         var (head, paths) = (request.Exchange.Request, request.Profile.Paths);
         var path = request.Exchange.Path.TrimEnd((byte)'/');
         var above = path[..Math.Max(0, path.LastIndexOf((byte)'/'))];
+        var postsJson = head.Method == HttpMethod.Post
+            && head.TryGet(KnownField.ContentType, out var type) && head.Value(type).IndexOf("json"u8) >= 0;
+        if (postsJson && paths.Match(path).Kind == PathKind.Convention && parts.Index.Store.IsCollection(request.Service, path))
+            return path;
         var isBatch = paths.Match(path) switch
         {
             { Kind: PathKind.Collection, Resource.Instead.Length: > 0 } => paths.Match(above).Kind == PathKind.Collection,
-            { Kind: PathKind.Convention } match => head.Method == HttpMethod.Post
-                && head.TryGet(KnownField.ContentType, out var type) && head.Value(type).IndexOf("json"u8) >= 0
+            { Kind: PathKind.Convention } match => postsJson
                 && parts.Index.Store.IsCollection(request.Service, above) && IdShape.Of(Encoding.ASCII.GetString(match.Id)) == IdKind.Name,
             _ => false,
         };
@@ -135,17 +138,21 @@ internal sealed class ReplicantGuard(WriteParts parts) : IWriteGuard
     private void WarnOfBatch(in PlannedRequest request, ReadOnlyMemory<byte>? body)
     {
         var (service, collection) = (request.Service, Encoding.ASCII.GetString(CollectionOfBatch(request)));
-        var mayChangeReplica = body is { Length: <= Bounds.BodyMemorySizeMax } whole
-            ? PathCandidates.ValuesIn(whole.Span).Any(value =>
-                parts.Index.Store.AtItem(service, IndexKeys.ItemPath(new(service, collection, value), value)) is { } record
-                && parts.IsSharedHere(record))
+        var resource = request.Profile.Paths.Match(request.Exchange.Path).Resource!;
+        var mayChangeReplica = collection.Length == request.Exchange.Path.TrimEnd((byte)'/').Length
+            ? PathCandidates.IdInRequest(resource, body.GetValueOrDefault().Span) is { } id && IsReplica(id)
+            : body is { Length: <= Bounds.BodyMemorySizeMax } whole ? PathCandidates.ValuesIn(whole.Span).Any(IsReplica)
             : parts.Index.ListCollection(service, CollectionOfBatch(request)).Any(member => member.Sites.Length > 1);
         if (!mayChangeReplica) return;
 
-        var instead = request.Profile.Paths.Match(request.Exchange.Path).Resource!.Instead;
+        var instead = resource.Instead;
         var text = $"{collection} has replicants, and this request reaches {_site} alone: "
             + (instead.Length > 0 ? instead : "if it changes any of them, send one request for each to its own path");
         request.Exchange.ResponseEdits.Added.Add("Warning"u8, WarningHeader.Of(_site, text));
+
+        bool IsReplica(string id) =>
+            parts.Index.Store.AtItem(service, IndexKeys.ItemPath(new(service, collection, id), id)) is { } record
+            && parts.IsSharedHere(record);
     }
 
     private void WarnOfOthers(PlannedRequest request, Plan plan, ResourceProfile resource)

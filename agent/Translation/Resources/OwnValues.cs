@@ -36,9 +36,9 @@ internal static class OwnValues
     }
 
     /// <summary>Takes out the revision alone. A service takes it for a precondition, which no new resource meets.</summary>
-    public static void RemoveRevisions(JsonObject resource)
+    public static void RemoveRevisions(JsonObject resource, string but = "")
     {
-        foreach (var name in Revisions.Where(name => resource[name] is JsonValue)) resource.Remove(name);
+        foreach (var name in Revisions.Where(name => name != but && resource[name] is JsonValue)) resource.Remove(name);
     }
 
     private static void RemoveInEmbedded(JsonNode? value)

@@ -19,6 +19,10 @@ public static class PathCandidates
         return reader.ByProfile ?? reader.ByConvention;
     }
 
+    /// <summary>The id that a client has given in a body. Stores of documents keep theirs apart from the user's fields.</summary>
+    public static string? IdInRequest(ResourceProfile resource, ReadOnlySpan<byte> body) =>
+        JsonFields.Read(FieldPath.Parse("_id")!, body) ?? IdIn(resource, body);
+
     /// <summary>The id by which a path is guessed. A profile that names another field has come after the guess.</summary>
     public static string? GuessedIdIn(ResourceProfile resource, ReadOnlySpan<byte> body)
     {

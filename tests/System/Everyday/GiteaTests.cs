@@ -67,11 +67,19 @@ public sealed class GiteaTests(GiteaServers servers) : IAsyncLifetime
     [Fact]
     public async Task UsersAreReplicatedAndAPushReachesEachReplicaOrFails()
     {
-        var ann = new { username = _name, email = $"{_name}@site.example", password = "long-secret" };
+        var ann = new { username = _name, email = $"{_name}@site.example", password = "long-secret", must_change_password = false };
         await SendAsync(1, Both, "POST", "/admin/users", ann);
         await SendAsync(1, null, "PATCH", $"/admin/users/{_name}", new { login_name = _name, full_name = "Ann" });
         await HoldsAsync($"/users/{_name}", user => user.Text("full_name"), "Ann");
         Assert.Equal(_name, Each((await SendAsync(2, "everywhere", "GET", $"/users/search?q={_name}")).GetProperty("data"), "login"));
+        foreach (var (query, headers) in new[] { ($"?sudo={_name}", []), ("", new[] { ("Sudo", _name) }) })
+        {
+            Accepted(await _sites.SendAsync(1, Both, "POST", $"/api/v1/user/repos{query}", """{"name": "hers"}""", headers));
+            await HoldsAsync($"/users/{_name}/repos", all => Each(all, "name"), "hers");
+            await SendAsync(1, null, "DELETE", $"/repos/{_name}/hers");
+            await HoldsAsync($"/users/{_name}/repos", all => Each(all, "name"), "");
+        }
+
         Assert.Equal(422, (await _sites.SendAsync(1, Both, "POST", "/api/v1/users/boss/tokens", """{"name": "a"}""")).Status);
         await SendAsync(2, null, "DELETE", $"/admin/users/{_name}");
         await HoldsAsync($"/users/search?q={_name}", found => Each(found.GetProperty("data"), "login"), "");
@@ -148,6 +156,19 @@ public sealed class GiteaTests(GiteaServers servers) : IAsyncLifetime
         await HoldsAsync($"{repo}/branches", all => all.ValueKind == JsonValueKind.Array ? Each(all, "name") : "", "main");
 
         static string LabelsOf(JsonElement issue) => Each(issue.GetProperty("labels"), "name");
+    }
+
+    [Fact]
+    public async Task ADefaultScopeLeavesAnIssueInItsOwnRepository()
+    {
+        await _sites.Mesh[1].EndAsync();
+        _sites.Mesh[1].Settings["CHEOPS_DEFAULT_SCOPES"] = Both;
+        await _sites.Mesh[1].StartAsync();
+        await _sites.Mesh.LinkedAsync();
+        foreach (var site in (int[])[1, 2]) await DirectAsync(site, "POST", "/user/repos", new { name = _name });
+        var made = await _sites.SendAsync(1, null, "POST", $"/api/v1/repos/boss/{_name}/issues", """{"title": "here"}""");
+        Assert.Equal((201, false), (made.Status, made.Fields.ContainsKey("Cheops-Replicas")));
+        await HoldsAsync($"/repos/boss/{_name}/issues", all => Each(all, "title"), "here", "");
     }
 
     private static string Each(JsonElement list, string member) =>

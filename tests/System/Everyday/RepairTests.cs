@@ -70,6 +70,9 @@ public sealed class StockRepairTests(StockServers servers) : RepairTests(servers
         var supplier = (await ShareAsync("POST", "/api/suppliers/", new { name = Name, city = "Nantes" })).Json.GetProperty("id");
         var product = await ShareAsync("POST", "/api/products/", hasProfile ? new { name = Name, supplier } : new { name = Name });
 
+        var page = await Sites.SendAsync(1, "everywhere", "GET", "/api/products/");
+        Assert.Equal(JsonValueKind.Null, page.Json.GetProperty("previous").ValueKind);
+
         // The application deletes no collection, so nothing in it is deleted.
         Assert.Equal(405, (await Sites.SendAsync(1, null, "DELETE", "/api/products/")).Status);
         await DirectAsync(2, "PATCH", await PathAsync(2, "products", Name), new { price = 9 });
@@ -155,9 +158,16 @@ public sealed class CouchRepairTests(CouchServers servers) : RepairTests(servers
         await DirectAsync(2, "PUT", $"/{Name}/tea", new { _rev = made.Json.GetProperty("rev"), price = 7, sale = true });
         await IsRepairedAsync("sale", $"/{Name}/tea");
 
-        await DirectAsync(1, "PUT", $"/{Name}/old", new { id = 5 });
+        // A POST with an id changes that document.
+        var tea = (await DirectAsync(1, "GET", $"/{Name}/tea")).Body;
+        var posted = await Sites.SendAsync(1, null, "POST", $"/{Name}", tea);
+        var told = posted.Fields.GetValueOrDefault(hasProfile ? "Cheops-Replicas" : "Warning");
+        Assert.Contains(hasProfile ? "Site2=" : "has replicants", told, StringComparison.Ordinal);
+
+        await DirectAsync(1, "PUT", $"/{Name}/old", new { id = 5, etag = "mine" });
         (await ReplicantsAsync("add-site", $"/{Name}/old", "Site2")).Succeeded();
-        Assert.Equal(5, (await DirectAsync(2, "GET", $"/{Name}/old")).Json.GetProperty("id").GetInt32());
+        var copy = (await DirectAsync(2, "GET", $"/{Name}/old")).Json;
+        Assert.Equal((5, "mine"), (copy.GetProperty("id").GetInt32(), copy.GetProperty("etag").GetString()));
     }
 
     [Fact]

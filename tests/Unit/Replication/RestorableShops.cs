@@ -134,7 +134,9 @@ internal sealed class RestorableShops : IAsyncDisposable
         public Task<string?> AnswerAsync(Asked asked)
         {
             var (method, path) = (asked.FirstLine.Split(' ')[0], asked.FirstLine.Split(' ')[1].Split('?')[0]);
-            var (status, body) = Execute(method, path, asked.Content);
+            var (status, body) = asked.FirstLine.Contains("?tagging", StringComparison.Ordinal) ? (200, "{}")
+                : asked.Content.Contains($"refused by {firstId}", StringComparison.Ordinal) ? (400, "{}")
+                : Execute(method, path, asked.Content);
             if (method == "GET" || status >= 400) return Respond();
             Changes.Add($"{method} {path}");
             if (!LosesNextResponse) return Respond();
@@ -150,6 +152,7 @@ internal sealed class RestorableShops : IAsyncDisposable
             {
                 string[] members = [.. Held.Keys.Where(key => key.StartsWith(path + "/", StringComparison.Ordinal))];
                 if (method == "GET") return (200, $"[{string.Join(',', members.Select(key => Shown(Held[key])))}]");
+                if (method != "POST") return (405, "{}");
                 var made = JsonNode.Parse(content)!.AsObject();
                 if (made["name"] is null) made["id"] = firstId + members.Length;
                 path = $"{path}/{made["name"] ?? made["id"]}";

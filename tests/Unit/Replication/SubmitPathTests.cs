@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Cheops.Agent.Settings;
+using Cheops.Tests.Unit.Collaboration;
 using Cheops.Tests.Unit.Formats;
 
 namespace Cheops.Tests.Unit.Replication;
@@ -38,7 +39,7 @@ public sealed class SubmitPathTests : RecordedSites
     public async Task The_deletion_of_a_collection_that_times_out_names_the_operation_that_it_waited_for()
     {
         await CreateAsync("/v1/tags", Red);
-        await TimeOutAsync("DELETE /v1/tags");
+        await TimeOutAsync("DELETE /v1/tags", unanswered: "/red");
     }
 
     [Theory]
@@ -53,11 +54,14 @@ public sealed class SubmitPathTests : RecordedSites
         Assert.Equal("secret", create.Asked.Field("X-Auth-Token"));
     }
 
-    // The service at Site1 never responds to the request, so that its operation is the only open one.
-    private async Task TimeOutAsync(string request, string body = "", string scope = "")
+    // The service at Site1 never responds to the request, so that its operation is the only open one. Where it is a request below
+    // that one to which it never responds, it only accepts the first.
+    private async Task TimeOutAsync(string request, string body = "", string scope = "", string unanswered = "")
     {
         At("Site1").Instead = asked =>
-            asked.FirstLine.StartsWith(request, StringComparison.Ordinal) ? new TaskCompletionSource<string?>().Task : null;
+            asked.FirstLine.StartsWith(request + unanswered, StringComparison.Ordinal) ? new TaskCompletionSource<string?>().Task
+            : asked.FirstLine.StartsWith(request, StringComparison.Ordinal) ? Task.FromResult<string?>(SimulatedSites.Answer(202, ""))
+            : null;
         var response = await SendAsync("Site1", request, body, scope);
         Assert.Contains(" 504 ", response.FirstLine, StringComparison.Ordinal);
         var error = JsonNode.Parse(response.Content)!;

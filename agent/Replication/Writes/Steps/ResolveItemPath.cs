@@ -86,7 +86,8 @@ internal sealed class ResolveItemPath(ReplicationContext context, LocalInstance 
         var body = operation.Body;
         if (source.Read.Length > 0)
         {
-            var reply = await instance.Reader.GetAsync(operation, source.Read, ReadOptions.None, context.Closing);
+            var query = operation.Target.Split('?', 2) is [_, var sent] ? (source.Read.Contains('?') ? '&' : '?') + sent : "";
+            var reply = await instance.Reader.GetAsync(operation, source.Read + query, ReadOptions.WithHeaders, context.Closing);
             if (reply.Response is not { } response)
                 return ("", CallProblems.NotConnected(context.Site, operation.Replicant.Service, new IOException(reply.Detail)));
 

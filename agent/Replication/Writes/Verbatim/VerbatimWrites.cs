@@ -70,7 +70,9 @@ internal sealed class VerbatimWrites(VerbatimParts parts, IWriteStep openGroup, 
     private async Task<Problem?> ProtectOwnResourcesAsync(WriteContext write)
     {
         var operation = write.Operation;
-        var record = write.Replicant ?? parts.Index.Find(write.Group.Id, operation.Replicant);
+
+        // A site that this write has taken back into the group may have lost its replica since the write was planned.
+        var record = parts.Index.Find(write.Group.Id, operation.Replicant) ?? write.Replicant;
         string[] without = [.. write.Group.RemainingSites.Where(site => record?.LocalIds.ContainsKey(site) != true)];
         if (without.Length == 0) return null;
         var found = await parts.Contents.AskAsync(
@@ -98,7 +100,13 @@ internal sealed class VerbatimWrites(VerbatimParts parts, IWriteStep openGroup, 
         var (put, kind) = (write.Operation, write.Shape.Resource);
         var location = write.Result.Submission.Response?.Header("Location") ?? "";
         if (VerbatimParts.KeyAt(write.Request, location, kind.Name) is not { } other || other == put.Replicant) return;
-        if (other.Collection != put.Replicant.Collection || parts.Index.Find(other) is not null) return;
+        if (other.Collection != put.Replicant.Collection) return;
+        if (parts.Index.Find(other) is { } known
+            && (known.Group != write.Group.Id || write.Group.RemainingSites.All(known.LocalIds.ContainsKey)))
+        {
+            return;
+        }
+
         await delivery.SubmitAsync(delivery.NewOperation(kind, other).WithHeader("Content-Type", put.Header("Content-Type")) with
         {
             Kind = OperationKind.Create,
