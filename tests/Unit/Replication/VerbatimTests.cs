@@ -1,8 +1,11 @@
+using System.Collections.Immutable;
+using Cheops.Agent.Api;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Identity;
 using Cheops.Store.Bodies;
 using Cheops.Tests.Unit.Collaboration;
 using static Cheops.Tests.Unit.Replication.SimulatedRegistry;
+using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Tests.Unit.Replication;
 
@@ -64,6 +67,27 @@ public sealed class VerbatimTests : IAsyncLifetime
         Assert.DoesNotContain("amd64", _first.Stored.Values);
         Assert.Equal("201", Status(await PutAsync("Site2", "", "latest", ListOf("manifests", images))));
         await AssertEqualAsync();
+    }
+
+    [Fact]
+    public async Task A_push_after_a_rejoin_makes_the_image_a_replica_under_both_names()
+    {
+        await StartAsync();
+        await PushAsync("Site1", Both, "latest", "layer");
+        var stopping = _sites["Site2"].Replication!.DisposeAsync().AsTask();
+        await _sites.UntilAsync("the agent ends", () => stopping.IsCompleted);
+        _sites.Down.Add("Site2");
+        var removal = new ApiRequest(HttpMethod.Post, "/_cheops/v1/removed-sites/Site2", ImmutableDictionary<string, string>.Empty, true);
+        Assert.Equal(200, (await _sites.WithTimeAsync(_sites["Site1"].Replication!.Api.AnswerAsync(removal).AsTask())).Status);
+
+        _second.Stored.Clear();
+        _sites.Groups!.Lose("Site2");
+        (_sites["Site2"].Table, _) = (new(), _sites.Down.Remove("Site2"));
+        await _sites["Site2"].ReplicateAsync(_sites.Groups, _seal, new Random(2));
+        Assert.Equal("201", Status(await PushAsync("Site1", Both, "latest", "layer")));
+        await AssertEqualAsync();
+        Assert.Equal([2, 2], _sites["Site2"].Replication!.Status.Records("", 10).Items
+            .Where(record => record.Resource == "manifests").Select(record => record.LocalIds.Count));
     }
 
     [Fact]
