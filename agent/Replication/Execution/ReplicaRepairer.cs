@@ -89,6 +89,12 @@ internal sealed class ReplicaRepairer(ReplicationContext context, LocalInstance 
     // A controller may change the replica between the read and the request, so a conflict is tried again with what is read then.
     private async Task<AttemptResult?> RepairItemAsync(Repair repair)
     {
+        if (repair.Wanted.File is var (mediaType, bytes))
+        {
+            var put = await SendAsync(repair, new MadeRequest("PUT", repair.Path, bytes, mediaType));
+            return IsInconclusive(put) ? Wait(repair.Attempt, put) : await ReadAsync(repair);
+        }
+
         var (spent, conflicts, isAccepted) = (new HashSet<string>(StringComparer.Ordinal), 0, false);
         for (var form = 0; Compare(repair) is { ItemDiffers: true } comparison; form++)
         {
@@ -166,7 +172,8 @@ internal sealed class ReplicaRepairer(ReplicationContext context, LocalInstance 
     private async Task<ServiceReply> SendAsync(Repair repair, MadeRequest request, string precondition = "")
     {
         var operation = instance.Contents.AsCopy(repair.Attempt.Operation) with { Target = request.Target };
-        var (target, body) = (instance.Ids.LocalTarget(operation), instance.Ids.ToLocal(operation, request.Body));
+        var target = instance.Ids.LocalTarget(operation);
+        var body = repair.Wanted.IsJson ? instance.Ids.ToLocal(operation, request.Body) : request.Body;
         var revision = repair.Resource.Revision is { } profile && request.Target.Split('?')[0] == repair.Path
             ? OwnRevision.Of(profile, repair.Own.Reply.Response!)
             : null;

@@ -38,6 +38,9 @@ internal sealed record Original(Operation Template, ReplicantRecord Record, Cont
     /// <summary>Whether the reason for the refusal is that the replica is gone.</summary>
     public bool IsGone { get; init; }
 
+    /// <summary>Whether the resource is no replicant yet, so that nothing shows how it was made.</summary>
+    public bool IsNew { get; init; }
+
     public ResourceContent Content => Read!.Content!;
 }
 
@@ -89,7 +92,7 @@ internal sealed class ReplicaCopier(
     {
         if (original.Refusal.Length > 0) return original.Refusal;
         var (key, content, resource) = (original.Record.Key, original.Content, context.ResourceOf(original.Record));
-        if (!content.IsJson && resource is not ({ Copy.Refused.Length: > 0 } or { IsVerbatim: true }))
+        if (!content.IsJson && FileOf(original) is null && resource is not ({ Copy.Refused.Length: > 0 } or { IsVerbatim: true }))
             return $"{key} is not represented in JSON at {context.Site}: create it anew, with a scope that names the sites";
         if (resource is null) return "";
 
@@ -157,13 +160,15 @@ internal sealed class ReplicaCopier(
         var (served, resource) = (original.Read!.Key, context.ResourceOf(original.Record));
         var byPut = original.Record.Method == "PUT";
         var isFindable = resource is { IdChosenBy: IdChooser.Client } or { NaturalKey.IsEmpty: false };
-        var create = Derive(original.Template, 0, "application/json") with
+        var file = FileOf(original);
+        var create = Derive(original.Template, 0, file is null ? "application/json" : MediaTypeOf(file)) with
         {
             Kind = OperationKind.Create,
             RetrySafety = byPut ? RetrySafety.Idempotent : isFindable ? RetrySafety.VerifyByLookup : RetrySafety.JournalFirst,
             Method = byPut ? "PUT" : "POST",
             Target = byPut ? served.ItemPath() : context.CollectionOf(served) ?? served.Collection,
         };
+        if (file is not null) return create.WithBody(file.Body);
         if (resource is not { Copy.Fields.IsEmpty: false })
         {
             var whole = WithoutId(original, resource, byPut ? served.MetaId : null);
@@ -186,7 +191,12 @@ internal sealed class ReplicaCopier(
             Method = "GET",
             Target = original.Read!.Key.ItemPath(),
         };
-        repair = await WithReferencesAsync(original, repair.WithBody(original.Content.Encode()), lease, cancellation);
+
+        // A repair that follows a copy only compares the file.
+        var content = number == 0 && FileOf(original) is { } file
+            ? original.Content.Encode(MediaTypeOf(file), file.Body.Span)
+            : original.Content.Encode();
+        repair = await WithReferencesAsync(original, repair.WithBody(content), lease, cancellation);
         return await WithBodyAsync(repair, repair.Body, lease);
     }
 
@@ -201,6 +211,13 @@ internal sealed class ReplicaCopier(
             ? throw new CommandException(409, $"{copy.Replicant} refers to more resources by number than other sites can compare")
             : copy with { Headers = recorded.Headers };
     }
+
+    // What a PUT has made, and is not read as JSON, is put again byte for byte. Null for anything else.
+    private BufferedResponse? FileOf(Original original) =>
+        original is { IsNew: false, Record.Method: "PUT", Content.IsJson: false, Read.Reply.Response: { } read }
+        && ReplicaContents.IsBytes(read) && context.ResourceOf(original.Record) is not { IsVerbatim: true }
+            ? read
+            : null;
 
     private static Operation Derive(Operation template, int number, string mediaType)
     {

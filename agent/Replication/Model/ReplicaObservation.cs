@@ -41,6 +41,6 @@ internal sealed record ReplicaObservation(
     /// <summary>Whether the site has a resource of its own under the name that is not equal, and is there to stay.</summary>
     public bool IsInTheWay => Condition == ReplicaCondition.Differs && !IsReplica && Detail != BeingDeleted;
 
-    /// <summary>Whether the difference is one of bytes that are no JSON, which no repair changes.</summary>
+    /// <summary>Whether the difference is one of bytes that are no JSON. A repair changes those only in a replica.</summary>
     public bool DiffersInBytes => Detail == ResourceContent.Itself;
 }

@@ -60,7 +60,7 @@ internal sealed class Reconciler(
 
         var original = await instance.Copier.ReadAsync(reader, record, withData: request.IsCommand, cancellation);
         if (WhyNoSource(original, isNew: known is null) is { } unusable) return unusable;
-        if (known is null) record = (original = WithAddress(original)).Record;
+        if (known is null) record = (original = WithAddress(original) with { IsNew = true }).Record;
         var identity = original.Read!.Identity.Length > 0 ? original.Read.Identity : ResourceIdentity.ByName;
         if (!record.Identities.ContainsKey(_site)) record = record with { Identities = record.Identities.Add(_site, identity) };
         var observations = await ObserveAsync(original, principal, group.Sites.Remove(_site), request.IsCommand);

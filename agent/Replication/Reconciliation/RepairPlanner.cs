@@ -136,7 +136,7 @@ internal static class RepairPlanner
     private static Problem NameConflict(ReplicantKey key, ReplicaObservation other, string arguments, string where, string whyNeverCopied)
     {
         var conflict = ReplicationProblems.NameConflict(key, other, $"cheops replicants add-site {key.DisplayPath()} {arguments}", where);
-        if (whyNeverCopied.Length == 0 && other.DiffersInBytes) whyNeverCopied = "Cheops copies only resources in JSON";
+        if (whyNeverCopied.Length == 0 && other.DiffersInBytes) whyNeverCopied = "only a resource in JSON takes the place of another";
         return whyNeverCopied.Length == 0 ? conflict : conflict with
         {
             Detail = $"{other.Site} has a different {key.MetaId} of its own ({other.Detail}), so one of the two needs another name. "

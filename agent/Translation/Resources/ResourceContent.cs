@@ -1,3 +1,4 @@
+using System.Buffers.Text;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
@@ -16,6 +17,7 @@ internal sealed class ResourceContent
 
     private const string PartsMember = "cheops:parts";
     private const string HashesMember = "cheops:hashes";
+    private const string FileMember = "cheops:file";
 
     private readonly JsonObject _parts;
     private readonly JsonObject _hashes;
@@ -25,11 +27,16 @@ internal sealed class ResourceContent
         (_parts, _hashes) = (item[PartsMember] as JsonObject ?? [], item[HashesMember] as JsonObject ?? []);
         item.Remove(PartsMember);
         item.Remove(HashesMember);
+        if (!IsJson && item[FileMember] is JsonArray { Count: 2 } file && Base64.IsValid(TextOf(file[1])) && item.Remove(FileMember))
+            File = (TextOf(file[0]), Convert.FromBase64String(TextOf(file[1])));
         Item = item;
     }
 
     /// <summary>The representation; empty when it is no JSON object.</summary>
     public JsonObject Item { get; }
+
+    /// <summary>The representation of a file, where <see cref="Encode"/> was given one.</summary>
+    public (string MediaType, byte[] Bytes)? File { get; }
 
     /// <summary>Whether the representation is a JSON object.</summary>
     public bool IsJson => !_hashes.ContainsKey(Itself);
@@ -100,9 +107,11 @@ internal sealed class ResourceContent
         }
     }
 
-    public byte[] Encode()
+    /// <summary>Encodes the content. A repair of a file needs its bytes, and a comparison does not.</summary>
+    public byte[] Encode(string? mediaType = null, ReadOnlySpan<byte> file = default)
     {
         var all = Item.DeepClone();
+        if (mediaType is not null) all[FileMember] = new JsonArray(mediaType, Convert.ToBase64String(file));
         if (_parts.Count > 0) all[PartsMember] = _parts.DeepClone();
         if (_hashes.Count > 0) all[HashesMember] = _hashes.DeepClone();
         return BytesOf(all);

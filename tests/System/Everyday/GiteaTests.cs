@@ -37,7 +37,8 @@ public sealed class GiteaTests(GiteaServers servers) : IAsyncLifetime
         var comment = (await SendAsync(1, "everywhere", "POST", $"{issue}/comments", new { body = "first" })).Text("id");
         await HoldsAsync($"{repo}/issues/comments", all => Each(all, "body"), "first", "first own");
         await SendAsync(2, null, "PATCH", $"{repo}/issues/comments/{comment}", new { body = "second" });
-        Assert.Equal(500, (await _sites.SendAsync(1, null, "PATCH", $"/api/v1{issue}", """{"assignees": ["typo"]}""")).Status);
+        var failed = await _sites.SendAsync(1, null, "PATCH", $"/api/v1{issue}", """{"assignees": ["typo"]}""");
+        Assert.Equal((500, true), (failed.Status, failed.Fields["Warning"].Contains("a part of the change", StringComparison.Ordinal)));
         await SendAsync(2, null, "PATCH", issue, new { state = "closed" });
         await HoldsAsync($"{repo}/issues/comments", all => Each(all, "body"), "second", "own second");
         await HoldsAsync($"{repo}/issues?state=closed&labels=bug", all => Each(all, "title"), "shared");

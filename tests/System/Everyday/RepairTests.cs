@@ -196,7 +196,7 @@ public sealed class CouchRepairTests(CouchServers servers) : RepairTests(servers
 public sealed class DavRepairTests(DavServers servers) : RepairTests(servers)
 {
     [Fact]
-    public async Task AnEventIsComparedByItsBytesAndNeverTakesTheOneOfAnotherSite()
+    public async Task AnEventIsRepairedByItsBytesAndNeverTakesTheOneOfAnotherSite()
     {
         await StartAsync("dav", null);
         foreach (var site in (int[])[1, 2]) await DirectAsync(site, "MKCALENDAR", $"/ann/{Name}/");
@@ -204,7 +204,12 @@ public sealed class DavRepairTests(DavServers servers) : RepairTests(servers)
         await Wait.UntilAsync("the sites are the same", async () => (await ReplicantsAsync("check")).ExitCode == 0);
         Assert.Contains("known by name only", (await ReplicantsAsync()).Output, StringComparison.Ordinal);
         await PutAsync(Sites.Direct(2), "shared", "coffee");
-        Assert.Contains("differs", (await ReplicantsAsync("check")).Output, StringComparison.Ordinal);
+        var shared = $"/ann/{Name}/shared.ics";
+        await IsRepairedAsync("its content", shared);
+        Assert.Contains("SUMMARY:tea", (await DirectAsync(2, "GET", shared)).Body, StringComparison.Ordinal);
+        await DirectAsync(2, "DELETE", shared);
+        (await ReplicantsAsync("repair", shared)).Succeeded();
+        Assert.Contains("SUMMARY:tea", (await DirectAsync(2, "GET", shared)).Body, StringComparison.Ordinal);
 
         foreach (var site in (int[])[1, 2]) await PutAsync(Sites.Direct(site), "own", $"of {site}");
         Assert.Contains("needs another name", await PutAsync(Sites.Agent(1), "own", "new"), StringComparison.Ordinal);
