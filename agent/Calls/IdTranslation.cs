@@ -82,8 +82,9 @@ internal sealed class IdTranslation(IReplicaIds ids)
 
         BodySource? ToMeta(ResponseHead answered, BodySource answer, HeadEdits edits)
         {
-            var isCreate = answered.Status == 201 && isPost && resource is not null;
-            if (isCreate && answered.TryGet(KnownField.Location, out var location)
+            var collection = isPost && answered.Status == 201 ? CollectionOf(local) : "";
+            var created = collection.Length == 0 ? null : service.Paths.Match(Encoding.ASCII.GetBytes(collection)).Resource;
+            if (created is not null && answered.TryGet(KnownField.Location, out var location)
                 && IsReused(CreatedId.InLocation(service, TargetParts.PathOf(local), answered.Value(location))))
             {
                 return null;
@@ -92,11 +93,10 @@ internal sealed class IdTranslation(IReplicaIds ids)
             TranslateLinks(answered, edits, service);
             if (!IsJson(answered) || New(Direction.ToMeta) is not { IsNeeded: true } translator) return null;
             edits.Removed |= KnownField.ContentLength.Bit();
-            return isCreate ? new CreatedBody(answer, translator, new(resource!), IsReused) : new TranslatedBody(answer, translator);
-        }
+            return created is null ? new TranslatedBody(answer, translator) : new CreatedBody(answer, translator, new(created), IsReused);
 
-        bool IsReused(string? id) =>
-            id is not null && ids.NoteCreated(new(service.Name, Encoding.ASCII.GetString(TargetParts.PathOf(local)).TrimEnd('/'), ""), id);
+            bool IsReused(string? id) => id is not null && ids.NoteCreated(new(service.Name, collection, ""), id);
+        }
     }
 
     /// <summary>Translates the answer to an operation.</summary>
@@ -167,6 +167,13 @@ internal sealed class IdTranslation(IReplicaIds ids)
         return match.Resource;
 
         bool IsCollection(string candidate) => ids.IsCollection(service.Name, Encoding.ASCII.GetBytes(candidate));
+    }
+
+    // The path of a create, without a format suffix.
+    private static string CollectionOf(byte[] target)
+    {
+        var path = Encoding.ASCII.GetString(TargetParts.PathOf(target)).TrimEnd('/');
+        return path.EndsWith(".json", StringComparison.Ordinal) ? path[..^".json".Length] : path;
     }
 
     private byte[] ToLocal(byte[] target, ServiceProfile service)

@@ -134,6 +134,7 @@ internal sealed class RestorableShops : IAsyncDisposable
         public Task<string?> AnswerAsync(Asked asked)
         {
             var (method, path) = (asked.FirstLine.Split(' ')[0], asked.FirstLine.Split(' ')[1].Split('?')[0]);
+            if (path.EndsWith(".json", StringComparison.Ordinal)) path = path[..^5];
             var (status, body) = asked.FirstLine.Contains("?tagging", StringComparison.Ordinal) ? (200, "{}")
                 : asked.Content.Contains($"refused by {firstId}", StringComparison.Ordinal) ? (400, "{}")
                 : Execute(method, path, asked.Content);

@@ -55,14 +55,15 @@ public sealed class RestoredSiteTests
     }
 
     [Theory]
-    [InlineData("")]
-    [InlineData(All)]
-    public async Task An_id_that_a_service_gives_again_beside_a_running_agent_is_not_the_replica(string scope)
+    [InlineData("", "")]
+    [InlineData("", ".json")]
+    [InlineData(All, "")]
+    public async Task An_id_that_a_service_gives_again_beside_a_running_agent_is_not_the_replica(string scope, string suffix)
     {
         await using var shops = await StartAsync();
         var id = IdIn(await shops.ChangeAsync("POST", "/v1/numbers", """{"n":1}""", All));
         shops["Site3"].Held = shops["Site3"].Held.Clear();
-        var other = IdIn(await shops.ChangeAsync("POST", "/v1/numbers", """{"n":"other"}""", scope, at: "Site3"));
+        var other = IdIn(await shops.ChangeAsync("POST", "/v1/numbers" + suffix, """{"n":"other"}""", scope, at: "Site3"));
         Assert.NotEqual(id, other);
 
         await shops.ChangeAsync("PATCH", $"/v1/numbers/{id}", """{"n":2}""");

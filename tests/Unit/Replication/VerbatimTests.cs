@@ -86,6 +86,7 @@ public sealed class VerbatimTests : IAsyncLifetime
         await _sites["Site2"].ReplicateAsync(_sites.Groups, _seal, new Random(2));
         Assert.Equal("201", Status(await PushAsync("Site1", Both, "latest", "layer")));
         await AssertEqualAsync();
+        await _sites.PassAsync(500);
         Assert.Equal([2, 2], _sites["Site2"].Replication!.Status.Records("", 10).Items
             .Where(record => record.Resource == "manifests").Select(record => record.LocalIds.Count));
     }
