@@ -45,6 +45,9 @@ internal sealed class OutcomeBuilder(ReplicationContext context, ReplicaIds ids,
         var metaId = key.MetaId.Length > 0 ? ""
             : ReplicaAddress.Parse(localId).Id.Length > 0 ? ids.NewMetaId(key, operation.Resource, localId)
             : job.View.Id.ToString();
+
+        // A PUT or PATCH that entered where the replicant was not known yet has changed the replica, which keeps its id.
+        if (localId.Length == 0 && operation.Method != "POST") localId = job.Replicant?.LocalIds.GetValueOrDefault(context.Site) ?? "";
         var identity = response is { Status: < 400 } ? ResourceIdentity.Of(context.ResourceOf(operation), response.Body.Span) : "";
         var result = new ServiceResult(status, localId.Length > 0 ? localId : key.MetaId, "") { Identity = identity };
         return new(OutcomeKind.Done, result, metaId, response);

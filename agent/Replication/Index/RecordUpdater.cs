@@ -175,8 +175,9 @@ internal sealed class RecordUpdater(string site, ReplicantStore store, GroupNote
                     Identities = record.Identities.Remove(atSite),
                     IsTerminating = record.IsTerminating && atSite != site,
                 });
-                if (record.Shares.Length > 0) Interlocked.Increment(ref _rebalanceCauses);
             }
+
+            if (record.Shares.Length > 0) Interlocked.Increment(ref _rebalanceCauses);
         }
     }
 

@@ -105,10 +105,11 @@ internal sealed class ShareRebalancer
         }
 
         // A share at a site without a replica would be missing from the sum. A site that has refused its copy is asked again.
-        // Each keeps its weight, since a repair or the log of an earlier group may yet give it a replica.
+        // Each keeps its weight, since a repair may yet give it a replica.
         var backlog = group.BacklogOf(key);
         var lacking = group.RemainingSites.RemoveAll(site =>
-            record.LocalIds.ContainsKey(site) || backlog.IsAwaitedAt(site) || backlog.HasFailedAt(site));
+            record.LocalIds.ContainsKey(site) || backlog.IsAwaitedAt(site) || backlog.HasFailedAt(site)
+            || (record.Moves > 0 && !HasReportedNoReplica(group, key, site)));
         if (lacking.Length == group.RemainingSites.Length) return null;
 
         var wanted = division.For(group.RemainingSites);
@@ -117,6 +118,11 @@ internal sealed class ShareRebalancer
         if (!away.SequenceEqual(wanted.Away)) wanted = wanted.ByWeights() with { Away = away };
         return ReferenceEquals(wanted, division) ? null : (record, division, wanted);
     }
+
+    // A site may create its replica after a move. Only the former group records that, so the record's silence proves nothing.
+    private static bool HasReportedNoReplica(ISiteGroup group, ReplicantKey key, string site) =>
+        group.History().LastOrDefault(operation => operation.Key == key && operation.ResultAt(site) is not null)
+            ?.ResultAt(site)!.Status == ServiceResult.NoReplica;
 
     // A site that speaks another version of the link protocol is not lost.
     private bool IsLost(string name) =>
