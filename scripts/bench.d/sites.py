@@ -50,7 +50,7 @@ def spread(values):
 
 
 class Sites:
-    """Sites whose service answers each request with 201 and a new id."""
+    """Sites whose service answers each change with 201 and a new id, and shows any item that is read."""
 
     def __init__(self, cheops, directory, network, count, **settings):
         self.cheops, self.directory, self.network, self.count, self.settings = cheops, pathlib.Path(directory), network, count, settings
@@ -74,13 +74,16 @@ class Sites:
         path = self.directory / f'nginx{site}.conf'
         path.write_text(f'''daemon off; worker_processes 1; error_log stderr crit; pid {self.directory}/nginx{site}.pid; events {{ worker_connections 1024; }}
 http {{ access_log off; keepalive_requests 100000000; client_body_temp_path {self.directory}/b; proxy_temp_path {self.directory}/p; fastcgi_temp_path {self.directory}/f; uwsgi_temp_path {self.directory}/u; scgi_temp_path {self.directory}/s;
-server {{ listen {self.host(site)}:{SERVICE}; default_type application/json; location / {{ return 201 '{{"id":"$request_id"}}'; }} location = /count {{ stub_status; }} }} }}
+map $request_method $is_change {{ GET 0; default 1; }} log_format dot '.';
+server {{ listen {self.host(site)}:{SERVICE}; default_type application/json; access_log {self.directory}/changes{site} dot if=$is_change;
+location / {{ return 201 '{{"id":"$request_id"}}'; }}
+location ~ ^/items/(.+) {{ if ($is_change) {{ return 201 '{{"id":"$request_id"}}'; }} return 200 '{{"id":"$1"}}'; }} }} }}
 ''')
         return subprocess.Popen(['nginx', '-c', str(path), '-e', 'stderr'], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
 
     def executed(self, site):
-        """Requests that a site's service has answered; asking is one."""
-        return int(get(f'http://{self.host(site)}:{SERVICE}/count').split()[9])
+        """Changes that a site's service has executed. The agents' own reads differ between sites, and do not count."""
+        return (self.directory / f'changes{site}').stat().st_size // len('.\n')
 
     def start(self, site):
         env = {k: v for k, v in os.environ.items() if not k.startswith('CHEOPS_')} | {
