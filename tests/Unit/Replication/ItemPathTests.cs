@@ -146,6 +146,23 @@ public sealed class ItemPathTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Another_resource_at_the_guessed_path_disproves_it()
+    {
+        Set(tracker => tracker.PathField = "number");
+        _two.Add("/projects/office/issues", "elsewhere");
+
+        // The issue whose number is the replica's id comes just before the guess is read.
+        _two.IsBusy = request =>
+        {
+            if (request == $"GET {Issues}/2" && !_two.Titles.Contains("own")) _two.Add(Issues, "own");
+            return false;
+        };
+        await CreateAsync(Issues, "shared");
+        await AskAsync("Site1", "DELETE", $"{Issues}/1");
+        AssertTitles([], ["elsewhere", "own"]);
+    }
+
+    [Fact]
     public async Task A_number_that_ends_a_path_is_not_taken_for_an_id_in_a_body()
     {
         Set(tracker => tracker.PathField = "number");
