@@ -39,9 +39,17 @@ internal sealed class DeleteCollection(
             return default;
         });
 
+        var meant = write.Members.RemoveAll(member => member.Record!.AddressAt(site) is not { } address || !listed.Has(address.Id));
         WriteOutcome result = new WriteOutcome.RunLocally();
+        var candidates = meant;
         if (!listed.IsWhole || list.Response?.Status != 200 || await dryRuns.RunAsync(operation, asSent: true) is not { Status: 200 })
         {
+            // A list may have further pages, or be none. A 404 afterwards proves a deletion only of what the user saw before.
+            foreach (var unlisted in write.Members.RemoveRange(meant))
+            {
+                if (await IsGoneAsync(operation, unlisted.Record!) == false) candidates = candidates.Add(unlisted);
+            }
+
             // Nothing is deleted here while the other sites could not follow.
             foreach (var group in write.Members.Select(member => groups.Find(member.Record!.Group)).OfType<ISiteGroup>().Distinct())
                 await group.BarrierAsync(context.Closing);
@@ -50,24 +58,19 @@ internal sealed class DeleteCollection(
         }
 
         var query = operation.Target[operation.Target.Split('?')[0].Length..];
-        foreach (var replicant in write.Members)
+        foreach (var replicant in candidates)
         {
             var record = replicant.Record!;
-            if (record.AddressAt(site) is not { } address) continue;
             var deletion = operation with { Replicant = record.Key, Target = record.Key.ItemPath() + query };
-            if (result is not WriteOutcome.RunLocally && await IsGoneAsync(deletion, record))
+            var isGone = result is WriteOutcome.RunLocally ? false : await IsGoneAsync(operation, record);
+            var isDue = result is WriteOutcome.RunLocally or WriteOutcome.Relay { Response.Status: 202 } && meant.Contains(replicant);
+            if (isGone == true)
             {
-                // What no list has shown may have been gone before, and may not be what the selector means.
-                if (!listed.Has(address.Id) && (query.Length > 0 || result is not WriteOutcome.Relay { Response.Status: < 300 }))
-                {
-                    write.Warn($"{record.Key.DisplayPath()} is gone at {site}, and is not deleted at its other sites");
-                    continue;
-                }
-
                 deletion = deletion.DoneAt(site);
             }
-            else if (result is not (WriteOutcome.RunLocally or WriteOutcome.Relay { Response.Status: 202 }) || !listed.Has(address.Id))
+            else if (!isDue)
             {
+                if (isGone is null) write.Warn($"{record.Key.DisplayPath()} may be deleted at {site}, and stays at its other sites");
                 continue;
             }
 
@@ -79,12 +82,14 @@ internal sealed class DeleteCollection(
         return result;
     }
 
-    private async Task<bool> IsGoneAsync(Operation deletion, ReplicantRecord record)
+    // Null when the read shows neither.
+    private async Task<bool?> IsGoneAsync(Operation operation, ReplicantRecord record)
     {
-        var query = new ContentQuery(deletion, record.LocalIds[context.Site], ReadOptions.None);
+        if (!record.LocalIds.TryGetValue(context.Site, out var localId)) return true;
+        var query = new ContentQuery(operation with { Replicant = record.Key }, localId, ReadOptions.None);
         var read = await instance.Contents.ReadAsync(query, context.Closing);
-        return read.IsGone || read.IsOtherThan(record, context.Site)
-            || (read.Content is not null && context.IsTerminating(deletion, read.Reply.Response!));
+        if (read.Content is null) return read.IsGone ? true : null;
+        return read.IsOtherThan(record, context.Site) || context.IsTerminating(operation, read.Reply.Response!);
     }
 
     // Another client may have deleted the replicant since it was listed. A resource that proves to be this site's own goes with the rest.

@@ -53,6 +53,18 @@ public sealed class SameResourceTests
         Assert.All(All.Split(" & "), site => Assert.Single(shops[site].Held));
     }
 
+    [Fact]
+    public async Task The_deletion_of_a_collection_leaves_a_replicant_that_its_user_never_saw()
+    {
+        await using var shops = await StartAsync();
+        await shops.ChangeAsync("POST", "/v1/names", """{"name":"x"}""", All);
+        shops.Sites["Site1"].Services["shop"] = asked => Task.FromResult<string?>(Collaboration.SimulatedSites.Answer(
+            asked.FirstLine.Contains(X, StringComparison.Ordinal) ? 404 : 200, "[]", "Content-Type: application/json\r\n"));
+        await shops.ChangeAsync("DELETE", "/v1/names");
+        await shops.Sites.PassAsync(500);
+        Assert.Single(shops["Site2"].Held);
+    }
+
     private static async Task<RestorableShops> WithOwnNumbersAsync()
     {
         var shops = await StartAsync();
