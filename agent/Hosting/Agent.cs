@@ -88,6 +88,8 @@ public sealed partial class Agent : IAgent, IAgentStatus
         var meshOptions = SiteMesh.OptionsOf(_settings, context.Data.PathOf("nats"), context.Data.Incarnation);
         _mesh = new NatsMesh(meshOptions with { Peers = _named.Taken }, context.Time, MeshLine);
         _named.Show(_mesh.Node);
+        _mesh.Node.IsProven = site => !_named.IsUnproven(site);
+        _mesh.Node.SetPolicy(_settings.Policy);
         _workflows = new WorkflowTable(context.Time, NewWorkflowId, _profiles);
         var sweep = TimeSpan.FromMilliseconds(Bounds.WorkflowSweepMs);
         _workflowSweep = context.Time.CreateTimer(static table => ((WorkflowTable)table!).Sweep(), _workflows, sweep, sweep);
@@ -203,6 +205,9 @@ public sealed partial class Agent : IAgent, IAgentStatus
         }
 
         _credentials.Files = SiteCredentials.FilesOf(settings);
+
+        // A narrowing must not wait for the restart that another change needs.
+        _mesh.Node.SetPolicy(settings.Policy);
 
         // The files that are named now, read anew at the next handshake; all else as it was.
         await _membership.ChangeMeshAsync(async () =>
@@ -331,7 +336,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
     private static partial void MeshNotable(ILogger log, string line);
 
     [LoggerMessage(EventId = 14, EventName = "NeedsRestart", Level = LogLevel.Warning,
-        Message = "{Variables} changed: that takes a restart; certificates and the log's level were taken over")]
+        Message = "{Variables} changed: that takes a restart; certificates, the rights of other sites and the log's level were taken over")]
     private static partial void NeedsRestart(ILogger log, string variables);
 
     [LoggerMessage(EventId = 15, EventName = "PeersChanged", Level = LogLevel.Information, Message = "the other sites are others now")]

@@ -20,6 +20,12 @@ public interface IMesh
     /// <exception cref="LinkException">It is not reached now; nothing was sent.</exception>
     ValueTask ReachAsync(string site) => default;
 
+    /// <summary>What the operator allows other sites here. A reload replaces it.</summary>
+    SitePolicy Policy => SitePolicy.Open;
+
+    /// <summary>What another site may do here now. This site itself may do everything.</summary>
+    Grant GrantTo(string site) => Grant.All;
+
     /// <summary>Takes the streams that other sites open. Set once, before the mesh starts.</summary>
     Func<InboundStream, Task> StreamHandler { set; }
 }
@@ -110,6 +116,9 @@ public sealed record SiteStatus
 
     /// <summary>The services that do not answer there, each with the reason.</summary>
     public ImmutableDictionary<string, string> Troubles { get; init; } = ImmutableDictionary<string, string>.Empty;
+
+    /// <summary>What it allows this site, as it was heard last. Only that site enforces it.</summary>
+    public Grant Grant { get; init; } = Grant.All;
 
     /// <summary>The random name of the site's durable data, made with it; empty when it was not heard.</summary>
     public string Incarnation { get; init; } = "";

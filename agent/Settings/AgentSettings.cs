@@ -20,6 +20,9 @@ public sealed record AgentSettings
     /// <summary>The links to other sites.</summary>
     public MeshSettings Mesh { get; init; } = new();
 
+    /// <summary>What other sites may do here.</summary>
+    public SitePolicy Policy { get; init; } = SitePolicy.Open;
+
     /// <summary>The invitation with which this site joins others when it starts first (<c>CHEOPS_JOIN</c>); null for none.</summary>
     internal JoinLine? Join { get; init; }
 

@@ -75,6 +75,7 @@ public sealed class SettingsReader
             Site = site,
             Services = services,
             Mesh = ReadMesh(),
+            Policy = new SitePolicyReader(ForService, MistakeOnce).Read([.. services.Select(service => service.Name)]),
             Join = ReadJoin(site),
             ApiListen = ReadListen(Variables.ApiListen, Variables.DefaultApiListen),
             ApiGroup = OptionalText(Variables.ApiGroup),

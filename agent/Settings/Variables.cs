@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Cheops.Agent.Mesh;
 using Cheops.Agent.Translation.Text;
 using Cheops.Proto;
 
@@ -27,6 +28,9 @@ public static class Variables
     internal const string MeshKey = "CHEOPS_MESH_KEY";
     internal const string MeshCa = "CHEOPS_MESH_CA";
     internal const string Admit = "CHEOPS_ADMIT";
+    internal const string Allow = Grant.Variable;
+    internal const string ForeignUsers = "CHEOPS_FOREIGN_USERS";
+    internal const string Admins = "CHEOPS_ADMINS";
     internal const string Proof = "CHEOPS_PROOF";
     internal const string Relay = "CHEOPS_RELAY";
     internal const string Links = "CHEOPS_LINKS";
@@ -55,6 +59,7 @@ public static class Variables
     public static ImmutableArray<string> PerService { get; } =
     [
         TlsCert, TlsKey, TlsClientCa, UpstreamCa, UpstreamCert, UpstreamKey, ServiceCredential, PathScopes, DefaultScopes, ScopedListeners,
+        Allow, ForeignUsers, Admins,
     ];
 
     /// <summary>All of them, in the order in which people are told of them.</summary>
@@ -68,7 +73,7 @@ public static class Variables
     private static readonly ImmutableHashSet<string> OfScripts = ["CHEOPS_ARTIFACTS", "CHEOPS_BIN", "CHEOPS_SHARED"];
 
     /// <summary>A service's name as a suffix: capitals, and <c>_</c> for what a variable's name cannot have.</summary>
-    public static string SuffixOf(string service) => service.ToUpperInvariant().Replace('-', '_').Replace('.', '_');
+    public static string SuffixOf(string service) => Grant.SuffixOf(service);
 
     /// <summary>Says what is wrong with every variable that begins with <c>CHEOPS_</c> and is not known.</summary>
     internal static IEnumerable<SettingMistake> Unknown(IEnumerable<string> names, IEnumerable<string> services)

@@ -56,6 +56,9 @@ public sealed record HeartbeatStatus
     /// <summary>The services that do not answer, each with the reason.</summary>
     public ImmutableDictionary<string, string> Troubles { get; init; } = ImmutableDictionary<string, string>.Empty;
 
+    /// <summary>What the sender allows the receiver, by service and <c>*</c> for the others; empty when it may write to all.</summary>
+    public ImmutableDictionary<string, string> Allows { get; init; } = ImmutableDictionary<string, string>.Empty;
+
     /// <summary>Round-trip times to other sites in microseconds.</summary>
     public ImmutableDictionary<string, long> RoundTrips { get; init; } = ImmutableDictionary<string, long>.Empty;
 
@@ -81,22 +84,22 @@ public sealed record HeartbeatStatus
         if (RestMs > 0) json.WriteNumber("rest", RestMs);
         if (Asks) json.WriteBoolean("asks", true);
         if (EntriesRead > 1) json.WriteNumber("entries", EntriesRead);
-        json.WriteStartObject("services");
-        foreach (var (name, version) in Services) json.WriteString(name, version);
-        json.WriteEndObject();
-        if (!Troubles.IsEmpty)
-        {
-            json.WriteStartObject("troubles");
-            foreach (var (name, reason) in Troubles) json.WriteString(name, reason);
-            json.WriteEndObject();
-        }
-
+        WriteMembers(json, "services", Services);
+        if (!Troubles.IsEmpty) WriteMembers(json, "troubles", Troubles);
+        if (!Allows.IsEmpty) WriteMembers(json, "allows", Allows);
         json.WriteStartObject("roundTrips");
         foreach (var (name, microseconds) in RoundTrips) json.WriteNumber(name, microseconds);
         json.WriteEndObject();
         json.WriteEndObject();
         json.Flush();
         return buffer.WrittenMemory;
+    }
+
+    private static void WriteMembers(Utf8JsonWriter json, string name, ImmutableDictionary<string, string> members)
+    {
+        json.WriteStartObject(name);
+        foreach (var (key, value) in members) json.WriteString(key, value);
+        json.WriteEndObject();
     }
 
     /// <summary>Decodes the payload of a heartbeat; null when it is malformed or breaks a bound.</summary>
@@ -126,6 +129,7 @@ public sealed record HeartbeatStatus
                 EntriesRead = root.TryGetProperty("entries", out var entries) && entries.TryGetByte(out var version) && version > 0 ? version : (byte)1,
                 Services = Members(root, "services", Bounds.HeartbeatServicesMax, value => Limited(value.GetString())),
                 Troubles = Members(root, "troubles", Bounds.HeartbeatServicesMax, value => Printable(Limited(value.GetString()))),
+                Allows = Members(root, "allows", Bounds.HeartbeatServicesMax + 1, value => Limited(value.GetString())),
                 RoundTrips = Members(root, "roundTrips", Bounds.SiteCountMax, value => Math.Clamp(value.GetInt64(), 0, 3_600_000_000)),
             };
         }

@@ -35,6 +35,7 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
     private volatile ImmutableDictionary<string, string> _troubles = ImmutableDictionary<string, string>.Empty;
     private ImmutableArray<SiteStatus> _sites;
     private volatile bool _draining;
+    private volatile SitePolicy _policy = SitePolicy.Open;
     private HashSet<string> _partners = [];
     private bool _toldReplicants;
     private int _ticks;
@@ -106,6 +107,23 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
     public Func<InboundStream, Task> StreamHandler
     {
         set => _handler = value;
+    }
+
+    /// <inheritdoc/>
+    public SitePolicy Policy => _policy;
+
+    /// <summary>Returns whether a site's link proves its name. Set before the start.</summary>
+    public Func<string, bool> IsProven { get; set; } = static _ => true;
+
+    /// <inheritdoc cref="IMesh.GrantTo"/>
+    public Grant GrantTo(string site) =>
+        _policy is { Narrows: true } policy && site != _options.Site ? policy.GrantTo(site, IsProven(site)) : Grant.All;
+
+    /// <summary>Takes over what other sites may do here, and tells them at once.</summary>
+    public void SetPolicy(SitePolicy policy)
+    {
+        _policy = policy;
+        if (_timer is not null) Beat();
     }
 
     /// <summary>What each link carries now, for metrics.</summary>

@@ -9,6 +9,9 @@ internal interface ILinkOwner
     /// <summary>What this site's heartbeats say, without the echo.</summary>
     HeartbeatStatus Status { get; }
 
+    /// <summary>What this site allows a peer.</summary>
+    Grant GrantTo(string site) => Grant.All;
+
     /// <summary>Whether this site takes no new requests.</summary>
     bool IsDraining { get; }
 

@@ -181,6 +181,7 @@ internal sealed class LinkSession
                     HoldsReplicants = PeerStatus.HoldsReplicants,
                     EntryVersion = _liveness.HeardUs < 0 ? (byte)0 : PeerStatus.EntriesRead,
                     Troubles = PeerStatus.Troubles,
+                    Grant = PeerStatus.Allows.IsEmpty ? Grant.All : new Grant(PeerStatus.Allows),
                     Relays = PeerStatus.Relays,
                     Through = Through,
                     Rest = TimeSpan.FromMicroseconds(_liveness.RestUs),
@@ -273,7 +274,7 @@ internal sealed class LinkSession
 
     private void SendBeat()
     {
-        var status = _owner.Status with { SharesBulk = _transport.SharesBulk };
+        var status = _owner.Status with { SharesBulk = _transport.SharesBulk, Allows = _owner.GrantTo(Peer).Levels };
         Frame frame;
         ReadOnlyMemory<byte> payload;
         lock (Gate) (frame, payload) = _liveness.Next(status, NowUs);
