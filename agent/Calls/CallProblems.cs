@@ -31,6 +31,17 @@ internal static class CallProblems
         RetrySafe = true,
     };
 
+    /// <summary>A site's operator does not allow it. The reason names the site and the setting.</summary>
+    public static Problem NotAllowed(string reason) => new()
+    {
+        Kind = "not-allowed",
+        Title = "A site does not allow this to another site",
+        Status = 403,
+        Detail = reason,
+        Stage = Stage.Forward,
+        RetrySafe = true,
+    };
+
     public static Problem TrialNotRead(string service, string option) => new()
     {
         Kind = "trial-not-read",
