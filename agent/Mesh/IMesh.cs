@@ -26,6 +26,9 @@ public interface IMesh
     /// <summary>What another site may do here now. This site itself may do everything.</summary>
     Grant GrantTo(string site) => Grant.All;
 
+    /// <summary>Whether a site's invitations and removals count here now (<c>CHEOPS_ADMINS</c>). This site's own always do.</summary>
+    bool Honours(string site) => true;
+
     /// <summary>Takes the streams that other sites open. Set once, before the mesh starts.</summary>
     Func<InboundStream, Task> StreamHandler { set; }
 }

@@ -45,6 +45,12 @@ public sealed record SitePolicy
         return grant.Least == Access.Write ? Grant.All : grant;
     }
 
+    /// <summary>Whether another site's invitations and removals count here.</summary>
+    /// <param name="site">The site.</param>
+    /// <param name="isProven">Whether its link proves its name.</param>
+    public bool Honours(string site, bool isProven) =>
+        Admins?.Contains(site) ?? (!Narrows || GrantTo(site, isProven).Least == Access.Write);
+
     // A name comes before a pattern, a longer pattern before a shorter one.
     private static Access AccessOf(ImmutableDictionary<string, string>? rules, string site, bool isProven)
     {

@@ -119,6 +119,9 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
     public Grant GrantTo(string site) =>
         _policy is { Narrows: true } policy && site != _options.Site ? policy.GrantTo(site, IsProven(site)) : Grant.All;
 
+    /// <inheritdoc cref="IMesh.Honours"/>
+    public bool Honours(string site) => site == _options.Site || _policy.Honours(site, IsProven(site));
+
     /// <summary>Takes over what other sites may do here, and tells them at once.</summary>
     public void SetPolicy(SitePolicy policy)
     {
