@@ -45,9 +45,11 @@ internal sealed class ArgumentParser(ImmutableArray<Command> commands, CliContex
         {
             var argument = arguments[i];
             if (IsHelp(argument)) return new(HelpFor: command.Name);
-            if (argument == "--" && command.Rest.Length > 0)
+            if (argument == "--")
             {
-                rest = [.. arguments[(i + 1)..]];
+                // What follows is no option, though it may begin with a dash, as some ids do.
+                if (command.Rest.Length > 0) rest = [.. arguments[(i + 1)..]];
+                else positionals.AddRange(arguments[(i + 1)..]);
                 break;
             }
 

@@ -177,7 +177,8 @@ public static class SettingsFiles
     // The binary form, as Windows exports it, is a sequence in DER: its first byte reads as the digit 0.
     private static string NoCertificate(string file, string text) =>
         $"{file} holds no certificate in PEM" + (text.StartsWith('0') && text.Contains('\uFFFD', StringComparison.Ordinal)
-            ? $"; it looks like one in DER: openssl x509 -inform der -in {file} -out {Path.ChangeExtension(file, ".pem")} converts it"
+            ? "; it looks like one in DER: "
+                + $"{Shell.Command("openssl x509 -inform der -in", file, "-out", Path.ChangeExtension(file, ".pem"))} converts it"
             : "");
 
     private static void CheckAuthorities(List<SettingMistake> mistakes, string name, string of, string file)

@@ -150,7 +150,8 @@ internal static class CredentialFile
         try
         {
             if (!File.Exists(file)) return $"{Shown.Of(file)} does not exist";
-            if ((File.GetUnixFileMode(file) & Others) != 0) return $"{file} holds a secret, and others than its owner may use it: chmod 600 {file}";
+            if ((File.GetUnixFileMode(file) & Others) != 0)
+                return $"{file} holds a secret, and others than its owner may use it: {Shell.Command("chmod 600", Shell.File(file))}";
             if (WrittenFile.ReadText(file, Bounds.CredentialSizeMax) is not { } text) return $"{file} is larger than {Bounds.CredentialSizeMax} bytes";
             return ServiceCredential.TryParse(text, formats, out credential, out var mistake) ? "" : $"{file}: {mistake}";
         }

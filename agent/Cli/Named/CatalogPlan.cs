@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Cheops.Agent.Translation.Text;
 
 namespace Cheops.Agent.Cli.Named;
 
@@ -65,13 +66,6 @@ internal static class CatalogPlan
     private static string ForAnyProject(string url) =>
         string.Join('/', url.Split('/').Select(part => part.Length >= ProjectIdLength && part[^ProjectIdLength..].All(char.IsAsciiHexDigitLower) ? part[..^ProjectIdLength] + "$(project_id)s" : part));
 
-    private static string Command(string cloud, params ReadOnlySpan<string> words)
-    {
-        var line = $"openstack --os-cloud {Quoted(cloud)}";
-        foreach (var word in words) line += " " + Quoted(word);
-        return line;
-    }
-
-    private static string Quoted(string word) =>
-        word.Length > 0 && word.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.' or '+' or '/' or ':' or '@') ? word : $"'{word.Replace("'", "'\\''", StringComparison.Ordinal)}'";
+    private static string Command(string cloud, params ReadOnlySpan<string> words) =>
+        Shell.Command("openstack --os-cloud", [cloud, .. words]);
 }

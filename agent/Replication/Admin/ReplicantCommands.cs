@@ -93,7 +93,7 @@ internal sealed class ReplicantCommands(
             : reconciler.WhyNotRecreated(first.Original!) is { Length: > 0 } reason
                 ? $". Change it by hand there. It cannot be recreated: {reason}"
             : command.Recreates ? ""
-            : $". 'cheops replicants repair {key.DisplayPath()} --recreate' deletes a replica that cannot be changed, "
+            : $". {key.Advice("repair", "--recreate")} deletes a replica that cannot be changed, "
                 + "with whatever its service deletes with it, and copies it anew";
         var detail = string.Join("; ", lacking.Select(site => site.Reason).Concat(repaired));
         throw new CommandException(lacking.Any(site => site.IsFinal) ? 409 : 503, $"{key} is not the same at all sites: {detail}{advice}");

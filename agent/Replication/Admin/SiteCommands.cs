@@ -253,7 +253,7 @@ internal sealed class SiteCommands(
         {
             throw new CommandException(
                 409,
-                $"{removed} has the only replica of {key} that is left: say 'cheops replicants repair {key.DisplayPath()}' there first, "
+                $"{removed} has the only replica of {key} that is left: say {key.Advice("repair")} there first, "
                 + "or delete the resource itself");
         }
 

@@ -125,7 +125,7 @@ internal sealed class NumberedReferences(ReplicationContext context, ReplicaRead
     private string Reason(Operation operation, Referent referent, string found)
     {
         var (path, place) = (referent.Key.DisplayPath(), referent.Field == None ? "the path" : $"'{referent.Field}'");
-        var advice = $"say 'cheops replicants add-site {path} {context.Site}' at {operation.Origin} first";
+        var advice = $"say {referent.Key.Advice("add-site", context.Site)} at {operation.Origin} first";
         return $"{place} names {path} of {operation.Origin}, and {context.Site} has {found}; "
             + context.AdviseCopy(referent.Key, referent.Resource, advice);
     }

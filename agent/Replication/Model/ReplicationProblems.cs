@@ -100,12 +100,12 @@ internal static class ReplicationProblems
         RetrySafe = true,
     };
 
-    public static Problem NameConflict(ReplicantKey key, ReplicaObservation other, string command, string where) => new()
+    public static Problem NameConflict(ReplicantKey key, ReplicaObservation other, string advice, string where) => new()
     {
         Kind = "other-thing-there",
         Title = "Another site has a different one of that name, so that nothing was done",
         Status = 409,
-        Detail = $"{other.Site} has a different {key.MetaId} of its own ({other.Detail}). To have it taken over, say '{command}' {where}",
+        Detail = $"{other.Site} has a different {key.MetaId} of its own ({other.Detail}). To have it taken over, say {advice} {where}",
         AlreadyExists = true,
         Stage = Stage.Replicate,
         RetrySafe = false,

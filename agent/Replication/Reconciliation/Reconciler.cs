@@ -231,7 +231,7 @@ internal sealed class Reconciler(
             return ReplicationProblems.NotAdopted($"whether {unknown.Site} has {key.MetaId} cannot be told now: {unknown.Detail}", 503);
         return isNew && added.FirstOrDefault(site => site is { IsReplica: true, Condition: not ReplicaCondition.Missing }) is { } shared
             ? ReplicationProblems.NotAdopted($"{shared.Site} shares its {key.MetaId} with other sites already: " + context.AdviseCopy(
-                key, request.Resource, $"say 'cheops replicants add-site {key.DisplayPath()} {original.Template.Origin}' there"))
+                key, request.Resource, $"say {key.Advice("add-site", original.Template.Origin)} there"))
             : null;
     }
 
@@ -350,6 +350,6 @@ internal sealed class Reconciler(
         }
 
         return $"{string.Join(" and ", behind)} may lack what was changed a moment ago: "
-            + $"'cheops replicants repair {record.Key.DisplayPath()}' at {_site} brings it there ({reason})";
+            + $"{record.Key.Advice("repair")} at {_site} brings it there ({reason})";
     }
 }

@@ -74,7 +74,7 @@ internal sealed class RepairOutcomes(ReplicationContext context, ResourceIndex i
                 ReplicaCondition.Differs when seen.IsReplica => new Shortfall(
                     site,
                     $"the replica at {site} differs ({seen.Detail}): "
-                    + $"say 'cheops replicants repair {key.DisplayPath()}' at the site that is right",
+                    + $"say {key.Advice("repair")} at the site that is right",
                     IsFinal: true),
                 _ => await AwaitCopyAsync(group, key, site, cancellation),
             };

@@ -105,7 +105,7 @@ internal static class RepairPlanner
     public static Problem? WhyNotEqual(
         string self, ReplicantKey key, ImmutableArray<ReplicaObservation> observations, string whyNeverCopied) =>
         observations.FirstOrDefault(site => site.Condition is ReplicaCondition.Differs or ReplicaCondition.Refused) is { } other
-            ? NameConflict(key, other, self, $"at {other.Site}, then repeat this", whyNeverCopied)
+            ? NameConflict(key, other, key.Advice("add-site", self), $"at {other.Site}, then repeat this", whyNeverCopied)
             : null;
 
     // A site that cannot be asked keeps the replica that it is known to have. Otherwise the outcome of its copy decides.
@@ -130,12 +130,13 @@ internal static class RepairPlanner
         var other = observations.FirstOrDefault(site => site is { Condition: ReplicaCondition.Differs, IsReplica: false }
             && (!replacesOthers || site.DiffersInBytes));
         if (other is null) return null;
-        return NameConflict(key, other, $"{other.Site} --replace", $"at {self}, which changes it to what {self} has", whyNeverCopied);
+        var advice = key.Advice("add-site", other.Site, "--replace");
+        return NameConflict(key, other, advice, $"at {self}, which changes it to what {self} has", whyNeverCopied);
     }
 
-    private static Problem NameConflict(ReplicantKey key, ReplicaObservation other, string arguments, string where, string whyNeverCopied)
+    private static Problem NameConflict(ReplicantKey key, ReplicaObservation other, string advice, string where, string whyNeverCopied)
     {
-        var conflict = ReplicationProblems.NameConflict(key, other, $"cheops replicants add-site {key.DisplayPath()} {arguments}", where);
+        var conflict = ReplicationProblems.NameConflict(key, other, advice, where);
         if (whyNeverCopied.Length == 0 && other.DiffersInBytes) whyNeverCopied = "only a resource in JSON takes the place of another";
         return whyNeverCopied.Length == 0 ? conflict : conflict with
         {

@@ -125,7 +125,7 @@ internal sealed class ReplicaVerifier
             return NoReplica("what has the replica's id there may be another resource");
 
         var evidence = differing is null ? "it may lack changes" : $"it differs from that of {differing.Site} ({differing.Detail})";
-        return Behind($"it needs 'cheops replicants repair {key.DisplayPath()}' at another site: {evidence}");
+        return Behind($"it needs {key.Advice("repair")} at another site: {evidence}");
     }
 
     private async Task<ServiceResult?> FindDeletedAsync(UnverifiedReplica replica)

@@ -128,6 +128,6 @@ internal sealed class UnknownPaths(WriteParts parts)
 
     private Problem Refusal(ReplicantRecord record, string reason, string advice) => ReplicationProblems.NotReplicable(
         $"the resource was made at {string.Join(" & ", parts.Groups.SitesOf(record.Group))}, and {reason}. Nothing was changed. {advice}. "
-        + $"To change this one site by site, say 'cheops replicants remove-site {record.Key.DisplayPath()} SITE --keep-replica' "
+        + $"To change this one site by site, say {record.Key.Advice("remove-site", "SITE", "--keep-replica")} "
         + "for all sites but one");
 }

@@ -37,7 +37,7 @@ public sealed class PublicNameTests
         Add("undecided", ReplicationProblems.Undecided(id, "why", 504));
         Add("refused beforehand", ReplicationProblems.RefusedInPreflight(new("Site2", 409, "why", true)));
         Add("not adopted", ReplicationProblems.NotAdopted("why"));
-        Add("another resource", ReplicationProblems.NameConflict(key, new("Site2", default, Detail: "size"), "command", "at Site1"));
+        Add("another resource", ReplicationProblems.NameConflict(key, new("Site2", default, Detail: "size"), "'command'", "at Site1"));
         Add("not executed", ReplicationProblems.NotExecuted(id, result));
         Add("no replica", ReplicationProblems.NoReplicaHere("why"));
         Add("replica lost", ReplicationProblems.ReplicaLost("why"));

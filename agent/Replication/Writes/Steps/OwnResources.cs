@@ -34,7 +34,7 @@ internal sealed class OwnResources(ReplicationContext context, ReplicaReader rea
             var advice = context.ResourceOf(operation)?.WhyNeverCopied is { Length: > 0 } reason
                 ? $"the replicant cannot be copied: {reason}"
                 : $"to have the replicant at {site} too, "
-                    + $"give that another name, then say 'cheops replicants add-site {key.DisplayPath()} {site}' at {holders}";
+                    + $"give that another name, then say {key.Advice("add-site", site)} at {holders}";
             return ReplicationProblems.NoReplicaHere(
                 $"{site} has no replica of {key}, and {own}. Leave the scope out to change that; {advice}");
         }
