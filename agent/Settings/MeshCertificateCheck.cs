@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Cheops.Agent.Transport;
 
 namespace Cheops.Agent.Settings;
 
@@ -35,25 +36,15 @@ internal static class MeshCertificateCheck
         // By its own time, so that what follows is about all others in the chain. In the second of its end it is past that already.
         var ends = certificate.NotAfter.ToUniversalTime().AddSeconds(-1);
         var at = now.UtcDateTime < begins ? begins : now.UtcDateTime > ends ? ends : now.UtcDateTime;
-        using var chain = new X509Chain();
-        chain.ChainPolicy.TrustMode = X509ChainTrustMode.CustomRootTrust;
-        chain.ChainPolicy.CustomTrustStore.AddRange(authorities);
-        chain.ChainPolicy.ExtraStore.AddRange(own);
-        chain.ChainPolicy.RevocationMode = X509RevocationMode.NoCheck;
-        chain.ChainPolicy.DisableCertificateDownloads = true;
+        using var chain = new X509Chain { ChainPolicy = TrustAnchors.PolicyOf(authorities) };
         chain.ChainPolicy.VerificationTime = at;
-        var isRight = chain.Build(certificate);
-        var links = chain.ChainElements.Select(element => element.Certificate).ToArray();
-        var found = chain.ChainStatus.Aggregate(X509ChainStatusFlags.NoError, (all, one) => all | one.Status);
-
-        // Whatever stands in the authorities' file is trusted, also one that another authority has signed.
-        if (links.Length > 0 && authorities.Any(authority => authority.RawDataMemory.Span.SequenceEqual(links[^1].RawDataMemory.Span)))
-            found &= ~(X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.UntrustedRoot);
+        var found = TrustAnchors.Verify(chain, certificate, own, out var length);
+        var links = chain.ChainElements.Take(length).Select(element => element.Certificate).ToArray();
         if ((found & (X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.NotSignatureValid)) != 0)
             yield return $"other sites refuse the certificate in {file}: no authority in {authoritiesFile} has issued it; take one that they trust, and put certificates between the two below the own one";
         else if ((found & X509ChainStatusFlags.NotTimeValid) != 0)
             yield return $"other sites refuse the certificate in {file}: that of its authority is past its end, or not valid yet";
-        else if (!isRight && found != X509ChainStatusFlags.NoError)
+        else if (found != X509ChainStatusFlags.NoError)
             yield return $"other sites refuse the certificate in {file}: {string.Join("; ", chain.ChainStatus.Select(status => status.StatusInformation.Trim()).Distinct())}";
 
         if (links.SkipLast(1).Any(link => WeakSignatures.Contains(link.SignatureAlgorithm.Value)))

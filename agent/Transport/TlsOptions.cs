@@ -1,4 +1,5 @@
 using System.Net.Security;
+using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 
 namespace Cheops.Agent.Transport;
@@ -19,7 +20,7 @@ internal static class TlsOptions
 
         // A client may come without a certificate, with a token perhaps; with one that is not believed, it may not come.
         RemoteCertificateValidationCallback = (_, presented, sent, _) =>
-            presented is null || (clientCa is not null && presented is X509Certificate2 its && IsClientOf(its, sent?.ChainPolicy.ExtraStore, clientCa)),
+            presented is null || (clientCa is not null && presented is X509Certificate2 its && Verify(its, sent, clientCa, ClientUsage) == 0),
         AllowRenegotiation = false,
     };
 
@@ -34,26 +35,30 @@ internal static class TlsOptions
         ApplicationProtocols = [SslApplicationProtocol.Http11],
         AllowRenegotiation = false,
         CertificateChainPolicy = Policy(ca, ServerUsage),
+        RemoteCertificateValidationCallback = ca is null ? null : (_, presented, sent, errors) => IsServerOf(presented, sent, errors, ca),
     };
 
-    // The authorities between the client and ours are what the client sent along.
-    private static bool IsClientOf(X509Certificate2 certificate, X509Certificate2Collection? sent, X509Certificate2Collection ca)
+    // It throws, since SslStream would say of a refusal only that a callback has made it.
+    private static bool IsServerOf(X509Certificate? presented, X509Chain? sent, SslPolicyErrors errors, X509Certificate2Collection ca)
     {
-        using var chain = new X509Chain { ChainPolicy = Policy(ca, ClientUsage) };
-        if (sent is not null) chain.ChainPolicy.ExtraStore.AddRange(sent);
-        return chain.Build(certificate);
+        if (errors == SslPolicyErrors.None) return true;
+        if (errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch) || presented is not X509Certificate2 its)
+            throw new AuthenticationException("The remote certificate is invalid: RemoteCertificateNameMismatch");
+        return Verify(its, sent, ca, ServerUsage) is not X509ChainStatusFlags.NoError and var found
+            ? throw new AuthenticationException($"The remote certificate is invalid because of errors in the certificate chain: {found}")
+            : true;
     }
 
-    // Nothing that a certificate names is downloaded: the published executable cannot (Substitutions.xml).
+    // The authorities between the peer and ours are what the peer sent along.
+    private static X509ChainStatusFlags Verify(X509Certificate2 certificate, X509Chain? sent, X509Certificate2Collection ca, string usage)
+    {
+        using var chain = new X509Chain { ChainPolicy = Policy(ca, usage) };
+        return TrustAnchors.Verify(chain, certificate, sent?.ChainPolicy.ExtraStore, out _);
+    }
+
     private static X509ChainPolicy Policy(X509Certificate2Collection? ca, string usage)
     {
-        var policy = new X509ChainPolicy
-        {
-            TrustMode = ca is null ? X509ChainTrustMode.System : X509ChainTrustMode.CustomRootTrust,
-            RevocationMode = X509RevocationMode.NoCheck,
-            DisableCertificateDownloads = true,
-        };
-        if (ca is not null) policy.CustomTrustStore.AddRange(ca);
+        var policy = TrustAnchors.PolicyOf(ca);
         policy.ApplicationPolicy.Add(new System.Security.Cryptography.Oid(usage));
         return policy;
     }

@@ -42,6 +42,7 @@ public sealed class MeshCertificateCheckTests
         var pem = own.ExportCertificatePem();
         Assert.Equal("", Check(pem + "\n" + between.ExportCertificatePem(), root));
         Assert.Equal("", Check(pem, between));
+        Assert.Equal("", Check($"{pem}\n{between.ExportCertificatePem()}\n{root.ExportCertificatePem()}", between));
         Assert.Contains("no authority in ca.crt has issued it", Check(pem, root), StringComparison.Ordinal);
         using var other = Issue("root", null, isAuthority: true, from: -9, until: 9);
         Assert.Contains("no authority in ca.crt has issued it", Check(pem + "\n" + between.ExportCertificatePem(), other), StringComparison.Ordinal);
