@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Cheops.Agent.Api;
+using Cheops.Agent.Membership.State;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Mesh.Nats;
 using Cheops.Agent.Settings;
@@ -62,6 +63,14 @@ public static class SettingsFiles
         if (IsRight(Variables.Data)) CheckData(mistakes, settings.DataDirectory);
         if (IsRight(Variables.Data) && IsRight(Variables.Site) && DataOwner.MistakeOf(settings.DataDirectory, settings.Site) is { } others)
             mistakes.Add(new SettingMistake(Variables.Data, others));
+        if (IsRight(Variables.Site) && SiteNames.WhyUnlinkable(settings.Site) is { } unlinkable)
+        {
+            // Releases took such a name. A site that has run alone under it goes on, since its data belong to that name.
+            var hasRun = IsRight(Variables.Data) && DataDirectory.WasUsed(settings.DataDirectory);
+            var advice = hasRun ? $"{unlinkable}, with an empty {Variables.Data}. Under this name it runs only alone" : unlinkable;
+            mistakes.Add(new SettingMistake(Variables.Site, advice) { IsWarning = hasRun && settings.Mesh.Peers.IsEmpty });
+        }
+
         return [.. mistakes.DistinctBy(mistake => (mistake.Variable, mistake.Message.Split(" (of ")[0]))];
 
         bool IsRight(string variable) => before.All(mistake => mistake.Variable != variable);

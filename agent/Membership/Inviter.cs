@@ -26,6 +26,7 @@ internal sealed class Inviter(MembersParts parts, KeptMembership kept, MemberLin
     /// <exception cref="IOException">The port for it cannot be opened.</exception>
     public async Task<JoinLine> InviteAsync(string name, TimeSpan life, ImmutableArray<string> addresses, bool again, string? by)
     {
+        if (SiteNames.WhyUnlinkable(parts.Site) is { } reason) throw new JoinException($"CHEOPS_SITE: {reason}", isFinal: true);
         var known = again ? kept.State?.Other(name) : null;
         if (again && known is null) throw new JoinException($"no invited site is called {name}: leave out --again", isFinal: true);
         if (!again

@@ -421,6 +421,8 @@ public sealed class SettingsReader
             HostPort? address = null;
             if (!ScopeParser.IsName(name) || IsReserved(name))
                 Mistake(Variables.Peers, $"'{Shown.Of(name)}' is no site's name; {NameRule}; a peer is name@address:port, or name alone");
+            else if (SiteNames.WhyUnlinkable(name) is { } unlinkable)
+                Mistake(Variables.Peers, unlinkable);
             else if (at >= 0 && HostPort.TryParse(entry[(at + 1)..].Trim(), out address) is { } wrong)
                 Mistake(Variables.Peers, $"{name}: {wrong}");
             else if (peers.Any(peer => peer.Site == name))

@@ -140,6 +140,9 @@ public sealed class DataDirectory : IDisposable
                 + "the site then comes back as one whose data were lost");
     }
 
+    /// <summary>Whether an agent has run with a directory.</summary>
+    public static bool WasUsed(string path) => File.Exists(FileOf(path));
+
     private static string FileOf(string path) => System.IO.Path.Combine(path, "incarnation");
 
     private static string NewIncarnation() => RandomNumberGenerator.GetHexString(IncarnationLength, lowercase: true);

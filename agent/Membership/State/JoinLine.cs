@@ -109,6 +109,8 @@ internal sealed record JoinLine
         };
         if (!reader.IsWhole || !ScopeParser.IsName(read.Site) || read.Addresses.IsEmpty || read.Addresses.Any(address => HostPort.TryParse(address, out _) is not null))
             return "the line is of a Cheops that this one does not understand; install the same version at both sites";
+        if ((SiteNames.WhyUnlinkable(read.Site) ?? SiteNames.WhyUnlinkable(read.Inviter)) is { } reason)
+            return ScopeParser.IsName(read.Inviter) ? $"{reason}, and invite again" : Damaged;
         line = read;
         return null;
     }

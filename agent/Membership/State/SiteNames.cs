@@ -15,6 +15,7 @@ internal static class SiteNames
     public static string? Mistake(string name, IEnumerable<string> others, IReadOnlyCollection<string> named)
     {
         if (!ScopeParser.IsName(name)) return $"a site's name is a letter, then letters, digits, '_', '.' or '-', at most {Bounds.SiteNameLengthMax} in all";
+        if (WhyUnlinkable(name) is { } reason) return reason;
         if (Words.Contains(name, StringComparer.OrdinalIgnoreCase)) return $"'{name}' is a word of scopes; call the site something else";
         foreach (var other in others.Concat(named.Where(one => one != name)))
         {
@@ -24,6 +25,13 @@ internal static class SiteNames
 
         return null;
     }
+
+    /// <summary>Why no site can link with one of this well-formed name; null when they can.</summary>
+    /// <remarks>The name ends the subject on which the site receives, and nats-server delivers none with an empty part.</remarks>
+    public static string? WhyUnlinkable(string name) => name.EndsWith('.') || name.Contains("..", StringComparison.Ordinal)
+        ? $"a site called '{name}' cannot be linked, because each dot needs a character on both sides; "
+            + $"call it {string.Join('.', name.Split('.', StringSplitOptions.RemoveEmptyEntries))}, or something else"
+        : null;
 
     /// <summary>Whether two names are the same for people.</summary>
     public static bool AreSame(string one, string other) => one.Equals(other, StringComparison.OrdinalIgnoreCase);

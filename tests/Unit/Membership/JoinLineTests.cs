@@ -20,6 +20,13 @@ public sealed class JoinLineTests
     private static string? Read(string text, out JoinLine? line) => JoinLine.TryRead(text, out line);
 
     [Fact]
+    public void A_line_of_or_for_a_site_that_cannot_link_is_refused()
+    {
+        Assert.Contains("call it a.b", Read((Line with { Site = "a..b" }).Text(), out _), StringComparison.Ordinal);
+        Assert.Contains("call it a,", Read((Line with { Inviter = "a." }).Text(), out _), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void It_is_read_as_people_paste_it()
     {
         var text = Line.Text();

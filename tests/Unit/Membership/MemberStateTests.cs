@@ -77,6 +77,9 @@ public sealed class MemberStateTests
     [InlineData("here", "word of scopes")]
     [InlineData("everywhere", "word of scopes")]
     [InlineData("2nd", "a letter, then")]
+    [InlineData("a..b", "call it a.b")]
+    [InlineData("a.", "cannot be linked")]
+    [InlineData("a_b.-c-", null)]
     public void Names_are_told_apart(string name, string? mistake)
     {
         var told = SiteNames.Mistake(name, ["Site1", "Site9"], ["Site5"]);

@@ -57,6 +57,18 @@ public sealed class SettingsFilesTests : IDisposable
     private string Check(AgentSettings settings, string path = "/usr/bin:/bin") => string.Join('\n', SettingsFiles.Check(settings, [], _time, path));
 
     [Fact]
+    public void A_name_that_cannot_link_is_left_only_to_a_site_that_has_run_under_it_and_is_alone()
+    {
+        var alone = new AgentSettings { Site = "a..b", DataDirectory = _directory.FullName, Services = [] };
+        bool IsWarning(AgentSettings settings) =>
+            Assert.Single(SettingsFiles.Check(settings, [], _time, ""), one => one.Variable == "CHEOPS_SITE").IsWarning;
+        Assert.False(IsWarning(alone));
+        Write("incarnation", "0123456789abcdef0123456789abcdef\n");
+        Assert.True(IsWarning(alone));
+        Assert.False(IsWarning(alone with { Mesh = alone.Mesh with { Peers = [new PeerSettings("Site2", null)] } }));
+    }
+
+    [Fact]
     public void A_service_credential_must_be_one_and_a_secret()
     {
         var (cert, key) = MakePair("a", Now.AddDays(1));

@@ -34,6 +34,10 @@ public sealed class SettingsReaderTests
     }
 
     [Fact]
+    public void A_peer_that_cannot_link_is_refused() =>
+        Assert.Contains("call it a.b", Assert.Single(Mistakes(("CHEOPS_PEERS", "a..b@127.0.0.1:7422"))).Message, StringComparison.Ordinal);
+
+    [Fact]
     public void The_least_that_is_needed_gives_the_documented_defaults()
     {
         var settings = Read();
