@@ -148,11 +148,20 @@ public static class Bounds
     /// <summary>After no token could be obtained, none is asked for so long: identity services lock out who fails often.</summary>
     public const int CredentialPauseMs = 10_000;
 
-    /// <summary>Longest name of a user or group that is asserted to a service.</summary>
-    public const int UserNameLengthMax = 512;
+    /// <summary>Most bytes of a user's name and groups together. Go's servers take 1 MiB of headers.</summary>
+    public const int UserSizeMax = 256 * 1024;
 
-    /// <summary>Most groups of one user.</summary>
-    public const int UserGroupCountMax = 128;
+    /// <summary>The same for a replicated change: an entry may name two users, and has a body too.</summary>
+    public const int RecordedUserSizeMax = 128 * 1024;
+
+    /// <summary>Longest uid of a user, in characters.</summary>
+    public const int UserUidLengthMax = 512;
+
+    /// <summary>Longest name of a user or group that released agents carry.</summary>
+    public const int PlainNameLengthMax = 512;
+
+    /// <summary>Most groups of one user that released agents carry.</summary>
+    public const int PlainGroupCountMax = 128;
 
     /// <summary>Most values beyond name, groups and uid that are asserted of one user.</summary>
     public const int UserExtraCountMax = 64;
@@ -299,6 +308,9 @@ public static class Bounds
 
     /// <summary>Largest payload of one frame: with its header below the <c>max_payload</c> of nats-server.</summary>
     public const int FramePayloadSizeMax = 128 * 1024;
+
+    /// <summary>The same for a frame that opens a stream, which names the user. JSON makes at most three bytes of one.</summary>
+    public const int OpenPayloadSizeMax = (3 * UserSizeMax) + (160 * 1024);
 
     /// <summary>Largest piece of a stream in one frame.</summary>
     public const int StreamChunkSizeMax = 64 * 1024;

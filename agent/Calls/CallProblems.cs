@@ -11,6 +11,9 @@ namespace Cheops.Agent.Calls;
 /// <summary>What a call can fail in. Whoever answers the request adds site and service.</summary>
 internal static class CallProblems
 {
+    /// <summary>The kind of error for what another site's agent would not understand.</summary>
+    public const string TooOld = "upgrade-first";
+
     public static Problem UnknownService(string site, string service) => new()
     {
         Kind = "service-not-offered",
@@ -54,8 +57,9 @@ internal static class CallProblems
 
     public static Problem NotForwarded(LinkException error) => new()
     {
-        Kind = error.Error == LinkError.LinkLost ? "link-lost" : "site-unreachable",
-        Title = error.NothingExecuted ? "The site was not reached" : "The link to the site was lost",
+        Kind = error.Error switch { LinkError.LinkLost => "link-lost", LinkError.TooOld => TooOld, _ => "site-unreachable" },
+        Title = error.Error == LinkError.TooOld ? "Another site's agent is too old for this request"
+            : error.NothingExecuted ? "The site was not reached" : "The link to the site was lost",
         Status = error.NothingExecuted ? 503 : 502,
         Detail = error.Message,
         Stage = Stage.Forward,

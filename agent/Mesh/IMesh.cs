@@ -185,6 +185,8 @@ public enum LinkError
     Reset,
     /// <summary>The link was lost while the stream was open; what was under way may have been executed.</summary>
     LinkLost,
+    /// <summary>The other site's agent would not understand the opening; nothing was sent.</summary>
+    TooOld,
 }
 
 /// <summary>A stream over a link failed.</summary>

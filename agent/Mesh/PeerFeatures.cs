@@ -23,6 +23,9 @@ public enum PeerFeature
 
     /// <summary>Reads the entries by which a removed site comes back, and by which a site tells that a replica is behind.</summary>
     Returns,
+
+    /// <summary>Asserts users with any name, and in any number of groups.</summary>
+    WideUsers,
 }
 
 /// <summary>Agents announce one number, the newest version of log entries that they read. This table says what it implies.</summary>
@@ -35,6 +38,7 @@ public static class PeerFeatures
         PeerFeature.Forgetting => 4,
         PeerFeature.Shares or PeerFeature.KnownResources => 3,
         PeerFeature.Verbatim or PeerFeature.Returns => 4,
+        PeerFeature.WideUsers => Proto.Operations.GroupEntry.WideUsers,
         _ => throw new ArgumentOutOfRangeException(nameof(feature)),
     };
 

@@ -57,6 +57,8 @@ internal sealed class RequestHandler(RequestSteps steps) : IExchangeHandler
         // 2.
         var service = exchange.Origin.Service;
         var profile = steps.Profiles.For(service);
+        if (UserFinder.OfCertificate(exchange, profile) is { } user && Proto.UserNames.WhyNotCarried(user.Name, user.Groups) is { } reason)
+            return exchange.RespondAsync(RequestProblems.IdentityUnknown($"{reason}. Use a client certificate with other names"));
         var found = steps.Scopes.Find(exchange, profile);
         if (found.Problem is { } problem) return exchange.RespondAsync(problem);
         if (found.Prefix is { } prefix) exchange.Links = new ResponseLinks(exchange, profile, prefix);

@@ -35,6 +35,27 @@ public sealed class FieldLines
         return this;
     }
 
+    /// <summary>Adds a field whose value names somebody, in UTF-8.</summary>
+    /// <remarks>
+    /// Names that no header carries are refused where a request enters. One that another site has recorded all the same gets U+FFFD for
+    /// its control characters and blanks, so that it neither adds a header nor becomes another name when it is trimmed.
+    /// </remarks>
+    public FieldLines AddName(ReadOnlySpan<byte> name, string value)
+    {
+        if (!UserNames.IsCarried(value))
+        {
+            var safe = value.ToCharArray();
+            foreach (ref var c in safe.AsSpan()) c = c is <= ' ' or '\u007f' ? '\ufffd' : c;
+            value = new string(safe);
+        }
+
+        Write(name);
+        Write(": "u8);
+        Encoding.UTF8.GetBytes(value, Take(Encoding.UTF8.GetByteCount(value)));
+        Write("\r\n"u8);
+        return this;
+    }
+
     /// <summary>Adds a field whose value is the list that all of a head's lines of it make (RFC 9110 5.3), and one element more.</summary>
     /// <param name="head">The head; its own lines are to be taken out.</param>
     /// <param name="field">The field.</param>

@@ -124,7 +124,8 @@ public readonly record struct Frame
         var headerSize = message[5];
         if (headerSize < HeaderSize || message.Length < headerSize) return FrameStatus.Malformed;
         payload = message[headerSize..];
-        if (payload.Length > Bounds.FramePayloadSizeMax) return FrameStatus.Malformed;
+        var sizeMax = (FrameKind)message[3] == FrameKind.Open ? Bounds.OpenPayloadSizeMax : Bounds.FramePayloadSizeMax;
+        if (payload.Length > sizeMax) return FrameStatus.Malformed;
         frame = new Frame
         {
             Kind = (FrameKind)message[3],

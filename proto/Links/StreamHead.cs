@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Collections.Immutable;
+using System.Text.Encodings.Web;
 using System.Text.Json;
 
 namespace Cheops.Proto.Links;
@@ -46,11 +47,14 @@ public sealed record StreamHead
     /// <summary>Whether the elements of the list that is asked for are to tell which sites share them.</summary>
     public bool Shared { get; init; }
 
+    /// <summary>Whether it names a user whom released agents refuse.</summary>
+    public bool HasWideUser => UserNames.IsWide(User, Groups) || UserNames.IsWide(Uid);
+
     /// <summary>Encodes it.</summary>
     public ReadOnlyMemory<byte> Encode()
     {
         var buffer = new ArrayBufferWriter<byte>(256);
-        using var json = new Utf8JsonWriter(buffer);
+        using var json = new Utf8JsonWriter(buffer, new() { Encoder = HasWideUser ? JavaScriptEncoder.UnsafeRelaxedJsonEscaping : null });
         json.WriteStartObject();
         json.WriteString("service", Service);
         if (WorkflowId.Length > 0) json.WriteString("workflow", WorkflowId);
@@ -101,11 +105,9 @@ public sealed record StreamHead
                 Service = Text(root, "service", Bounds.ServiceNameLengthMax),
                 WorkflowId = Text(root, "workflow", 32),
                 Scope = Text(root, "scope", Bounds.ScopeLengthMax),
-                User = Text(root, "user", Bounds.UserNameLengthMax),
-                Groups = root.TryGetProperty("groups", out var groups)
-                    ? [.. groups.EnumerateArray().Take(Bounds.UserGroupCountMax + 1).Select(group => Checked(group.GetString(), Bounds.UserNameLengthMax))]
-                    : [],
-                Uid = Text(root, "uid", Bounds.UserNameLengthMax),
+                User = root.TryGetProperty("user", out var user) ? NameOf(user) : "",
+                Groups = root.TryGetProperty("groups", out var groups) ? NamesOf(groups) : [],
+                Uid = root.TryGetProperty("uid", out var uid) ? NameOf(uid) : "",
                 Extra = root.TryGetProperty("extra", out var extra) ? ExtraIn(extra) : [],
                 ClientAddress = Text(root, "client", 64),
                 Scheme = Text(root, "scheme", 5),
@@ -113,12 +115,23 @@ public sealed record StreamHead
                 Replicate = root.TryGetProperty("replicate", out var replicate) && replicate.GetBoolean(),
                 Shared = root.TryGetProperty("shared", out var shared) && shared.GetBoolean(),
             };
-            return head.Service.Length > 0 && head.Scheme is "http" or "https" && head.Groups.Length <= Bounds.UserGroupCountMax ? head : null;
+            var isUser = UserNames.SizeOf(head.User, head.Groups) <= Bounds.UserSizeMax && head.Uid.Length <= Bounds.UserUidLengthMax;
+            return head.Service.Length > 0 && head.Scheme is "http" or "https" && isUser ? head : null;
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException or FormatException)
         {
             return null;
         }
+    }
+
+    private static string NameOf(JsonElement value) =>
+        value.GetString() is { } name && UserNames.IsCarried(name) ? name : throw new FormatException("no header can carry a name");
+
+    private static ImmutableArray<string> NamesOf(JsonElement list)
+    {
+        var names = ImmutableArray.CreateBuilder<string>();
+        foreach (var value in list.EnumerateArray()) names.Add(NameOf(value));
+        return names.ToImmutable();
     }
 
     // Names and values by turns.

@@ -13,31 +13,23 @@ public sealed record AdoptedEntry(ReplicantRecord Record, ImmutableArray<Operati
     private protected override byte Tag => 11;
 
     /// <inheritdoc/>
+    public override bool HasWideUser => Record.HasWideUser || Copies.Any(static copy => copy.HasWideUser);
+
+    /// <inheritdoc/>
     public override byte Needs => Record.LocalIds.IsEmpty ? (byte)4 : Record.Shares.Length == 0 ? (byte)2 : (byte)3;
 
     private protected override void Write(EntryWriter writer)
     {
-        writer.Bytes(Record.Encode(ReplicantRecord.ReadWith(writer.Version)).Span).Small(Copies.Length);
-        foreach (var copy in Copies)
-        {
-            var inner = new EntryWriter();
-            copy.Write(inner);
-            writer.Bytes(inner.Written.Span);
-        }
+        writer.Bytes(Record.Encode(ReplicantRecord.ReadWith(writer.Version)).Span);
+        Operation.WriteCopies(writer, Record, Copies);
     }
 
     internal static AdoptedEntry? Read(ref EntryReader reader)
     {
         var record = ReplicantRecord.Decode(reader.Bytes(Bounds.GroupEntrySizeMax));
-        var copies = ImmutableArray.CreateBuilder<Operation>();
-        for (var left = reader.Count(Bounds.MoveCopiesMax); left > 0; left--)
-        {
-            var inner = new EntryReader(reader.Bytes(Bounds.GroupEntrySizeMax));
-            copies.Add(Operation.Read(ref inner));
-            if (!inner.IsWhole) return null;
-        }
-
-        return record is null || (record.LocalIds.IsEmpty && reader.Version < 4) ? null : new AdoptedEntry(record, copies.ToImmutable());
+        var copies = Operation.ReadCopies(ref reader, record);
+        if (copies.IsDefault) return null;
+        return record is null || (record.LocalIds.IsEmpty && reader.Version < 4) ? null : new AdoptedEntry(record, copies);
     }
 
     private protected override bool IsValid =>

@@ -30,7 +30,10 @@ public enum SiteResult : byte
 public abstract record GroupEntry
 {
     /// <summary>The newest version that this agent reads; older ones it reads too. Each site tells its own in its heartbeats.</summary>
-    public const byte Newest = 4;
+    public const byte Newest = 5;
+
+    /// <summary>The first version whose readers assert every user as it is (<see cref="UserNames"/>).</summary>
+    public const byte WideUsers = 5;
 
     private protected GroupEntry()
     {
@@ -41,13 +44,16 @@ public abstract record GroupEntry
     /// <summary>The lowest version that says all of it: in this one it is written, where all members of the group read it.</summary>
     public virtual byte Needs => 1;
 
+    /// <summary>Whether it names a user who needs <see cref="WideUsers"/>. It is never written in an older version.</summary>
+    public virtual bool HasWideUser => false;
+
     private protected abstract void Write(EntryWriter writer);
 
     /// <summary>Encodes it.</summary>
     /// <param name="read">The newest version that all members of the group read; what an older one has no place for is left out.</param>
     public ReadOnlyMemory<byte> Encode(byte read = Newest)
     {
-        var version = Math.Min(read, Needs);
+        var version = Math.Max(Math.Min(read, Needs), HasWideUser ? WideUsers : (byte)0);
         var writer = new EntryWriter { Version = version }.Byte(version).Byte(Tag);
         Write(writer);
         return writer.Written;
@@ -118,6 +124,9 @@ public sealed record ServiceResult(int Status, string LocalId, string Excerpt)
 public sealed record ProposedEntry(Operation Operation) : GroupEntry
 {
     private protected override byte Tag => 1;
+
+    /// <inheritdoc/>
+    public override bool HasWideUser => Operation.HasWideUser;
 
     /// <inheritdoc/>
     public override byte Needs => Operation.Operator == Operation.Divided ? (byte)3 : (byte)1;

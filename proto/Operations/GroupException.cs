@@ -26,6 +26,9 @@ public enum GroupError
 
     /// <summary>The host is closing, or the log has failed.</summary>
     Closed,
+
+    /// <summary>A member's agent would not understand the entry. Nothing was proposed.</summary>
+    TooOld,
 }
 
 /// <summary>A group has not completed a request.</summary>

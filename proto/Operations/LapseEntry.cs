@@ -11,6 +11,9 @@ public sealed record LapseEntry(Operation Operation, ServiceResult Answer) : Gro
     private protected override byte Tag => 33;
 
     /// <inheritdoc/>
+    public override bool HasWideUser => Operation.HasWideUser;
+
+    /// <inheritdoc/>
     public override byte Needs => 4;
 
     private protected override void Write(EntryWriter writer)

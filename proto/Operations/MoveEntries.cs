@@ -13,6 +13,9 @@ public sealed record ClosingEntry(Operation Move, ImmutableArray<string> Sites, 
 {
     private protected override byte Tag => 6;
 
+    /// <inheritdoc/>
+    public override bool HasWideUser => Move.HasWideUser;
+
     /// <summary>What a removed site carries out, where it deletes its replica.</summary>
     public Operation Deletion => Move with { Kind = OperationKind.Delete, RetrySafety = RetrySafety.Idempotent };
 
@@ -48,6 +51,9 @@ public sealed record OpeningEntry(
     private protected override byte Tag => 7;
 
     /// <inheritdoc/>
+    public override bool HasWideUser => Record is { HasWideUser: true } || Copies.Any(static copy => copy.HasWideUser);
+
+    /// <inheritdoc/>
     public override byte Needs => Record is not { Needs: > ReplicantRecord.First } ? (byte)1 : Record.Shares.Length == 0 ? (byte)2 : (byte)3;
 
     /// <summary>The sites that had it before and are none of <see cref="FromSites"/>, the one that was left out last at the end; at most <see cref="Bounds.FormerSitesMax"/>.</summary>
@@ -59,14 +65,8 @@ public sealed record OpeningEntry(
         From.Write(from);
         writer.Id(Move);
         Key.Write(writer);
-        writer.Bytes(from).Texts(FromSites).Number(ClosedAt).Bytes(Record is null ? default : Record.Encode(ReplicantRecord.ReadWith(writer.Version)).Span).Text(Reason).Small(Copies.Length);
-        foreach (var copy in Copies)
-        {
-            var inner = new EntryWriter();
-            copy.Write(inner);
-            writer.Bytes(inner.Written.Span);
-        }
-
+        writer.Bytes(from).Texts(FromSites).Number(ClosedAt).Bytes(Record is null ? default : Record.Encode(ReplicantRecord.ReadWith(writer.Version)).Span).Text(Reason);
+        Operation.WriteCopies(writer, Record, Copies);
         FormerSite.Write(writer, Former);
     }
 
@@ -80,19 +80,13 @@ public sealed record OpeningEntry(
         var bytes = reader.Bytes(Bounds.GroupEntrySizeMax);
         var record = bytes.IsEmpty ? null : ReplicantRecord.Decode(bytes);
         var reason = reader.Text(Bounds.ResponseExcerptSizeMax);
-        var copies = ImmutableArray.CreateBuilder<Operation>();
-        for (var left = reader.Count(Bounds.MoveCopiesMax); left > 0; left--)
-        {
-            var inner = new EntryReader(reader.Bytes(Bounds.GroupEntrySizeMax));
-            copies.Add(Operation.Read(ref inner));
-            if (!inner.IsWhole) return null;
-        }
-
+        var copies = Operation.ReadCopies(ref reader, record);
+        if (copies.IsDefault) return null;
         var former = FormerSite.Read(ref reader);
 
         return from.Length != GroupId.Size || (record is null && !bytes.IsEmpty)
             ? null
-            : new OpeningEntry(move, key, GroupId.Read(from.Span), [.. sites], closedAt, record, reason, copies.ToImmutable()) { Former = former };
+            : new OpeningEntry(move, key, GroupId.Read(from.Span), [.. sites], closedAt, record, reason, copies) { Former = former };
     }
 
     private protected override bool IsValid =>

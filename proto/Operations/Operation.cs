@@ -86,6 +86,9 @@ public sealed record Operation
     /// <summary>The groups of <see cref="User"/>.</summary>
     public ImmutableArray<string> UserGroups { get; init; } = [];
 
+    /// <summary>Whether its user is beyond what released agents carry.</summary>
+    public bool HasWideUser => UserNames.IsWide(User, UserGroups);
+
     /// <summary>The credential's field lines, sealed for each site that has a key; a site that has none is not among them.</summary>
     public ImmutableArray<(string Site, ReadOnlyMemory<byte> Sealed)> Credentials { get; init; } = [];
 
@@ -102,8 +105,8 @@ public sealed record Operation
         : TooLong(Target, Bounds.TargetSizeMax) || TooLong(Replicant.Collection, Bounds.TargetSizeMax) ? $"its target has more than {Bounds.TargetSizeMax} bytes"
         : Headers.Length > Bounds.HeadSizeMax ? $"its fields have more than {Bounds.HeadSizeMax} bytes"
         : Body.Length > Bounds.BodyMemorySizeMax ? $"its body, with ids translated, has more than {Bounds.BodyMemorySizeMax} bytes"
-        : TooLong(User, Bounds.UserNameLengthMax) || UserGroups.Any(static group => TooLong(group, Bounds.UserNameLengthMax)) ? $"its user's name, or one of the user's groups, has more than {Bounds.UserNameLengthMax} bytes"
-        : UserGroups.Length > Bounds.UserGroupCountMax ? $"its user is in more than {Bounds.UserGroupCountMax} groups"
+        : UserNames.SizeOf(User, UserGroups) > Bounds.RecordedUserSizeMax
+            ? $"the names of its user and of the user's {UserGroups.Length} groups have more than {Bounds.RecordedUserSizeMax} bytes"
         : Credentials.Any(static one => one.Sealed.Length > Bounds.SealedSizeMax) ? $"its credential, sealed for a site, has more than {Bounds.SealedSizeMax} bytes"
         : SizeAtMost > Bounds.GroupEntrySizeMax && new ProposedEntry(this).Encode().Length > Bounds.GroupEntrySizeMax ? $"with its credential for {Credentials.Length} sites it makes an entry of more than {Bounds.GroupEntrySizeMax} bytes"
         : null;
@@ -149,10 +152,44 @@ public sealed record Operation
             Body = reader.Bytes(Bounds.BodyMemorySizeMax),
             BodyHash = reader.Bytes(32),
             BodySize = reader.Number(),
-            User = reader.Text(Bounds.UserNameLengthMax),
-            UserGroups = [.. reader.Texts(Bounds.UserGroupCountMax, Bounds.UserNameLengthMax)],
+            User = reader.Text(Bounds.UserSizeMax),
+            UserGroups = [.. reader.Texts(Bounds.UserSizeMax / sizeof(int), Bounds.UserSizeMax)],
             Credentials = ReadCredentials(ref reader),
         };
+    }
+
+    // The copies of one entry are mostly one user's, whose groups would not fit in it several times.
+    internal static void WriteCopies(EntryWriter writer, ReplicantRecord? record, ImmutableArray<Operation> copies)
+    {
+        var before = record?.UserGroups ?? [];
+        writer.Small(copies.Length);
+        foreach (var copy in copies)
+        {
+            var isSame = writer.Version >= GroupEntry.WideUsers && copy.UserGroups.SequenceEqual(before);
+            if (writer.Version >= GroupEntry.WideUsers) writer.Byte(isSame ? (byte)1 : (byte)0);
+            var inner = new EntryWriter();
+            (isSame ? copy with { UserGroups = [] } : copy).Write(inner);
+            writer.Bytes(inner.Written.Span);
+            before = copy.UserGroups;
+        }
+    }
+
+    // The default value when one is malformed.
+    internal static ImmutableArray<Operation> ReadCopies(ref EntryReader reader, ReplicantRecord? record)
+    {
+        var before = record?.UserGroups ?? [];
+        var copies = ImmutableArray.CreateBuilder<Operation>();
+        for (var left = reader.Count(Bounds.MoveCopiesMax); left > 0; left--)
+        {
+            var isSame = reader.Version >= GroupEntry.WideUsers && reader.Byte() != 0;
+            var inner = new EntryReader(reader.Bytes(Bounds.GroupEntrySizeMax));
+            var copy = Read(ref inner);
+            if (!inner.IsWhole) return default;
+            copies.Add(isSame ? copy with { UserGroups = before } : copy);
+            before = copies[^1].UserGroups;
+        }
+
+        return copies.ToImmutable();
     }
 
     private static ImmutableArray<(string, ReadOnlyMemory<byte>)> ReadCredentials(ref EntryReader reader)

@@ -10,12 +10,12 @@ public sealed record ReplicantRecord
     public const byte First = 2;
 
     /// <summary>The newest version that a reader of a version of entries reads.</summary>
-    public static byte ReadWith(byte entries) => entries switch { < 2 => First, 2 => WithoutShares, _ => Newest };
+    public static byte ReadWith(byte entries) => entries switch { < 2 => First, 2 => WithoutShares, < 5 => WithShares, _ => Newest };
 
     /// <summary>The newest version.</summary>
-    public const byte Newest = 4;
+    public const byte Newest = 5;
 
-    private const byte WithoutShares = 3, Ending = 1, Before = 2;
+    private const byte WithoutShares = 3, WithShares = 4, Ending = 1, Before = 2;
 
     /// <summary>Its name.</summary>
     public required ReplicantKey Key { get; init; }
@@ -47,6 +47,9 @@ public sealed record ReplicantRecord
     /// <summary>The groups of <see cref="User"/>.</summary>
     public ImmutableArray<string> UserGroups { get; init; } = [];
 
+    /// <summary>Whether its user is beyond what released agents carry. Then it is written in no version that they read.</summary>
+    public bool HasWideUser => UserNames.IsWide(User, UserGroups);
+
     /// <summary>Local ids of its replicas, by site; a site whose replica is not made yet is not there.</summary>
     public ImmutableSortedDictionary<string, string> LocalIds { get; init; } = ImmutableSortedDictionary<string, string>.Empty;
 
@@ -66,7 +69,8 @@ public sealed record ReplicantRecord
     public string Shares { get; init; } = "";
 
     /// <summary>The lowest version that says all of it: in this one it is written.</summary>
-    public byte Needs => Shares.Length > 0 ? Newest : Identities.IsEmpty && !IsTerminating && Earlier is null ? First : WithoutShares;
+    public byte Needs => HasWideUser ? Newest
+        : Shares.Length > 0 ? WithShares : Identities.IsEmpty && !IsTerminating && Earlier is null ? First : WithoutShares;
 
     /// <summary>As another site gets it: without what concerns the site alone that keeps it.</summary>
     public ReplicantRecord ForOthers => IsTerminating || Earlier is not null ? this with { IsTerminating = false, Earlier = null } : this;
@@ -75,7 +79,7 @@ public sealed record ReplicantRecord
     /// <param name="read">The newest version that whoever gets it reads.</param>
     public ReadOnlyMemory<byte> Encode(byte read = Newest)
     {
-        var version = Math.Min(read, Needs);
+        var version = HasWideUser ? Newest : Math.Min(read, Needs);
         var writer = new EntryWriter().Byte(version).Byte(Operator);
         Key.Write(writer);
         Span<byte> group = stackalloc byte[GroupId.Size];
@@ -109,8 +113,8 @@ public sealed record ReplicantRecord
         var created = reader.Number();
         var moves = reader.Small();
         var method = reader.Text(32);
-        var user = reader.Text(Bounds.UserNameLengthMax);
-        var userGroups = reader.Texts(Bounds.UserGroupCountMax, Bounds.UserNameLengthMax);
+        var user = reader.Text(Bounds.UserSizeMax);
+        var userGroups = reader.Texts(Bounds.UserSizeMax / sizeof(int), Bounds.UserSizeMax);
         var count = reader.Count(Bounds.GroupSitesMax);
         var ids = ImmutableSortedDictionary.CreateBuilder<string, string>(StringComparer.Ordinal);
         for (var i = 0; i < count; i++) ids[reader.Text(Bounds.SiteNameLengthMax)] = reader.Text(Bounds.LocalIdSizeMax);
@@ -118,7 +122,7 @@ public sealed record ReplicantRecord
         for (var left = version == First ? 0 : reader.Count(Bounds.GroupSitesMax); left > 0; left--) sameness[reader.Text(Bounds.SiteNameLengthMax)] = reader.Text(Bounds.IdentitySizeMax);
         var flags = version == First ? (byte)0 : reader.Byte();
         var earlier = (flags & Before) == 0 ? null : new EarlierReplica(reader.Id(), reader.Text(Bounds.LocalIdSizeMax), reader.Text(Bounds.IdentitySizeMax));
-        var shares = version == Newest ? reader.Text(Bounds.SharesSizeMax) : "";
+        var shares = version >= WithShares ? reader.Text(Bounds.SharesSizeMax) : "";
         if (!reader.IsWhole || group.Length != GroupId.Size) return null;
         return new ReplicantRecord
         {

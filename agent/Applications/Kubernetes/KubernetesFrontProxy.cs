@@ -20,14 +20,14 @@ internal sealed class KubernetesFrontProxy : IFrontProxy
     /// <inheritdoc/>
     public void AddUser(FieldLines headers, UserIdentity user)
     {
-        headers.Add("X-Remote-User"u8, user.Name);
-        foreach (var group in user.Groups) headers.Add("X-Remote-Group"u8, group);
+        headers.AddName("X-Remote-User"u8, user.Name);
+        foreach (var group in user.Groups) headers.AddName("X-Remote-Group"u8, group);
     }
 
     /// <inheritdoc/>
     public void AddAttributes(FieldLines headers, UserIdentity user)
     {
-        if (user.Uid.Length > 0) headers.Add("X-Remote-Uid"u8, user.Uid);
+        if (user.Uid.Length > 0) headers.AddName("X-Remote-Uid"u8, user.Uid);
         foreach (var (key, value) in user.Extra)
             headers.Add(Encoding.ASCII.GetBytes("X-Remote-Extra-" + Escaped(key)), Encoding.UTF8.GetBytes(value));
     }

@@ -60,7 +60,7 @@ internal static class TokenReview
 
     private static UserIdentity Checked(UserIdentity user)
     {
-        if (user.Groups.Length > Bounds.UserGroupCountMax) throw new FormatException("the user is in too many groups");
+        if (UserNames.WhyNotCarried(user.Name, user.Groups) is { } reason) throw new FormatException(reason);
         if (user.Extra.Length > Bounds.UserExtraCountMax
             || user.Extra.Sum(one => one.Key.Length + one.Value.Length) > Bounds.UserExtraSizeMax)
             throw new FormatException(
@@ -68,13 +68,9 @@ internal static class TokenReview
                 + $"{Bounds.UserExtraCountMax} values, {Bounds.UserExtraSizeMax} characters");
 
         // These values become headers. Refuse one that a header cannot carry, because it must be neither cut nor smuggled.
-        if (user.Groups.Append(user.Name).Any(word => word.Length == 0 || !IsCarried(word)))
-            throw new FormatException("the user's name or group cannot be carried in a field");
-        if (!IsCarried(user.Uid)
+        if (user.Uid.Length > Bounds.UserUidLengthMax || !UserNames.IsCarried(user.Uid)
             || user.Extra.Any(one => one.Key.Length == 0 || one.Key.Any(char.IsControl) || one.Value.Any(char.IsControl)))
             throw new FormatException("the user's uid, or what else is known of the user, cannot be carried in a field");
         return user;
     }
-
-    private static bool IsCarried(string word) => word.Length <= Bounds.UserNameLengthMax && word.All(c => c is >= ' ' and <= '~');
 }

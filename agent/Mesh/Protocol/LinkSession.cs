@@ -305,6 +305,8 @@ internal sealed class LinkSession
         lock (Gate)
         {
             ThrowUnlessUp();
+            if (!PeerFeatures.Includes(PeerStatus.EntriesRead, PeerFeature.WideUsers) && head.HasWideUser)
+                throw new LinkException(Peer, LinkError.TooOld, UserNames.UpgradeFirst(Peer));
             if (_streams.Count >= Bounds.LinkStreamsMax)
                 throw new LinkException(Peer, LinkError.TooManyStreams, $"{Bounds.LinkStreamsMax} streams to {Peer} are open");
             var stream = new LinkStream(this, 0, _epoch, head);

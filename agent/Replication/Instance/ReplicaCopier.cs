@@ -281,7 +281,7 @@ internal sealed class ReplicaCopier(
     private static async Task<Operation> WithBodyAsync(
         Operation copy, ReadOnlyMemory<byte> body, BlobLease lease, int sizeMax = Bounds.MoveCopyBodySizeMax)
     {
-        if (body.Length <= sizeMax) return copy.WithBody(body);
+        if (body.Length <= UserNames.BodySizeMax(sizeMax, copy.User, copy.UserGroups)) return copy.WithBody(body);
         await using var writer = lease.Create();
         await writer.AppendAsync(body);
         var (hash, size) = await lease.StoreAsync(writer);

@@ -19,7 +19,10 @@ internal static class ReplicationProblems
         RetrySafe = true,
     };
 
-    public static Problem NotReplicated(GroupException error, OperationId operation) => new()
+    public static Problem NotReplicated(GroupException error, OperationId operation) =>
+        error.Error == GroupError.TooOld ? UpgradeFirst(error.Message) : NotAgreed(error, operation);
+
+    private static Problem NotAgreed(GroupException error, OperationId operation) => new()
     {
         Kind = !error.SurelyNotCommitted ? "operation-unknown" : error.Error switch
         {

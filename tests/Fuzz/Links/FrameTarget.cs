@@ -69,7 +69,8 @@ internal sealed class FrameTarget : IFuzzTarget
     {
         var status = Frame.Read(input, out var frame, out var payload);
         if (status is not (FrameStatus.Understood or FrameStatus.UnknownKind)) return (int)status;
-        Demand(payload.Length <= Bounds.FramePayloadSizeMax, "a payload past its bound");
+        var sizeMax = frame.Kind == FrameKind.Open ? Bounds.OpenPayloadSizeMax : Bounds.FramePayloadSizeMax;
+        Demand(payload.Length <= sizeMax, "a payload past its bound");
         var header = new byte[Frame.HeaderSize];
         frame.Write(header);
         Equal(FrameStatus.Understood, status == FrameStatus.UnknownKind ? FrameStatus.Understood : Frame.Read(header, out var again, out _), "a header written again");
@@ -80,8 +81,9 @@ internal sealed class FrameTarget : IFuzzTarget
     private static int CheckOpening(ReadOnlySpan<byte> payload)
     {
         if (StreamHead.Decode(payload) is not { } head) return 0;
-        Demand(head.Service.Length is > 0 and <= Bounds.ServiceNameLengthMax && head.Scope.Length <= Bounds.ScopeLengthMax && head.User.Length <= Bounds.UserNameLengthMax, "an opening past its bounds");
-        Demand(new[] { head.Service, head.Scope, head.User, head.WorkflowId, head.ClientAddress }.Concat(head.Groups).All(text => text.All(c => c is >= ' ' and <= '~')), "an opening that is no plain text");
+        Demand(head.Service.Length is > 0 and <= Bounds.ServiceNameLengthMax && head.Scope.Length <= Bounds.ScopeLengthMax, "an opening past its bounds");
+        Demand(UserNames.WhyNotCarried(head.User, head.Groups) is null, "a user that no header carries");
+        Demand(new[] { head.Service, head.Scope, head.WorkflowId, head.ClientAddress }.All(text => text.All(c => c is >= ' ' and <= '~')), "an opening that is no plain text");
         var encoded = head.Encode().ToArray();
         Equal(Convert.ToHexString(encoded), Convert.ToHexString(StreamHead.Decode(encoded)!.Encode().Span), "an opening written again");
         return HashCode.Combine(head.Groups.Length, head.User.Length > 0, head.Scope.Length > 0, head.Scheme);

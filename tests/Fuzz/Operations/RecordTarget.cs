@@ -47,7 +47,7 @@ internal sealed class RecordTarget : IFuzzTarget
         Demand(again is not null, "an entry that is not understood again");
         Equal(Convert.ToHexString(written.Span), Convert.ToHexString(again!.Encode().Span), "an entry written again");
         if (entry is not ProposedEntry { Operation: var operation }) return HashCode.Combine(entry.GetType().Name);
-        Demand(operation.Target.Length <= Bounds.TargetSizeMax && operation.Origin.Length <= Bounds.SiteNameLengthMax && operation.UserGroups.Length <= Bounds.UserGroupCountMax, "an operation past its bounds");
+        Demand(operation.Target.Length <= Bounds.TargetSizeMax && operation.Origin.Length <= Bounds.SiteNameLengthMax && operation.UserGroups.Length <= Bounds.UserSizeMax / sizeof(int), "an operation past its bounds");
         return HashCode.Combine(operation.Kind, operation.RetrySafety, operation.HasBody, operation.BodyHash.Length, operation.UserGroups.Length, operation.Credentials.Length);
     }
 

@@ -95,10 +95,10 @@ public sealed class TlsTests(TestAuthority authority, OtherAuthority other) : IC
     }
 
     [Fact]
-    public async Task A_name_that_cannot_stand_in_a_field_names_nobody()
+    public async Task A_name_may_have_an_accent()
     {
         var (_, server) = await WithClientCertificateAsync(Issue(CertificateUse.Client, "CN=\"al\u00e9\""));
-        Assert.Null(server.PeerUser);
+        Assert.Equal("al\u00e9", server.PeerUser!.Name);
     }
 
     // ---- servers ----------------------------------------------------------------------------------------------

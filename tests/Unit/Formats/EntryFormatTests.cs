@@ -33,7 +33,7 @@ public sealed class EntryFormatTests
         Headers = Raw("Host: shop\r\n"),
         Body = Raw("{}"),
         BodySize = 2,
-        User = "zoë",
+        User = "zoe",
         UserGroups = ["devs", "ops"],
         Credentials = [("Site2", new byte[] { 8, 9 })],
     };
@@ -47,7 +47,7 @@ public sealed class EntryFormatTests
         CreatedUnixMs = Time,
         Moves = 3,
         Method = "PUT",
-        User = "zoë",
+        User = "zoe",
         UserGroups = ["devs"],
         LocalIds = None.Add("Site1", "101").Add("Site2", "201"),
     };
@@ -157,14 +157,29 @@ public sealed class EntryFormatTests
     }
 
     [Fact]
+    public void A_user_whose_name_is_not_ascii_has_version_5_and_is_read_in_all()
+    {
+        static byte[] Accented(byte[] bytes)
+        {
+            var at = bytes.AsSpan().IndexOf(Text("zoe"));
+            return [.. bytes[..at], .. Text("zoë"), .. bytes[(at + Text("zoe").Length)..]];
+        }
+
+        Pin(new ProposedEntry(Change with { User = "zoë" }), [5, 1, .. Accented(ChangeBytes())]);
+        Pin(Divided with { User = "zoë" }, [5, .. Accented(Version4[1..])]);
+        Assert.Equal("zoë", Assert.IsType<ProposedEntry>(GroupEntry.Decode((byte[])[1, 1, .. Accented(ChangeBytes())])).Operation.User);
+        Assert.Equal("zoë", ReplicantRecord.Decode(Accented(Version2))!.User);
+    }
+
+    [Fact]
     public void Other_versions_and_tags_are_not_read()
     {
         Assert.NotNull(GroupEntry.Decode((byte[])[3, 9, .. Text("Site3")]));
         Assert.Null(GroupEntry.Decode((byte[])[0, 9, .. Text("Site3")]));
-        Assert.Null(GroupEntry.Decode((byte[])[5, 9, .. Text("Site3")]));
+        Assert.Null(GroupEntry.Decode((byte[])[6, 9, .. Text("Site3")]));
         Assert.Null(GroupEntry.Decode((byte[])[1, 12, .. Text("Site3")]));
         Assert.Null(ReplicantRecord.Decode((byte[])[1, .. Version2[1..]]));
-        Assert.Null(ReplicantRecord.Decode((byte[])[5, .. Version4[1..]]));
+        Assert.Null(ReplicantRecord.Decode((byte[])[6, .. Version4[1..]]));
     }
 
     [Fact]
@@ -216,13 +231,13 @@ public sealed class EntryFormatTests
     [
         .. Id(7), kind, replication, 3, 1, .. Long(Time), .. Text("Site1"), .. OrderBytes, .. Text("orders"), .. Text("PATCH"),
         .. Text("/v1/orders/42?x=1"), .. Text("Host: shop\r\n"), .. body ?? [.. Text("{}"), .. Bytes([]), .. Long(2)],
-        .. Text("zoë"), .. Texts("devs", "ops"), .. Int(1), .. Text("Site2"), .. Bytes([8, 9]),
+        .. Text("zoe"), .. Texts("devs", "ops"), .. Int(1), .. Text("Site2"), .. Bytes([8, 9]),
     ];
 
     private static byte[] RecordBytes(byte version, byte replication) =>
     [
         version, replication, .. OrderBytes, .. Text("orders"), .. Bytes(Id(5)), .. Id(6), .. Long(Time), .. Int(3), .. Text("PUT"),
-        .. Text("zoë"), .. Texts("devs"), .. Int(2), .. Text("Site1"), .. Text("101"), .. Text("Site2"), .. Text("201"),
+        .. Text("zoe"), .. Texts("devs"), .. Int(2), .. Text("Site1"), .. Text("101"), .. Text("Site2"), .. Text("201"),
     ];
 
     private static void Pin(GroupEntry entry, byte[] bytes) => Same(entry, bytes, entry.Encode(), GroupEntry.Decode(bytes));

@@ -50,7 +50,7 @@ public sealed class EnumNumberTests
         Pin<LinkError>(
             ((byte)LinkError.UnknownSite, 0), ((byte)LinkError.SiteDown, 1), ((byte)LinkError.Draining, 2),
             ((byte)LinkError.TooManyStreams, 3), ((byte)LinkError.Late, 4), ((byte)LinkError.ServiceRefused, 5), ((byte)LinkError.Reset, 6),
-            ((byte)LinkError.LinkLost, 7));
+            ((byte)LinkError.LinkLost, 7), ((byte)LinkError.TooOld, 8));
         Pin<LinkLane>(((byte)LinkLane.Control, 0), ((byte)LinkLane.Bulk, 1));
         Pin<FrameKind>(
             ((byte)FrameKind.Heartbeat, 1), ((byte)FrameKind.Open, 2), ((byte)FrameKind.Data, 3), ((byte)FrameKind.Credit, 4),

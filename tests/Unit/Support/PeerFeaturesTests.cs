@@ -13,6 +13,7 @@ public sealed class PeerFeaturesTests
     [InlineData(PeerFeature.KnownResources, 3)]
     [InlineData(PeerFeature.Verbatim, 4)]
     [InlineData(PeerFeature.Returns, 4)]
+    [InlineData(PeerFeature.WideUsers, 5)]
     public void A_feature_comes_with_one_version_and_stays_in_all_later_ones(PeerFeature feature, int first)
     {
         for (var version = 0; version <= byte.MaxValue; version++)

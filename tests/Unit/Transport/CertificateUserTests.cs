@@ -29,7 +29,21 @@ public sealed class CertificateUserTests
         Assert.Null(UserOf([[(Organization, "devs")]]));
     }
 
-    private static (string Name, string[] Groups)? UserOf((string Type, string Value)[][] subject)
+    [Theory]
+    [InlineData(UniversalTagNumber.UTF8String, "utf-8", "Zoë 山田")]
+    [InlineData(UniversalTagNumber.BMPString, "utf-16BE", "Zoë 山田")]
+    [InlineData(UniversalTagNumber.T61String, "latin1", "Zoë")]
+    [InlineData(UniversalTagNumber.T61String, "utf-8", "Zoë")]
+    [InlineData(UniversalTagNumber.PrintableString, "ascii", "R&D *")]
+    [InlineData(UniversalTagNumber.UTF8String, "utf-8", "a\n")]
+    public void No_value_is_left_out_whatever_its_type(UniversalTagNumber type, string encoding, string text)
+    {
+        var user = UserOf([[(Name, "admin")], [(Organization, text)], [(Name, text)]], type, encoding)!.Value;
+        Assert.Equal((text, text), (user.Name, Assert.Single(user.Groups)));
+    }
+
+    private static (string Name, string[] Groups)? UserOf(
+        (string Type, string Value)[][] subject, UniversalTagNumber tag = UniversalTagNumber.UTF8String, string encoding = "utf-8")
     {
         var writer = new AsnWriter(AsnEncodingRules.DER);
         using (writer.PushSequence())
@@ -43,7 +57,8 @@ public sealed class CertificateUserTests
                         using (writer.PushSequence())
                         {
                             writer.WriteObjectIdentifier(type);
-                            writer.WriteCharacterString(UniversalTagNumber.UTF8String, value);
+                            var bytes = System.Text.Encoding.GetEncoding(encoding).GetBytes(value);
+                            writer.WriteEncodedValue([(byte)tag, (byte)bytes.Length, .. bytes]);
                         }
                     }
                 }

@@ -1,3 +1,4 @@
+using Cheops.Agent.Mesh;
 using Cheops.Agent.Support;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
@@ -118,7 +119,10 @@ internal sealed class GroupMember(GroupFounding founding, GroupRunnerParts parts
         }
     }
 
-    private ReadOnlyMemory<byte> Encode(GroupEntry entry) => entry.Encode(GroupReplicas.EntryVersionOf(founding, parts));
+    private ReadOnlyMemory<byte> Encode(GroupEntry entry) =>
+        entry.HasWideUser && GroupReplicas.MembersLacking(founding, parts, PeerFeature.WideUsers) is { Length: > 0 } old
+            ? throw new GroupException(GroupError.TooOld, UserNames.UpgradeFirst(string.Join(" and ", old)))
+            : entry.Encode(GroupReplicas.EntryVersionOf(founding, parts));
 
     private Task PauseAsync(int ms) => Task.Delay(TimeSpan.FromMilliseconds(ms), parts.Time, parts.Closing);
 }

@@ -27,7 +27,10 @@ internal sealed class GroupReplicas(GroupFounding founding, GroupRunnerParts par
     }
 
     /// <inheritdoc cref="ISiteGroup.MembersLacking"/>
-    public string[] MembersLacking(PeerFeature feature) =>
+    public string[] MembersLacking(PeerFeature feature) => MembersLacking(founding, parts, feature);
+
+    /// <inheritdoc cref="ISiteGroup.MembersLacking"/>
+    public static string[] MembersLacking(GroupFounding founding, GroupRunnerParts parts, PeerFeature feature) =>
     [
         .. founding.Sites.Append(parts.Groups.WitnessOf(founding)).OfType<string>().Where(member =>
             member != parts.Site && !PeerFeatures.Includes(parts.Shared.EntryVersionOf(member), feature)

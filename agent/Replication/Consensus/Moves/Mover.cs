@@ -78,6 +78,10 @@ internal sealed class Mover
             Operator = record.Operator,
             Method = deletesReplica ? "DELETE" : "GET",
         };
+
+        // The old group would close the replicant, and the new one could not open it.
+        if ((record.HasWideUser || operation.HasWideUser) && TooOldForWideUsers(to) is { Length: > 0 } old)
+            throw new GroupException(GroupError.TooOld, $"{key} stays where it is: {UserNames.UpgradeFirst(string.Join(" and ", old))}");
         await from.Proposer.ProposeAsync(new ClosingEntry(operation, to, deletesReplica), cancellation);
 
         // When two ask for the same move, or one asks again after a crash, the first entry counts for both.
@@ -86,6 +90,10 @@ internal sealed class Mover
         if (!first.SequenceEqual(to)) throw ConflictingMove(first);
         if (begun is not null) await WaitAsync(from, begun, cancellation);
     }
+
+    private string[] TooOldForWideUsers(ImmutableArray<string> sites) =>
+        _parts.Groups.Find(GroupId.Of(sites.AsSpan()))?.Replicas.MembersLacking(PeerFeature.WideUsers)
+        ?? [.. sites.Where(site => !PeerFeatures.Includes(_parts.Shared.EntryVersionOf(site), PeerFeature.WideUsers))];
 
     /// <inheritdoc cref="IGroupAdministration.CancelMoveAsync"/>
     public async Task<bool> CancelAsync(MoveView move, CancellationToken cancellation)

@@ -65,6 +65,10 @@ internal sealed class SiteReturns
         string[] old = [.. runner.Replicas.MembersLacking(PeerFeature.Returns)];
         if (!status.IsSelf && !status.Has(PeerFeature.Returns)) old = [.. old.Union([site])];
         if (old.Length > 0) return $"{string.Join(" and ", old)} would not understand that it is back: upgrade that first";
+        var isTooOld = false;
+        if (!status.IsSelf && !status.Has(PeerFeature.WideUsers))
+            _parts.Index.Visit(record => !(isTooOld |= record.Group == runner.Founding.Id && record.HasWideUser));
+        if (isTooOld) return UserNames.UpgradeFirst(site);
 
         using var deadline = context.DeadlineIn(Bounds.ReturnTimeMaxMs, cancellation);
         try

@@ -1,3 +1,4 @@
+using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Proto;
@@ -19,6 +20,11 @@ internal sealed class OpenGroup(ReplicationContext context, GroupRegistry groups
                 GroupError.NotFounded,
                 $"{context.Site} has lost what it knew of the group of {record.Key.MetaId}, "
                 + "and no other member has told it yet; try again");
+
+        // The group would refuse the entry, but the steps before it would take an old agent's refusals for failures of its site.
+        if (write.Request.User is { } user && UserNames.IsWide(user.Name, user.Groups)
+            && write.Group.MembersLacking(PeerFeature.WideUsers) is { Length: > 0 } old)
+            return ReplicationProblems.UpgradeFirst(UserNames.UpgradeFirst(string.Join(" and ", old)));
 
         // A write that names no sites is for the replicas that there are.
         if (!write.NamesSites && write.Operation.Kind != OperationKind.Create) return null;

@@ -171,6 +171,7 @@ internal sealed class OperationCapture(ReplicationContext context, SealedCredent
         if (translator is not null) source = new TranslatedBody(source, translator);
 
         var small = new ArrayBufferWriter<byte>();
+        var smallMax = UserNames.BodySizeMax(Bounds.BodyMemorySizeMax, request.User?.Name ?? "", request.User?.Groups ?? []);
         ContentWriter? large = null;
         try
         {
@@ -180,7 +181,7 @@ internal sealed class OperationCapture(ReplicationContext context, SealedCredent
                 var piece = await source.ReadAsync();
                 if (piece.IsEmpty) break;
                 name?.Feed(piece.Span);
-                if (large is null && small.WrittenCount + piece.Length <= Bounds.BodyMemorySizeMax)
+                if (large is null && small.WrittenCount + piece.Length <= smallMax)
                 {
                     small.Write(piece.Span);
                     continue;
