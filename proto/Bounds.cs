@@ -369,6 +369,9 @@ public static class Bounds
     /// <summary>Most services that a heartbeat names.</summary>
     public const int HeartbeatServicesMax = 256;
 
+    /// <summary>Most characters of the sites that a request has passed, with their signatures: at least six of them.</summary>
+    public const int ViaLengthMax = 1024;
+
     /// <summary>Pause before nats-server is started again, at first.</summary>
     public const int NatsRestartPauseMinMs = 200;
 

@@ -33,7 +33,17 @@ internal static class SiteJson
             json.WriteEndObject();
         }
 
+        if (site is { IsSelf: false, EntryVersion: > 0 }) WriteGrant(json, "allows", site.Grant);
+        if (!site.IsSelf) WriteGrant(json, "allowedHere", site.Granted);
         if (site.AgentVersion.Length > 0) json.WriteString("agentVersion", site.AgentVersion);
+        json.WriteEndObject();
+    }
+
+    private static void WriteGrant(Utf8JsonWriter json, string name, Grant grant)
+    {
+        json.WriteStartObject(name);
+        foreach (var service in grant.Levels.Keys.Append(Grant.Others).Distinct().Order(StringComparer.Ordinal))
+            json.WriteString(service, Grant.WordOf(grant.Of(service)));
         json.WriteEndObject();
     }
 

@@ -18,6 +18,12 @@ public interface IFrontProxy
     /// <summary>Whether a header asserts a user. <paramref name="name"/> may be followed by the rest of the header's line.</summary>
     bool IsUserHeader(string name);
 
+    /// <summary>Whether a header is one of <see cref="AddAttributes"/>, which names neither a user nor a group.</summary>
+    bool IsAttributeHeader(string name);
+
+    /// <summary>A user of another site, with a prefix before the name and each group. An anonymous user stays anonymous.</summary>
+    UserIdentity WithPrefix(UserIdentity user, string prefix);
+
     /// <summary>Removes all headers that assert a user from a client's request, because the service would believe them.</summary>
     void RemoveUserHeaders(HeadEdits edits);
 

@@ -14,6 +14,8 @@ internal static class CallProblems
     /// <summary>The kind of error for what another site's agent would not understand.</summary>
     public const string TooOld = "upgrade-first";
 
+    public const string NotAllowedKind = "not-allowed";
+
     public static Problem UnknownService(string site, string service) => new()
     {
         Kind = "service-not-offered",
@@ -37,7 +39,7 @@ internal static class CallProblems
     /// <summary>A site's operator does not allow it. The reason names the site and the setting.</summary>
     public static Problem NotAllowed(string reason) => new()
     {
-        Kind = "not-allowed",
+        Kind = NotAllowedKind,
         Title = "A site does not allow this to another site",
         Status = 403,
         Detail = reason,

@@ -23,9 +23,9 @@ internal sealed class HeadPreparation(Passages passages)
     /// <summary>Sets the edits of one call.</summary>
     /// <param name="request">The request.</param>
     /// <param name="edits">The edits, still empty.</param>
-    /// <param name="assertUser">Whether the user is asserted in the head, as a front proxy does; else it travels in the link's opening.</param>
+    /// <param name="asserted">The user to assert in the head, as a front proxy does; null where it travels in the link's opening.</param>
     /// <param name="isRead">Whether the agent must read the answer.</param>
-    public void Prepare(in PlannedRequest request, HeadEdits edits, bool assertUser, bool isRead)
+    public void Prepare(in PlannedRequest request, HeadEdits edits, UserIdentity? asserted, bool isRead)
     {
         var exchange = request.Exchange;
         if (exchange.Origin.Link is null) ForwardedFields.Set(exchange, edits, request.Prefix);
@@ -40,7 +40,7 @@ internal sealed class HeadPreparation(Passages passages)
         else if (exchange.Links is { ReadsBody: true } && request.Question is null) AcceptOnlyGzip(exchange.Request, edits);
 
         // Whoever sends these would be believed: only what the agent itself has verified may say who the user is.
-        if (request.Profile.FrontProxy is { } proxy) AddUser(proxy, edits, request.User, assertUser);
+        if (request.Profile.FrontProxy is { } proxy) AddUser(proxy, edits, request.User, asserted);
         if (request.Workflow is not null) AddWorkflow(exchange.Request, edits, request.Fields, request.Profile);
         if (request.Question is { } question) AddQuestion(edits, question, request.Profile);
     }
@@ -67,16 +67,16 @@ internal sealed class HeadPreparation(Passages passages)
         edits.Added.Add("Accept"u8, isVerbatim ? match.Resource!.Verbatim : question.Accept);
     }
 
-    private static void AddUser(IFrontProxy proxy, HeadEdits edits, UserIdentity? user, bool assertUser)
+    private static void AddUser(IFrontProxy proxy, HeadEdits edits, UserIdentity? user, UserIdentity? asserted)
     {
         proxy.RemoveUserHeaders(edits);
         if (user is null) return;
 
         // The credential is worth nothing at another site, and is no other site's business.
         edits.Removed |= KnownField.Authorization.Bit();
-        if (!assertUser) return;
-        proxy.AddUser(edits.Added, user);
-        proxy.AddAttributes(edits.Added, user);
+        if (asserted is null) return;
+        proxy.AddUser(edits.Added, asserted);
+        proxy.AddAttributes(edits.Added, asserted);
     }
 
     private static void AddWorkflow(RequestHead head, HeadEdits edits, ImmutableArray<OutgoingField> fields, ServiceProfile profile)

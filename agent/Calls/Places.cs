@@ -5,9 +5,11 @@ using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Support;
 using Cheops.Agent.Transport;
 using Cheops.Agent.Workflows;
 using Cheops.Proto.Http;
+using Cheops.Proto.Problems;
 using Cheops.Store;
 
 namespace Cheops.Agent.Calls;
@@ -36,6 +38,9 @@ internal sealed class Places(
 
     /// <summary>Sees what the instances here answer clients; null for nobody.</summary>
     public ISeesAnswers? Sees { get; init; }
+
+    /// <summary>Names the users of other sites.</summary>
+    public ForeignUsers Users { get; init; } = new(site, mesh, signer: null);
 
     /// <summary>Sends a request to one place and reads its answer up to the head. Whoever calls releases the call.</summary>
     /// <param name="request">The request.</param>
@@ -95,7 +100,7 @@ internal sealed class Places(
 
             var call = connection.Call;
             call.Begin(request, rewriting, service.Pool, asFrontProxy);
-            _preparation.Prepare(request, call.Edits, assertUser: asFrontProxy, isRead: rewriting is not null);
+            _preparation.Prepare(request, call.Edits, asFrontProxy ? AssertedHere(request) : null, isRead: rewriting is not null);
             var body = rewriting is null ? request.OpenBody() : rewriting.Body();
             var failure = await call.SendAsync(body);
             if (failure == CallFailure.None)
@@ -127,6 +132,28 @@ internal sealed class Places(
         }
     }
 
+    // A service's own call within another site's workflow has a user of this site.
+    private UserIdentity AssertedHere(in PlannedRequest request) => request.Exchange.Origin.Link is { } link
+        ? Users.For(request.Service, request.Profile.FrontProxy!, request.User!, link.Via)
+        : request.User!;
+
+    // By what the site was heard to say last. It judges for itself what gets through.
+    private Problem? WhyNotAllowedAt(in PlannedRequest request, string there)
+    {
+        foreach (var known in mesh.Sites)
+        {
+            if (known.Grant.Levels.IsEmpty || known.Name != there) continue;
+            var (service, profile, exchange) = (request.Service, request.Profile, request.Exchange);
+            var whyNoRead = request.Question is { } question
+                ? profile.WhyNoRead(question.Target.Span)
+                : NeededAccess.WhyNoRead(exchange.Request) ?? profile.WhyNoRead(exchange.Target);
+            if (NeededAccess.WhyNot(access => known.Grant.WhyNot(access, service, site, there), whyNoRead) is { } reason)
+                return CallProblems.NotAllowed(reason);
+        }
+
+        return null;
+    }
+
     private async ValueTask<Call> TryThereAsync(PlannedRequest request, string there)
     {
         var exchange = request.Exchange;
@@ -136,7 +163,13 @@ internal sealed class Places(
         try
         {
             await mesh.ReachAsync(there);
-            channel = mesh.OpenStream(there, OpeningOf(request));
+            if (WhyNotAllowedAt(request, there) is { } notAllowed)
+            {
+                sent.End(begun, exchange, AttemptKind.NotReached);
+                return new Call(exchange, notAllowed);
+            }
+
+            channel = mesh.OpenStream(there, OpeningOf(request, there));
         }
         catch (LinkException e)
         {
@@ -146,7 +179,7 @@ internal sealed class Places(
 
         // There it is the request as the client sent it.
         var call = BeginWithAgent(request, channel);
-        _preparation.Prepare(request, call.Edits, assertUser: false, isRead: false);
+        _preparation.Prepare(request, call.Edits, asserted: null, isRead: false);
         if (request.Question is { Shared: true }) call.Edits.Added.Add(SharedField, SharedAsMarks);
         if (request.Chosen is { } chosen) call.Edits.Added.Add(ChosenField, chosen.ToString());
         Conclude(call, await call.SendAsync(request.OpenBody()), request.Service);
@@ -172,7 +205,7 @@ internal sealed class Places(
 
     private static Call Conclude(Call call, CallFailure failure, string service) => failure == CallFailure.None ? call.Answered(OutcomeOf(call.Answer)) : call.Failed(failure, service);
 
-    private static StreamOpening OpeningOf(in PlannedRequest request) => new()
+    private StreamOpening OpeningOf(in PlannedRequest request, string there) => new()
     {
         Service = request.Service,
         Workflow = request.Workflow is { } workflow ? new WorkflowOrigin(workflow.Id.ToString(), workflow.Scope.ToString()) : null,
@@ -182,6 +215,7 @@ internal sealed class Places(
         SignedIn = request.Exchange.SignedIn?.Id ?? "",
         Replicate = request.Replicate,
         Shared = request.Question?.Shared == true,
+        Via = Users.ViaFor(request, there),
     };
 
     // The other agent says by Cheops-Error that the application did not answer, and whether it can have been executed.

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Json;
 using Cheops.Agent.Api;
 using Cheops.Agent.Cli.Core;
+using Cheops.Agent.Mesh;
 
 namespace Cheops.Agent.Cli;
 
@@ -18,6 +19,7 @@ internal static class SitesCommand
             made when it is needed).
             A site that is not reached directly is linked through another one, which cannot read what passes.
             A site of CHEOPS_PEERS is unproven: its link does not prove its name. To change that: cheops invite SITE.
+            Where CHEOPS_ALLOW narrows a site's rights, REASON says what that site allows this one, and what it is allowed here.
             A service that does not answer is shown with the reason within seconds.
             """,
         Options = [CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
@@ -70,7 +72,18 @@ internal static class SitesCommand
         var troubles = site.TryGetProperty("notAnswering", out var services) ? services.EnumerateObject().Select(one => $"{one.Name} does not answer: {one.Value.GetString()}") : [];
         string[] all = [.. Text(site, "through") is var through and not "-" ? [$"through {through}"] : Array.Empty<string>(), .. Text(site, "reason") is var reason and not "-" ? [reason] : Array.Empty<string>(), .. troubles];
         if (site.TryGetProperty("proven", out var proven) && !proven.GetBoolean()) all = [.. all, "unproven"];
+        all = [.. all, .. Narrowed(site, "allows", "allows this site"), .. Narrowed(site, "allowedHere", "allowed here")];
         return all.Length == 0 ? "-" : string.Join("; ", all);
+    }
+
+    // Nothing is said where all services may be written.
+    private static string[] Narrowed(JsonElement site, string name, string words)
+    {
+        if (!site.TryGetProperty(name, out var grant)) return [];
+        var levels = new List<string>();
+        foreach (var level in grant.EnumerateObject())
+            levels.Add(level.Name == Grant.Others ? level.Value.GetString()! : $"{level.Name} {level.Value.GetString()}");
+        return levels is ["write"] ? [] : [$"{words}: {string.Join(", ", levels)}"];
     }
 
     private static double? Number(JsonElement site, string name) =>

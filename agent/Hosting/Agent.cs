@@ -208,6 +208,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
 
         // A narrowing must not wait for the restart that another change needs.
         _mesh.Node.SetPolicy(settings.Policy);
+        _listeners.EndWhatIsNotAllowed();
 
         // The files that are named now, read anew at the next handshake; all else as it was.
         await _membership.ChangeMeshAsync(async () =>
@@ -295,7 +296,8 @@ public sealed partial class Agent : IAgent, IAgentStatus
     public Readiness Readiness => new(_bound, [.. _settings.Services.Select(service => service.Name)], _listeners.IsDraining);
 
     /// <inheritdoc/>
-    public ImmutableArray<SiteStatus> Sites => _members.Explained(_mesh.Node.SitesNow);
+    public ImmutableArray<SiteStatus> Sites =>
+        [.. _members.Explained(_mesh.Node.SitesNow).Select(site => site with { Granted = _mesh.Node.GrantTo(site.Name) })];
 
     /// <inheritdoc/>
     public ScopeExplanation Explain(string scope, string service) =>

@@ -155,6 +155,15 @@ internal sealed class AgentListeners(
         _inbound.TryRemove(connection, out _);
     }
 
+    /// <summary>Breaks off the requests of other sites that the settings do not allow any more.</summary>
+    public void EndWhatIsNotAllowed()
+    {
+        foreach (var connection in _inbound.Keys)
+        {
+            if (connection.Link is { } link && link.IsStillAllowed?.Invoke() == false) link.Channel.Abort();
+        }
+    }
+
     // Certificates are read once per reload, at the first handshake after it.
     private sealed class ListenerTls(Func<AgentSettings> now, string service, Action<string> warn)
     {

@@ -62,7 +62,11 @@ internal static class RequestComposition
     public static RequestHandler Compose(RequestParts parts)
     {
         var lending = new Lending(parts.Loans);
-        var places = new Places(parts.Site, parts.Services, parts.Mesh, parts.Workflows, parts.Calls, parts.Replication?.Ids, lending) { Sees = parts.Known?.Looks };
+        var places = new Places(parts.Site, parts.Services, parts.Mesh, parts.Workflows, parts.Calls, parts.Replication?.Ids, lending)
+        {
+            Sees = parts.Known?.Looks,
+            Users = parts.Replication?.ForeignUsers ?? new ForeignUsers(parts.Site, parts.Mesh, signer: null),
+        };
         var users = new UserFinder(parts.Site, parts.Tokens);
         var oneSite = new OneSite(places, parts.Tokens, users);
         IReplicants replicants = parts.Replication is { } known ? known.Replicants : new NoReplicants();
@@ -108,7 +112,7 @@ internal static class RequestComposition
             Users = users,
             Collaborations = collaborations,
             OfSites = new SiteRequests(
-                parts.Site, parts.Profiles, scopes, parts.Workflows, replicants, planner, collaborations,
+                parts.Site, parts.Mesh, parts.Profiles, scopes, parts.Workflows, replicants, planner, collaborations,
                 [.. parts.Offered, .. receivers, .. parts.Replication?.Services ?? []]),
         });
     }

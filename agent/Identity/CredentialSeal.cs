@@ -1,3 +1,4 @@
+using System.Buffers.Text;
 using System.Security.Cryptography;
 using Cheops.Proto.Operations;
 using Cheops.Store;
@@ -21,6 +22,8 @@ public sealed class CredentialSeal : IDisposable
     private static readonly byte[] Nonce = new byte[12];
 
     private readonly ECDiffieHellman _key;
+    private readonly Lock _signing = new();
+    private ECDsa? _signer;
 
     private CredentialSeal(ECDiffieHellman key) => (_key, PublicKey) = (key, Convert.ToBase64String(Point(key.ExportParameters(false).Q)));
 
@@ -94,6 +97,31 @@ public sealed class CredentialSeal : IDisposable
         }
     }
 
+    /// <summary>Signs with this site's key (ECDSA, SHA-256). Other sites know that key already, so it serves both purposes.</summary>
+    /// <returns>The signature in Base64url.</returns>
+    public string Sign(ReadOnlySpan<byte> content)
+    {
+        lock (_signing)
+        {
+            _signer ??= ECDsa.Create(_key.ExportParameters(includePrivateParameters: true));
+            return Base64Url.EncodeToString(_signer.SignData(content, HashAlgorithmName.SHA256));
+        }
+    }
+
+    /// <summary>Whether a signature is that of a site's public key.</summary>
+    public static bool IsSigned(ReadOnlySpan<byte> content, string signature, string publicKey)
+    {
+        try
+        {
+            using var key = ECDsa.Create(ParametersOf(Convert.FromBase64String(publicKey)));
+            return key.VerifyData(content, Base64Url.DecodeFromChars(signature), HashAlgorithmName.SHA256);
+        }
+        catch (Exception e) when (e is CryptographicException or FormatException)
+        {
+            return false;
+        }
+    }
+
     private static byte[] ContextOf(OperationId operation)
     {
         var context = new byte[OperationId.Size];
@@ -109,16 +137,18 @@ public sealed class CredentialSeal : IDisposable
 
     private static byte[] Point(ECPoint point) => [4, .. point.X!, .. point.Y!];
 
-    private static ECDiffieHellman Import(byte[] point)
+    private static ECDiffieHellman Import(byte[] point) => ECDiffieHellman.Create(ParametersOf(point));
+
+    private static ECParameters ParametersOf(byte[] point)
     {
         if (point.Length != PointSize || point[0] != 4) throw new CryptographicException("not an uncompressed point of P-256");
-        return ECDiffieHellman.Create(new ECParameters
-        {
-            Curve = ECCurve.NamedCurves.nistP256,
-            Q = new ECPoint { X = point[1..33], Y = point[33..] },
-        });
+        return new ECParameters { Curve = ECCurve.NamedCurves.nistP256, Q = new ECPoint { X = point[1..33], Y = point[33..] } };
     }
 
     /// <inheritdoc/>
-    public void Dispose() => _key.Dispose();
+    public void Dispose()
+    {
+        _key.Dispose();
+        _signer?.Dispose();
+    }
 }

@@ -21,6 +21,9 @@ internal sealed record BufferedResponse(int Status, ReadOnlyMemory<byte> Headers
     /// <summary>All of an outline's body, where a client waits for it and the disk has taken it; else null.</summary>
     public BodySpool? Whole { get; init; }
 
+    /// <summary>Whether the agent has read it with its own rights, after the service had refused the user. No client may see it.</summary>
+    public bool IsAgents { get; init; }
+
     /// <summary>The value of a header; empty when it is absent.</summary>
     public string Header(string name) => HeaderLines.ValueOf(Headers.Span, name);
 

@@ -1,4 +1,5 @@
 using Cheops.Agent.Applications;
+using Cheops.Agent.Mesh;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
 using Cheops.Proto.Http;
@@ -74,6 +75,9 @@ public sealed class ServerConnection
 
     /// <summary>Whether it waits for a request of which nothing has come.</summary>
     internal bool IsIdle => _exchange.IsIdle;
+
+    /// <summary>The stream, where another site's agent has opened it; else null.</summary>
+    internal InboundStream? Link => _exchange.Origin.Link;
 
     /// <summary>Whether the time or a drain has ended it while it waited.</summary>
     internal bool IsEnded => _exchange.IsEnded;

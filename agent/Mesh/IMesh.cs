@@ -62,6 +62,9 @@ public sealed record StreamOpening
 
     /// <summary>Whether the elements of the list that is asked for are to tell which sites share them.</summary>
     public bool Shared { get; init; }
+
+    /// <summary>The sites that the request has passed (<see cref="Mesh.Via"/>); empty where the link says all.</summary>
+    public string Via { get; init; } = "";
 }
 
 /// <summary>The workflow that a forwarded request belongs to, so that its sub-requests keep their scope at the other site.</summary>
@@ -73,7 +76,14 @@ public sealed record WorkflowOrigin(string Id, string Scope);
 /// <param name="FromSite">The site at the other end.</param>
 /// <param name="Opening">What it said on opening.</param>
 /// <param name="Channel">The stream.</param>
-public sealed record InboundStream(string FromSite, StreamOpening Opening, Channel Channel);
+public sealed record InboundStream(string FromSite, StreamOpening Opening, Channel Channel)
+{
+    /// <summary>The sites that its request has passed, <see cref="FromSite"/> last.</summary>
+    public string Via => Mesh.Via.To(Opening.Via, FromSite);
+
+    /// <summary>Whether its request is still allowed, after the settings have changed; null before it was judged.</summary>
+    public Func<bool>? IsStillAllowed { get; set; }
+}
 
 /// <summary>How a site is known at one moment.</summary>
 public enum SiteState
@@ -122,6 +132,9 @@ public sealed record SiteStatus
 
     /// <summary>What it allows this site, as it was heard last. Only that site enforces it.</summary>
     public Grant Grant { get; init; } = Grant.All;
+
+    /// <summary>What this site allows it. Known only in what is shown to people.</summary>
+    public Grant Granted { get; init; } = Grant.All;
 
     /// <summary>The random name of the site's durable data, made with it; empty when it was not heard.</summary>
     public string Incarnation { get; init; } = "";

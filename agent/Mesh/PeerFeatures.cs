@@ -26,6 +26,9 @@ public enum PeerFeature
 
     /// <summary>Asserts users with any name, and in any number of groups.</summary>
     WideUsers,
+
+    /// <summary>Signs the operations of asserted users.</summary>
+    Signatures,
 }
 
 /// <summary>Agents announce one number, the newest version of log entries that they read. This table says what it implies.</summary>
@@ -38,7 +41,7 @@ public static class PeerFeatures
         PeerFeature.Forgetting => 4,
         PeerFeature.Shares or PeerFeature.KnownResources => 3,
         PeerFeature.Verbatim or PeerFeature.Returns => 4,
-        PeerFeature.WideUsers => Proto.Operations.GroupEntry.WideUsers,
+        PeerFeature.WideUsers or PeerFeature.Signatures => Proto.Operations.GroupEntry.WideUsers,
         _ => throw new ArgumentOutOfRangeException(nameof(feature)),
     };
 

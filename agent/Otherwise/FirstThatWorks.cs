@@ -39,6 +39,7 @@ internal sealed class FirstThatWorks(string site, Places places, IBodyStore bodi
         var mayHaveOwn = "";
         Call? kept = null;
         Call last;
+        List<string> notAllowed = [];
         var step = new FirstStep(FirstAction.TryNext, 0, true);
         while (true)
         {
@@ -55,6 +56,7 @@ internal sealed class FirstThatWorks(string site, Places places, IBodyStore bodi
             }
 
             trail.Add(alternative, last.Outcome);
+            if (last.Problem is { Kind: CallProblems.NotAllowedKind } refusal) notAllowed.Add(refusal.Detail);
             if (isOfItem && last is { HasAnswer: true, Outcome: { Kind: AttemptKind.Answered, Status: 400 or 409 or 412 or 422 } })
             {
                 // The site has refused a change of its own resource. The next one may have any other under that number.
@@ -94,7 +96,11 @@ internal sealed class FirstThatWorks(string site, Places places, IBodyStore bodi
             return;
         }
 
-        await ConcludeAsync(exchange, step, kept, last, trail);
+        // Asking again would not help.
+        if (notAllowed.Count == alternatives.Length)
+            await AnswerAsync(exchange, null, trail, CallProblems.NotAllowed(string.Join("; ", notAllowed)));
+        else
+            await ConcludeAsync(exchange, step, kept, last, trail);
     }
 
     // A number that each site counts for itself, as the item's id or before an action; null for none.

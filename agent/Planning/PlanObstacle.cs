@@ -25,8 +25,23 @@ internal static class PlanObstacle
     private static string? OfSite(string name, string service, ImmutableArray<SiteStatus> sites)
     {
         if (sites.FirstOrDefault(one => one.Name == name) is not { } site) return null;
-        return Away(site) ?? (site.Troubles.TryGetValue(service, out var trouble) ? $"{service} at {name} does not answer ({trouble})" : null);
+        return Away(site) ?? NotAllowed(site, Access.Read, service, sites) ?? (site.Troubles.TryGetValue(service, out var trouble) ? $"{service} at {name} does not answer ({trouble})" : null);
     }
+
+    /// <summary>Which sites of a plan allow this one less than everything, for a person.</summary>
+    public static IEnumerable<string> Limits(Plan plan, string service, ImmutableArray<SiteStatus> sites) =>
+        from site in sites
+        where site.Grant.Of(service) < Access.Write && Composition.SitesOf(plan).Contains(site.Name)
+        select $"{(site.Grant.Of(service) == Access.Read ? "changes, upgrades, proxies and credentials" : "all requests")} are refused at "
+            + $"{site.Name}, since {NotAllowed(site, site.Grant.Of(service) + 1, service, sites)}";
+
+    private static string? NotAllowed(SiteStatus site, Access needed, string service, ImmutableArray<SiteStatus> sites) =>
+        site.Grant.WhyNot(needed, service, sites.FirstOrDefault(one => one.IsSelf)?.Name ?? "", site.Name);
+
+    // Sites that replicate must allow each other to write.
+    private static string? NotMutual(SiteStatus site, bool withSelf, string service, ImmutableArray<SiteStatus> sites) =>
+        NotAllowed(site, Access.Write, service, sites)
+        ?? (withSelf ? site.Granted.WhyNot(Access.Write, service, site.Name, sites.First(one => one.IsSelf).Name) : null);
 
     private static string? Away(SiteStatus site)
     {
@@ -40,6 +55,9 @@ internal static class PlanObstacle
     private static string? OfReplicas(AllPlan all, string service, ImmutableArray<SiteStatus> sites)
     {
         var named = ReplicaSites.Of(all, sites).ToHashSet();
+        var withSelf = sites.Any(one => one.IsSelf && named.Contains(one.Name));
+        var refusals = sites.Where(one => named.Contains(one.Name)).Select(one => NotMutual(one, withSelf, service, sites));
+        if (refusals.FirstOrDefault(reason => reason is not null) is { } refusal) return $"no change is allowed: {refusal}";
         string[] away = [.. sites.Where(one => named.Contains(one.Name)).Select(Away).OfType<string>()];
         var witnesses = named.Count == 2 && sites.Any(one => one.State == SiteState.Up && !named.Contains(one.Name)) ? 1 : 0;
         if (named.Count + witnesses - away.Length <= (named.Count + witnesses) / 2) return $"no change can be decided: {string.Join("; ", away)}";

@@ -47,6 +47,7 @@ public sealed record ScopeExplanation(bool IsPlanned, string Text, string Json)
         if (result.Plan is { } plan && profile is not null) notes = [.. notes, .. new Companions(planner).Explain(profile, service, plan, scope, sites)];
         if (!defaults.IsDefaultOrEmpty) notes = notes.Add($"what is created in {service} without a scope has {string.Join(", ", defaults)}");
         var obstacle = isLive && result.Plan is not null ? PlanObstacle.Of(result.Plan, service, sites) : null;
+        if (result.Plan is { } limited && obstacle is null) notes = [.. notes, .. PlanObstacle.Limits(limited, service, sites)];
         var measured = result.Plan is null ? [] : MeasurementsOf(result.Plan, scope.LocationOf(service), planner.Site, sites, now);
         return new ScopeExplanation(
             result.IsPlanned,

@@ -80,6 +80,9 @@ public sealed record ServiceProfile
     /// <summary>Collections that say who may do what, or which kinds of resource there are: refusals may come of what is in them.</summary>
     public ImmutableArray<SitePath> Governs { get; init; } = [];
 
+    /// <summary>The paths whose reads show credentials. A site that may only read is refused them.</summary>
+    public ImmutableArray<SitePath> Credentials { get; init; } = [];
+
     /// <summary>Its kinds of resource, by name.</summary>
     public FrozenDictionary<string, ResourceProfile> Resources { get; init; } = FrozenDictionary<string, ResourceProfile>.Empty;
 

@@ -19,7 +19,7 @@ namespace Cheops.Agent.Profiles;
 ///              "learn"?: [field], "keep"?: duration }, "ambiguous"?: refuse | local,
 ///              "identity"?: passCredential | frontProxy | serviceCredential, "errors"?: problem | application, "siteTokens"?: [scheme],
 ///              "trial"?: { "query": mark, "openApi": path, "unless"?: [text] }, "operators"?: [group], "ownUsers"?: [text], "version"?: { "path": path, "field": field }, "lists"?: lists, "siteField"?: field, "ofEverySite"?: [path], "governs"?: [path],
-///              "defaults"?: resource, "resources"?: { name: resource, … } }
+///              "credentials"?: [path], "defaults"?: resource, "resources"?: { name: resource, … } }
 /// </code>
 /// What a <c>defaults</c> says holds for every service (or resource) beside it that does not say otherwise.
 /// <see cref="ResourceReader"/> has the members of a resource, <see cref="ListReader"/> those of <c>lists</c>.
@@ -128,6 +128,9 @@ public sealed class ProfileReader
             Lists = ListReader.Read(document, defaults.Lists, _applications) with { Ids = defaults.Rules.Fields.Ids },
             SiteField = document.Each("siteField", FieldPath.Parse, ResourceReader.AField).FirstOrDefault() ?? defaults.SiteField,
             Governs = document.Has("governs") ? document.Each("governs", SitePath.Parse, "a path such as /apis/{group}, or /apis/example.org/* with all below it") : defaults.Governs,
+            Credentials = document.Has("credentials")
+                ? document.Each("credentials", SitePath.Parse, "a path such as /v1/users/{user}/key, or /v1/tokens/* with all below it")
+                : defaults.Credentials,
             OfEverySite = document.Has("ofEverySite")
                 ? document.Each("ofEverySite", SitePath.Parse, "a path such as /apis/{group}, or /openapi/* with all below it") : defaults.OfEverySite,
         };

@@ -51,7 +51,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         var groups = new GroupRegistry(context);
         Index = new ResourceIndex(parts.Site, parts.Profiles, parts.Table, groups);
         Ids = new IdTranslation(Index.Store);
-        var instance = new LocalInstance(context, parts.Service, Ids, parts.Seal, parts.Credentials, parts.Random);
+        var instance = new LocalInstance(context, parts.Service, Ids, parts.Seal, parts.Credentials, parts.Random, parts.SiteKeys);
         var variants = new ReplicaVariants(new ShareVariant(context));
         var requests = new RequestBuilder(context, parts.Blobs, instance.Ids, new OwnerTranslator(parts.Site, parts.Profiles, Index));
         var sender = new DirectSender(context, instance.Client, requests);
@@ -75,19 +75,19 @@ internal sealed class SiteReplication : IAsyncDisposable
         // Probing and reconciliation.
         var dryRuns = new DryRuns(context, instance, sender);
         var names = new NameConflictCheck(context, Index, instance.Reader, instance.Ids);
-        var preflight = new Preflight(context, groups, dryRuns, names, instance.References, variants);
+        var preflight = new Preflight(context, groups, dryRuns, names, instance.References, instance.Client, variants);
         var probe = new ReplicaProbe(context, new ReplicaComparer(context, groups, Index, instance, variants));
         var reconciler = new Reconciler(context, Index, parts.Blobs, instance, probe, preflight);
         var changes = new RecentChanges(context);
         var conflicts = new WriteConflictDetector(context, changes);
         var checks = new ReplicaChecks(context, groups, instance, probe);
-        var retrier = new FailedReplicaRetrier(context, groups, Index, changes, reconciler);
+        var retrier = new FailedReplicaRetrier(context, groups, Index, changes, reconciler, instance.Origins);
         var deletions = new PendingDeletions(context, Index, instance);
 
         // Operators, writes and reads.
         var divider = new ShareDivider(context, groups, instance.Operations);
         var reporter = new LocalShareReporter(context, groups, Index, instance, divider);
-        var credentials = new SealedCredentials(context, parts.Seal, parts.SiteKeys);
+        var credentials = new SealedCredentials(context, instance.Signer, parts.SiteKeys);
         _writes = new WriteParts
         {
             Context = context,
@@ -149,6 +149,9 @@ internal sealed class SiteReplication : IAsyncDisposable
 
     /// <summary>Translates the ids that differ between sites.</summary>
     public IdTranslation Ids { get; }
+
+    /// <summary>Names other sites' users, with this site's key.</summary>
+    public ForeignUsers ForeignUsers => _writes.Instance.Users;
 
     public IReplicants Replicants { get; }
 

@@ -16,8 +16,10 @@ namespace Cheops.Agent.Requests;
 /// Requests that another site's agent sent: 1. for a service that agents offer each other; 2. for an application's, within the
 /// workflow that it belongs to: 3. to be carried out by the instance here, whatever the scope says, since what came over a link is
 /// never planned again for its service; 4. or, since the site where it came in is none of the group, to be replicated.
+/// Every site that a request has passed must be allowed it. The services that agents offer each other judge that themselves.
 /// </summary>
 /// <param name="site">This site.</param>
+/// <param name="mesh">Says what other sites may do.</param>
 /// <param name="profiles">What is known of the services.</param>
 /// <param name="scopes">Parses scopes.</param>
 /// <param name="workflows">Which workflows are under way.</param>
@@ -26,8 +28,8 @@ namespace Cheops.Agent.Requests;
 /// <param name="collaborations">Carry it out.</param>
 /// <param name="offered">What this agent offers other sites' agents.</param>
 internal sealed class SiteRequests(
-    string site, ProfileSet profiles, ScopeCache scopes, WorkflowTable workflows, IReplicants replicants, RequestPlanner planner, Collaborations collaborations,
-    IEnumerable<IAgentService> offered)
+    string site, IMesh mesh, ProfileSet profiles, ScopeCache scopes, WorkflowTable workflows, IReplicants replicants,
+    RequestPlanner planner, Collaborations collaborations, IEnumerable<IAgentService> offered)
 {
     private readonly FrozenDictionary<string, IAgentService> _offered = offered.ToFrozenDictionary(service => service.Name);
     private readonly SitePlan _here = new(site, IsLocal: true);
@@ -41,7 +43,9 @@ internal sealed class SiteRequests(
     {
         var opening = link.Opening;
         var profile = profiles.For(opening.Service);
-        var (workflow, problem) = Adopt(exchange, link, profile);
+        var (workflow, problem) = WhyNotAllowed(exchange, link, profile) is { } reason
+            ? (null, CallProblems.NotAllowed(reason))
+            : Adopt(exchange, link, profile);
         if (problem is not null)
         {
             await exchange.RespondAsync(problem);
@@ -80,6 +84,19 @@ internal sealed class SiteRequests(
         }
     }
 
+    // A watch or a shell may outlast a reload.
+    private string? WhyNotAllowed(Exchange exchange, InboundStream link, ServiceProfile profile)
+    {
+        var (service, policy, target) = (link.Opening.Service, mesh.Policy, exchange.Target.ToArray());
+        var (whyNoRead, wasPrefixed) = (NeededAccess.WhyNoRead(exchange.Request), policy.Prefixed.Contains(service));
+        link.IsStillAllowed = () =>
+            WhyNot() is null && (link.Opening.User is null || wasPrefixed || !mesh.Policy.Prefixed.Contains(service));
+        return policy.Narrows ? WhyNot() : null;
+
+        string? WhyNot() =>
+            NeededAccess.WhyNot(access => mesh.WhyNot(access, service, link.Via, site), whyNoRead ?? profile.WhyNoRead(target));
+    }
+
     // A collection is deleted at several sites, by a scope or since it is one at them: what they share of it goes everywhere, as when clients delete it here.
     private bool IsPartOfDeletion(in PlannedRequest request) =>
         request.Exchange.Request.Method == HttpMethod.Delete && request.Profile.Paths.Match(request.Exchange.Path).Kind == PathKind.Collection
@@ -112,7 +129,7 @@ internal sealed class SiteRequests(
         if (link.Opening.Workflow is not { } origin) return default;
         if (!WorkflowId.TryParse(origin.Id, out var id) || !scopes.TryParse(origin.Scope, out var scope, out _))
             return (null, RequestProblems.Ambiguous($"{link.FromSite} sent a workflow that cannot be read"));
-        return workflows.Adopt(id, scope, profile, new HeadFields(exchange.Request)) is { } workflow
+        return workflows.Adopt(id, scope, profile, new HeadFields(exchange.Request), link.Via) is { } workflow
             ? (workflow, null)
             : (null, RequestProblems.Ambiguous($"the workflow {origin.Id} is known here with another scope"));
     }

@@ -134,6 +134,7 @@ internal sealed class AskedSites(ImmutableArray<AskedSite> sites, ImmutableArray
         {
             _ when site.IsLate => $"it did not answer within {Bounds.ListHeadsTimeMaxMs / 1000} s",
             { HasAnswer: true, Outcome.Kind: AttemptKind.Answered } answered => string.Create(CultureInfo.InvariantCulture, $"its service answers {answered.Outcome.Status}"),
+            { HasAnswer: true, Answer.Status: 403 } => $"{Grant.Variable} there does not allow it",
             { HasAnswer: true } answered => string.Create(CultureInfo.InvariantCulture, $"its service was not reached there (its agent answers {answered.Answer.Status})"),
             { Problem: { Detail.Length: > 0 } problem } => problem.Detail,
             _ => "it did not answer",

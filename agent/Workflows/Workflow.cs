@@ -27,6 +27,9 @@ public sealed class Workflow
     /// <summary>When this agent first saw it.</summary>
     public DateTimeOffset BegunAt { get; }
 
+    /// <summary>The other sites that it has passed before this one (<see cref="Mesh.Via"/>); empty when it began here.</summary>
+    internal string Via { get; init; } = "";
+
     /// <summary>An array of this workflow alone, so that finding it allocates nothing.</summary>
     internal Workflow[] Alone { get; }
 

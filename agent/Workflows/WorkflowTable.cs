@@ -73,14 +73,16 @@ public sealed class WorkflowTable
     /// <param name="scope">Its scope, resolved at the first site.</param>
     /// <param name="service">The profile of the service that is addressed here.</param>
     /// <param name="fields">The request's fields, which the first site's agent has set.</param>
+    /// <param name="via">The sites that the request has passed.</param>
     /// <returns>The workflow, in flight; null when its id is known here with another scope, which is refused.</returns>
-    public Workflow? Adopt<T>(WorkflowId id, Scope scope, ServiceProfile service, in T fields) where T : IFieldSource, allows ref struct
+    public Workflow? Adopt<T>(WorkflowId id, Scope scope, ServiceProfile service, in T fields, string via = "")
+        where T : IFieldSource, allows ref struct
     {
         lock (_lock)
         {
             if (_index.Find(id) is not { } known)
             {
-                var workflow = new Workflow(id, scope, service.Name, _time.GetUtcNow()) { Keep = service.Correlation.Keep };
+                var workflow = new Workflow(id, scope, service.Name, _time.GetUtcNow()) { Keep = service.Correlation.Keep, Via = via };
                 Enroll(workflow, service.Correlation, fields);
                 return workflow;
             }

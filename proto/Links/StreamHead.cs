@@ -50,6 +50,9 @@ public sealed record StreamHead
     /// <summary>Whether it names a user whom released agents refuse.</summary>
     public bool HasWideUser => UserNames.IsWide(User, Groups) || UserNames.IsWide(Uid);
 
+    /// <summary>The sites that the request has passed, with their signatures; empty where the link says all.</summary>
+    public string Via { get; init; } = "";
+
     /// <summary>Encodes it.</summary>
     public ReadOnlyMemory<byte> Encode()
     {
@@ -74,6 +77,7 @@ public sealed record StreamHead
         if (SignedIn.Length > 0) json.WriteString("signedIn", SignedIn);
         if (Replicate) json.WriteBoolean("replicate", true);
         if (Shared) json.WriteBoolean("shared", true);
+        if (Via.Length > 0) json.WriteString("via", Via);
         json.WriteEndObject();
         json.Flush();
         return buffer.WrittenMemory;
@@ -114,6 +118,7 @@ public sealed record StreamHead
                 SignedIn = Text(root, "signedIn", 64),
                 Replicate = root.TryGetProperty("replicate", out var replicate) && replicate.GetBoolean(),
                 Shared = root.TryGetProperty("shared", out var shared) && shared.GetBoolean(),
+                Via = Text(root, "via", Bounds.ViaLengthMax),
             };
             var isUser = UserNames.SizeOf(head.User, head.Groups) <= Bounds.UserSizeMax && head.Uid.Length <= Bounds.UserUidLengthMax;
             return head.Service.Length > 0 && head.Scheme is "http" or "https" && isUser ? head : null;

@@ -53,6 +53,9 @@ public sealed record Operation
     /// <summary>The site where the request came in; it decides, if it is of the group.</summary>
     public required string Origin { get; init; }
 
+    /// <summary>Whether the site that holds this object knows <see cref="Origin"/> to be true. No entry records it.</summary>
+    public bool IsOriginProven { get; init; }
+
     /// <summary>The replicant; a create whose id the service chooses has an empty meta-id.</summary>
     public required ReplicantKey Replicant { get; init; }
 

@@ -36,6 +36,21 @@ internal sealed class KubernetesFrontProxy : IFrontProxy
     public bool IsUserHeader(string name) => name.StartsWith(Prefix, StringComparison.OrdinalIgnoreCase);
 
     /// <inheritdoc/>
+    public bool IsAttributeHeader(string name) => name.Equals("X-Remote-Uid", StringComparison.OrdinalIgnoreCase)
+        || name.StartsWith("X-Remote-Extra-", StringComparison.OrdinalIgnoreCase);
+
+    /// <inheritdoc/>
+    public UserIdentity WithPrefix(UserIdentity user, string prefix)
+    {
+        var isAnonymous = user.Name == "system:anonymous";
+        return user with
+        {
+            Name = isAnonymous ? user.Name : prefix + user.Name,
+            Groups = [.. user.Groups.Select(group => isAnonymous && group == "system:unauthenticated" ? group : prefix + group)],
+        };
+    }
+
+    /// <inheritdoc/>
     public void RemoveUserHeaders(HeadEdits edits) => edits.Removed |= KnownField.XRemote.Bit();
 
     /// <inheritdoc/>

@@ -310,6 +310,7 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
         SignedIn = opening.SignedIn,
         Replicate = opening.Replicate,
         Shared = opening.Shared,
+        Via = opening.Via,
     };
 
     void ILinkOwner.OnStream(LinkSession link, StreamHead head, Channel channel)
@@ -331,6 +332,7 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
             SignedIn = head.SignedIn,
             Replicate = head.Replicate,
             Shared = head.Shared,
+            Via = head.Via,
         };
         _ = _handler(new InboundStream(link.Peer, opening, channel));
     }

@@ -165,7 +165,10 @@ internal sealed class BlobStore(string site, IContentStore store, IMesh mesh, De
     public async ValueTask ServeAsync(Exchange exchange)
     {
         var name = Encoding.ASCII.GetString(exchange.Target).TrimStart('/');
-        await using var content = ContentHash.TryParse(name, out var hash) ? store.Open(hash) : null;
+
+        // Bodies belong to the operations of groups, and only a site that may write is in one.
+        var isAllowed = mesh.GrantTo(exchange.Origin.Link!.FromSite).Most == Access.Write;
+        await using var content = isAllowed && ContentHash.TryParse(name, out var hash) ? store.Open(hash) : null;
         if (content is null)
         {
             await exchange.RespondAsync(ReplicationProblems.NoContent(site, name));

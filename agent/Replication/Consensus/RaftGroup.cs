@@ -40,8 +40,11 @@ internal sealed class RaftGroup(string self, GroupRunner runner, MoveRpc moves, 
 
     /// <inheritdoc/>
     public ReplicantBacklog BacklogOf(ReplicantKey key) =>
-        runner.Read(state =>
-            new ReplicantBacklog(ViewsOf(state.QueueOf(key)), state.MoveOf(key)?.To ?? []) { Failed = ViewsOf(state.FailedOf(key)) });
+        runner.Read(state => new ReplicantBacklog(ViewsOf(state.QueueOf(key)), state.MoveOf(key)?.To ?? [])
+        {
+            Failed = ViewsOf(state.FailedOf(key)),
+            HasLeft = state.LastMarkOf(key) is { Kind: MoveMarkKind.Closed },
+        });
 
     /// <inheritdoc/>
     public OperationView? Find(OperationId id) => runner.Read(state => state.TryFind(id, out var operation) ? operation.View : null);
@@ -55,6 +58,9 @@ internal sealed class RaftGroup(string self, GroupRunner runner, MoveRpc moves, 
 
     /// <inheritdoc/>
     public string? WhyWaiting(OperationId id) => StateOf(id) is { } operation ? runner.WhyWaiting(operation) : null;
+
+    /// <inheritdoc/>
+    public async Task<Operation?> ReadRequestAsync(OperationId id) => StateOf(id) is { } state ? await runner.ReadAsync(state) : null;
 
     /// <inheritdoc/>
     public async Task<Submission> SubmitAsync(Operation operation, Reissue? reissue, CancellationToken cancellation)

@@ -45,7 +45,7 @@ internal sealed class AttemptRunner(
         try
         {
             if (job.Operation.IsRepair()) return await repairer.RunAsync(attempt);
-            if (job.Operation.IsDoneAt(context.Site)) return new(await outcomes.DoneAsync(job, response: null));
+            if (job.Operation.IsDoneAt(context.Site)) return new(await DoneBeforeAsync(attempt));
             if (verbatim.Handles(job.Operation)) return await verbatim.RunAsync(attempt);
             return await (job.Decides ? DecideAsync(attempt) : readiness.FollowUntilReadyAsync(attempt, FollowAsync));
         }
@@ -301,6 +301,10 @@ internal sealed class AttemptRunner(
         ServiceStatus.IsSuccess(response.Status)
         || (isRepetition && response.Status is 404 or 410
             && job is { Operation.Kind: OperationKind.Delete } or { Operation.Kind: OperationKind.Update, Replicant.IsTerminating: true });
+
+    private ValueTask<ExecutionOutcome> DoneBeforeAsync(Attempt attempt) => client.EarlierResponseTo(attempt.Operation.Id) is { } response
+        ? DoneAsync(attempt, response)
+        : outcomes.DoneAsync(attempt.Job, response: null);
 
     private async ValueTask<ExecutionOutcome> DoneAsync(Attempt attempt, BufferedResponse response)
     {

@@ -11,7 +11,7 @@ internal sealed class JobReader(ReplicationContext context, ReplicaReader reader
 {
     /// <summary>A deletion's body says nothing of the resource, so only other bodies choose the encoding.</summary>
     public static ReadOptions OptionsFor(Operation operation) =>
-        ReadOptions.WithFallback | (operation.Method == "DELETE" ? ReadOptions.None : ReadOptions.InBodyEncoding);
+        ReadOptions.WithFallback | ReadOptions.ForAgent | (operation.Method == "DELETE" ? ReadOptions.None : ReadOptions.InBodyEncoding);
 
     public Task<ServiceReply> ReadAsync(
         Operation operation, string target, CancellationToken cancellation, Func<ReadOnlyMemory<byte>, ValueTask>? receive = null) =>

@@ -13,22 +13,35 @@ namespace Cheops.Agent.Replication.Execution;
 
 /// <summary>Applies a create's <see cref="NameConflictPolicy"/> at a following site where its name is in use.</summary>
 internal sealed class NameConflictResolver(
-    ReplicationContext context, OperationSender sender, RequestBuilder requests, JobReader replicas, OutcomeBuilder outcomes)
+    ReplicationContext context,
+    OperationSender sender,
+    RequestBuilder requests,
+    JobReader replicas,
+    OutcomeBuilder outcomes,
+    ChangeRight right)
 {
     /// <returns>The outcome; null when the existing resource stays the site's own.</returns>
-    /// <exception cref="IOException">The service did not respond to the replacement.</exception>
+    /// <exception cref="IOException">The service cannot be asked now.</exception>
     public async Task<ExecutionOutcome?> ResolveAsync(ExecutionJob job, CancellationToken cancellation)
     {
         var (operation, policy) = (job.Operation, OperationHeaders.NameConflictPolicyOf(job.Operation));
         if (operation.Kind != OperationKind.Create || policy == NameConflictPolicy.Fail || !operation.BodyHash.IsEmpty) return null;
         if ((await replicas.ReadItemAsync(job, cancellation)).Response is not { } existing) return null;
         if (existing.Status is 404 or 410) return await CreateWithNewIdAsync(job, cancellation);
-        if (existing.Status != 200 || existing.IsOutline || context.IsTerminating(operation, existing)) return null;
+        if (existing is not { Status: 200, IsOutline: false, IsAgents: false } || context.IsTerminating(operation, existing)) return null;
 
         // A copy is another site's whole resource. A client's create says only the fields that it cares about.
         var isCopy = job.View.Makes != job.View.Id;
         var differences = ResourceDiff.Differences(context.ResourceOf(operation), existing.Body, requests.Desired(operation), isCopy);
-        if (differences is { IsEmpty: true }) return await outcomes.DoneAsync(job, existing, job.View.Key.MetaId);
+        if (differences is { IsEmpty: true })
+        {
+            if (await right.FindRefusalAsync(operation, job.ItemPathAt(context.Site), existing, cancellation) is not { } refusal)
+                return await outcomes.DoneAsync(job, existing, job.View.Key.MetaId);
+            var reason = $"{context.Site} has an equal one of its own, which the user may not change (it answers {refusal.Status})";
+            context.Events.Publish(new OperationFailed(job.View, reason));
+            return ExecutionOutcome.Without(OutcomeKind.Refused, 409, reason);
+        }
+
         if (policy != NameConflictPolicy.Replace) return null;
 
         var reply = await sender.ReplaceAsync(job, existing.Body, cancellation);

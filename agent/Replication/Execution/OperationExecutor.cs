@@ -14,12 +14,13 @@ internal sealed class OperationExecutor
     private readonly ReplicationContext _context;
     private readonly ServiceLimiters _limiters;
     private readonly IReplicaVariant _variants;
+    private readonly OperationOrigins _origins;
     private readonly OutcomeResolver _resolver;
 
     public OperationExecutor(
         ReplicationContext context, LocalInstance instance, RequestBuilder requests, Journal journal, IReplicaVariant variants)
     {
-        (_context, _limiters, _variants) = (context, instance.Limiters, variants);
+        (_context, _limiters, _variants, _origins) = (context, instance.Limiters, variants, instance.Origins);
         var replicas = new JobReader(context, instance.Reader, instance.Ids);
         var outcomes = new OutcomeBuilder(context, instance.Ids, replicas, journal);
         var creates = new CreateLookup(context, instance, requests, replicas, variants);
@@ -34,7 +35,7 @@ internal sealed class OperationExecutor
             creates,
             outcomes,
             new ReplicaIdentityCheck(context, requests, replicas, creates),
-            new NameConflictResolver(context, sender, requests, replicas, outcomes),
+            new NameConflictResolver(context, sender, requests, replicas, outcomes, instance.ChangeRight),
             new ReadinessWait(context, replicas, journal),
             new ReplicaRepairer(context, instance, requests, variants),
             new VerbatimRunner(context, instance.Reader, sender),
@@ -101,7 +102,7 @@ internal sealed class OperationExecutor
     private async Task<ExecutionJob> NextJobAsync(IExecutionContext execution)
     {
         var job = await execution.NextAttemptAsync();
-        job = job with { Operation = _variants.ForThisSite(job.Operation, job.Replicant, isDecided: !job.Decides) };
+        job = job with { Operation = _variants.ForThisSite(_origins.Admit(job.Operation), job.Replicant, isDecided: !job.Decides) };
         if (job.Replicant is { } replicant) _context.Events.Publish(new AttemptStarted(job.Operation, replicant));
         return job;
     }

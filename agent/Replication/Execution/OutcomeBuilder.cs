@@ -36,10 +36,11 @@ internal sealed class OutcomeBuilder(ReplicationContext context, ReplicaIds ids,
     public ExecutionOutcome Done(ExecutionJob job, int status, string localId, BufferedResponse? response)
     {
         var (operation, key) = (job.Operation, job.View.Key);
+        var shown = response is { IsAgents: true } ? new BufferedResponse(status, default, default) : response;
         if (operation.Kind != OperationKind.Create)
         {
             var newId = !ids.MayChangeId(operation) ? "" : response is null ? localId : ids.LocalIdIn(operation, response);
-            return new(OutcomeKind.Done, new ServiceResult(status, newId, ReportedFailures.In(context, operation, response)), "", response);
+            return new(OutcomeKind.Done, new ServiceResult(status, newId, ReportedFailures.In(context, operation, response)), "", shown);
         }
 
         var metaId = key.MetaId.Length > 0 ? ""
@@ -50,7 +51,7 @@ internal sealed class OutcomeBuilder(ReplicationContext context, ReplicaIds ids,
         if (localId.Length == 0 && operation.Method != "POST") localId = job.Replicant?.LocalIds.GetValueOrDefault(context.Site) ?? "";
         var identity = response is { Status: < 400 } ? ResourceIdentity.Of(context.ResourceOf(operation), response.Body.Span) : "";
         var result = new ServiceResult(status, localId.Length > 0 ? localId : key.MetaId, "") { Identity = identity };
-        return new(OutcomeKind.Done, result, metaId, response);
+        return new(OutcomeKind.Done, result, metaId, shown);
     }
 
     private async Task<ExecutionOutcome> CreatedAsync(ExecutionJob job, BufferedResponse response, string localId)

@@ -190,11 +190,8 @@ internal sealed class ReplicaRepairer(ReplicationContext context, LocalInstance 
 
         Task<(InstanceRequest, IAsyncDisposable?)> Build(Caller caller)
         {
-            byte[] headers = [.. HeaderLines.Pick(operation.Headers, OperationHeaders.Address), .. added, .. caller.Headers.Span];
-            var withCredentials = Encoding.ASCII.GetBytes(QueryCredentials.Add(target, caller.Query));
-            var built = new InstanceRequest(operation.Replicant.Service, request.Method, withCredentials, headers)
+            var built = InstanceRequest.For(operation, caller, request.Method, target, added) with
             {
-                AsFrontProxy = caller.AsFrontProxy,
                 Body = body.IsEmpty && request.Method == "DELETE" ? null : new MemoryBody(body),
                 BodySize = body.Length,
             };

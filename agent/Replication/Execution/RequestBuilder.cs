@@ -138,12 +138,12 @@ internal sealed class RequestBuilder(ReplicationContext context, BlobStore blobs
             : Absent.Bytes;
 
     // A client's conditional headers refer to the state at the deciding site, which has judged them.
-    // The headers that assert a user come with the caller.
+    // The headers that assert a user, and those by which the user acts as another, come with the caller.
     private byte[] HeadersOf(Operation operation, Caller caller, bool decides)
     {
         var proxy = context.RulesOf(operation).FrontProxy;
         var recorded = HeaderLines.Where(operation.Headers.Span, name =>
-            !OperationHeaders.IsForAgents(name) && proxy?.IsUserHeader(name) != true
+            !OperationHeaders.IsForAgents(name) && proxy?.IsUserHeader(name) != true && !ActingHeaders.Has(name)
             && (decides || context.ResourceOf(operation)?.Places.Contains($"{name}:", StringComparer.OrdinalIgnoreCase) != true)
             && (decides || !Conditionals.Contains(name, StringComparer.OrdinalIgnoreCase)));
         return caller.Headers.IsEmpty ? recorded : [.. recorded, .. caller.Headers.Span];

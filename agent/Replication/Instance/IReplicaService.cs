@@ -1,5 +1,8 @@
+using System.Text;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Bodies;
+using Cheops.Agent.Replication.Model;
+using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Instance;
 
@@ -21,6 +24,29 @@ internal interface IReplicaService
 /// <param name="Headers">The header lines, each with its CR LF, without Content-Length.</param>
 internal sealed record InstanceRequest(string Service, string Method, ReadOnlyMemory<byte> Target, ReadOnlyMemory<byte> Headers)
 {
+    /// <summary>A request that the agent makes up for an operation's user, by the address that the user came by.</summary>
+    /// <param name="onBehalfOf">The operation.</param>
+    /// <param name="caller">The credential.</param>
+    /// <param name="method">The method.</param>
+    /// <param name="target">The target, without the user's credentials.</param>
+    /// <param name="added">The request's own header lines.</param>
+    public static InstanceRequest For(Operation onBehalfOf, Caller caller, string method, string target, ReadOnlySpan<byte> added)
+    {
+        byte[] headers = [.. HeaderLines.Pick(onBehalfOf.Headers, OperationHeaders.Address), .. added, .. caller.Headers.Span];
+        var withCredentials = Encoding.ASCII.GetBytes(QueryCredentials.Add(target, caller.Query));
+        return new(onBehalfOf.Replicant.Service, method, withCredentials, headers) { AsFrontProxy = caller.AsFrontProxy };
+    }
+
+    /// <summary>
+    /// Whether a service reads exactly this request from its bytes. Another site has written them, and a line break or a length of its
+    /// own would let it assert any user.
+    /// </summary>
+    public bool IsOneRequest =>
+        Method.All(char.IsAsciiLetter) && !Target.Span.ContainsAnyInRange((byte)0, (byte)' ')
+        && Headers.Span.Count("\r\n"u8) is var lines && Headers.Span.Count((byte)'\r') == lines && Headers.Span.Count((byte)'\n') == lines
+        && HeaderLines.Names(Headers.Span).All(static name => name.ToUpperInvariant() is not ("CONTENT-LENGTH" or "TRANSFER-ENCODING")
+            && !name.AsSpan().ContainsAny(' ', '\t'));
+
     /// <summary>The body, which chooses its own framing; null for none.</summary>
     public BodySource? Body { get; init; }
 

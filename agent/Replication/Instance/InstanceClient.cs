@@ -1,9 +1,10 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Text;
+using Cheops.Agent.Calls;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Interception;
-using Cheops.Agent.Profiles;
+using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
@@ -29,23 +30,27 @@ internal readonly record struct Caller(ReadOnlyMemory<byte> Headers, bool AsFron
 /// Sends requests on behalf of an operation's user: as the user that the agent has verified, or with the credential that came with the
 /// request. After a 401, <see cref="CredentialFallback"/> may choose another credential.
 /// </summary>
-/// <remarks>The site's own credential serves operators' commands, and the agent's own reads, such as of a terminating replica.</remarks>
+/// <remarks>
+/// Replication has no other way to a service, so these hold for all its requests: the sites that the user's request has passed may write
+/// here, and the request has the user's <see cref="ActingHeaders"/>. The site's own credential serves operators' commands, and the
+/// agent's own reads, such as of a terminating replica.
+/// </remarks>
 internal sealed class InstanceClient(
-    string site,
+    ReplicationContext context,
     IReplicaService service,
     CredentialSeal seal,
     IServiceCredentials credentials,
     ServiceLimiters limiters,
-    ProfileSet profiles,
-    TimeProvider time)
+    ForeignUsers foreignUsers)
 {
     private const string SiteCredentialRefused = "it does not take this site's own credential";
 
     private static readonly string[] SiteOperationHeaders = ["Host", "Accept", "Content-Type"];
 
-    private readonly CredentialFallback _fallback = new(site, credentials, profiles, time);
+    private readonly CredentialFallback _fallback = new(context.Site, credentials, context.Profiles, context.Time);
     private readonly ConcurrentDictionary<OperationId, FallbackOptions> _fallbackOptions = new();
     private readonly ConcurrentDictionary<OperationId, ResponseSpools> _spools = new();
+    private readonly ConcurrentDictionary<OperationId, BufferedResponse> _responses = new();
 
     /// <summary>Whether an operation is an operator's or the agent's own. A client's operation has the client's address.</summary>
     public static bool IsSiteOperation(Operation operation) =>
@@ -58,10 +63,28 @@ internal sealed class InstanceClient(
 
     public void ClearFallback(OperationId operation) => _fallbackOptions.TryRemove(operation, out _);
 
-    /// <summary>Has a large response to an operation kept whole for its client, until that is cleared.</summary>
-    public void SetSpools(OperationId operation, ResponseSpools spools) => _spools[operation] = spools;
+    /// <summary>Notes that a client waits for an operation, until that is cleared.</summary>
+    /// <param name="operation">The operation.</param>
+    /// <param name="spools">Keeps a large response whole for the client; null for nowhere.</param>
+    /// <param name="response">The response, where the request was sent before it became an operation; else null.</param>
+    public void SetClient(OperationId operation, ResponseSpools? spools, BufferedResponse? response)
+    {
+        if (spools is not null) _spools[operation] = spools;
+        if (response is not null) _responses[operation] = response;
+    }
 
-    public void ClearSpools(OperationId operation) => _spools.TryRemove(operation, out _);
+    public void ClearClient(OperationId operation)
+    {
+        _spools.TryRemove(operation, out _);
+        _responses.TryRemove(operation, out _);
+    }
+
+    /// <summary>The response that <see cref="SetClient"/> was given; null for none.</summary>
+    public BufferedResponse? EarlierResponseTo(OperationId operation) => _responses.GetValueOrDefault(operation);
+
+    /// <summary>Why this site executes nothing for an operation, by <c>CHEOPS_ALLOW</c>; null when it does.</summary>
+    public string? WhyNotAllowed(Operation operation) => !context.Mesh.Policy.Narrows ? null : context.Mesh.WhyNot(
+        Access.Write, operation.Replicant.Service, Via.To(OperationHeaders.ViaOf(operation), operation.Origin), context.Site);
 
     /// <summary>Sends a request. The reply's detail explains a 401 for which no fallback helped.</summary>
     /// <param name="operation">Supplies the user.</param>
@@ -76,9 +99,13 @@ internal sealed class InstanceClient(
         CancellationToken cancellation,
         Func<ReadOnlyMemory<byte>, ValueTask>? receive = null)
     {
+        if (WhyNotAllowed(operation) is { } notAllowed) return Refusal(notAllowed);
         var (user, name) = (CallerOf(operation), operation.Replicant.Service);
-        if (profiles.For(name).Resources.GetValueOrDefault(operation.Resource)?.Copy.Headers is { Length: > 0 } lines && operation.IsCopy())
-            build = WithHeaders(build, lines);
+        var ofCopy = operation.IsCopy() ? context.ResourceOf(operation)?.Copy.Headers : null;
+        var proxy = context.RulesOf(operation).FrontProxy;
+        var acting = HeaderLines.Where(operation.Headers.Span, header => ActingHeaders.Has(header) && proxy?.IsUserHeader(header) != true);
+        byte[] lines = [.. acting, .. Encoding.ASCII.GetBytes(ofCopy ?? "")];
+        if (lines.Length > 0) build = WithHeaders(build, lines);
         var reply = await SendAsAsync(operation.Id, user, build, receive, cancellation);
 
         // Some services hide a resource from a stranger instead of asking for a credential.
@@ -93,15 +120,19 @@ internal sealed class InstanceClient(
         reply = await SendAsAsync(operation.Id, fallback, build, receive, cancellation);
         return reply.Response is not { Status: 401 } ? reply : reply with
         {
-            Detail = fallback.IsOwn ? SiteCredentialRefused : profiles.For(operation.Replicant.Service).Rules.Identity!.DelegationAdvice,
+            Detail = fallback.IsOwn ? SiteCredentialRefused : context.RulesOf(operation).Identity!.DelegationAdvice,
         };
     }
 
     public bool HasSiteCredential(string name) => credentials.Has(name);
 
     private static Func<Caller, Task<(InstanceRequest Request, IAsyncDisposable? Body)>> WithHeaders(
-        Func<Caller, Task<(InstanceRequest Request, IAsyncDisposable? Body)>> build, string lines) =>
-        caller => build(caller with { Headers = (byte[])[.. caller.Headers.Span, .. Encoding.ASCII.GetBytes(lines)] });
+        Func<Caller, Task<(InstanceRequest Request, IAsyncDisposable? Body)>> build, byte[] lines) =>
+        caller => build(caller with { Headers = (byte[])[.. caller.Headers.Span, .. lines] });
+
+    // The rest of replication takes it like a refusal by the service.
+    private static ServiceReply Refusal(string reason) => new(
+        ReplyKind.Responded, new BufferedResponse(403, "Content-Type: text/plain\r\n"u8.ToArray(), Encoding.UTF8.GetBytes(reason)), reason);
 
     // The site acts as a member of the resource's project, so that the resource keeps its owner.
     private async Task<ServiceReply> SendAsSiteAsync(
@@ -113,7 +144,7 @@ internal sealed class InstanceClient(
     {
         var name = operation.Replicant.Service;
         if (!credentials.Has(name)) return reply with { Detail = credentials.WhyNone(name) };
-        var project = credentials.KnowsUsers(name) ? ProjectResolver.ProjectOf(profiles.For(name), operation) : "";
+        var project = credentials.KnowsUsers(name) ? ProjectResolver.ProjectOf(context.Profiles.For(name), operation) : "";
         ReadOnlyMemory<byte> credential = default;
 
         // A cached credential may have been revoked, so it is renewed once. The refusal of a fresh one needs a person.
@@ -153,7 +184,8 @@ internal sealed class InstanceClient(
             request = request with { TakesOutline = true, Spools = request.Spools ?? _spools.GetValueOrDefault(operation) };
         await using (body)
         {
-            if (needsSlash || TrailingSlash.IsInProfile(profiles.For(request.Service), request.Target.Span))
+            if (caller.AsFrontProxy && !request.IsOneRequest) return Refusal("the operation is no valid HTTP request");
+            if (needsSlash || TrailingSlash.IsInProfile(context.Profiles.For(request.Service), request.Target.Span))
                 request = TrailingSlash.AddTo(request);
             reply = receive is null
                 ? await service.SendAsync(request, cancellation)
@@ -168,19 +200,20 @@ internal sealed class InstanceClient(
 
     private Caller CallerOf(Operation operation)
     {
-        if (operation.User.Length > 0 && profiles.For(operation.Replicant.Service).Rules.FrontProxy is { } proxy)
+        if (operation.User.Length > 0 && context.Profiles.For(operation.Replicant.Service).Rules.FrontProxy is { } proxy)
         {
             var headers = new FieldLines();
-            proxy.AddUser(headers, new UserIdentity(operation.User, operation.UserGroups));
+            var user = new UserIdentity(operation.User, operation.UserGroups);
+            proxy.AddUser(headers, foreignUsers.For(operation.Replicant.Service, proxy, user, OperationOrigins.ViaOf(operation)));
 
             // The user's other attributes are among the operation's headers, where the first release sends them too.
-            headers.AddEncoded(HeaderLines.Where(operation.Headers.Span, proxy.IsUserHeader));
+            headers.AddEncoded(HeaderLines.Where(operation.Headers.Span, proxy.IsAttributeHeader));
             return new Caller(headers.Written.ToArray(), AsFrontProxy: true, IsOwn: false);
         }
 
         foreach (var (recipient, @sealed) in operation.Credentials)
         {
-            if (recipient == site) return Parse(seal.Open(@sealed, operation.Id));
+            if (recipient == context.Site) return Parse(seal.Open(@sealed, operation.Id));
         }
 
         return default;

@@ -13,12 +13,17 @@ internal sealed class LocalInstance
         IdTranslation translation,
         CredentialSeal seal,
         IServiceCredentials credentials,
-        RandomBytes random)
+        RandomBytes random,
+        SiteKeys? keys = null)
     {
+        Signer = new SiteSigner(context.Site, seal, context.Mesh, keys ?? SiteKeys.InMemory());
+        Users = new ForeignUsers(context.Site, context.Mesh, Signer);
+        Origins = new OperationOrigins(context, Signer);
         Translation = translation;
         Limiters = new ServiceLimiters(context.Time, context.Closing);
-        Client = new InstanceClient(context.Site, service, seal, credentials, Limiters, context.Profiles, context.Time);
+        Client = new InstanceClient(context, service, seal, credentials, Limiters, Users);
         Reader = new ReplicaReader(context, Client, translation);
+        ChangeRight = new ChangeRight(context, Client, Reader);
         Versions = new ServedVersions(context, Reader);
         Ids = new ReplicaIds(context, translation, random);
         Operations = new OperationFactory(context, random);
@@ -26,6 +31,14 @@ internal sealed class LocalInstance
         Contents = new ReplicaContents(context, Reader, Versions, Ids);
         Copier = new ReplicaCopier(context, Reader, Contents, References, translation);
     }
+
+    public SiteSigner Signer { get; }
+
+    public ForeignUsers Users { get; }
+
+    public OperationOrigins Origins { get; }
+
+    public ChangeRight ChangeRight { get; }
 
     public IdTranslation Translation { get; }
 

@@ -32,6 +32,7 @@ internal sealed class OperationFactory(ReplicationContext context, RandomBytes r
             Kind = OperationKind.Update,
             RetrySafety = RetrySafety.Idempotent,
             Origin = context.Site,
+            IsOriginProven = true,
             Replicant = key,
             Resource = resource,
             Method = "GET",

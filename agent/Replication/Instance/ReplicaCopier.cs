@@ -59,12 +59,12 @@ internal sealed class ReplicaCopier(
     public async Task<CopyResult> CopyAsync(Operation template, ReplicantRecord record, BlobLease lease, CancellationToken cancellation) =>
         await CopyAsync(await ReadAsync(template, record, withData: false, cancellation), lease, cancellation);
 
-    /// <summary>Reads a replica as its creator, so that its copies keep the owner.</summary>
+    /// <summary>Reads a replica as the template's user, who makes its copies too.</summary>
     /// <exception cref="IOException">The service cannot be asked now.</exception>
     public async Task<Original> ReadAsync(Operation template, ReplicantRecord record, bool withData, CancellationToken cancellation)
     {
         var (site, key) = (context.Site, record.Key);
-        template = contents.AsCopy(template with { User = record.User, UserGroups = record.UserGroups });
+        template = contents.AsCopy(template);
         if (!record.LocalIds.TryGetValue(site, out var localId))
             return new(template, record, null, $"{site} has no replica of {key}: what has that name there is the site's own");
         if (ReplicaContents.WhyNoPath(localId) is { } noPath) return new(template, record, null, $"{key} at {site}: {noPath}");

@@ -30,8 +30,14 @@ internal enum ReadOptions
     /// <summary>Of a body that is too large for memory, an outline will do (<see cref="BufferedResponse.IsOutline"/>).</summary>
     Outline = 4,
 
-    /// <summary>With the operation's own headers, by which a client may act for another user. Those of its body are left out.</summary>
+    /// <summary>With all of the operation's own headers, but for those of its body.</summary>
     WithHeaders = 8,
+
+    /// <summary>
+    /// For the agent alone: where the service refuses an asserted user the read, the agent reads as itself. A role may allow a change
+    /// without the read. Such a response <see cref="BufferedResponse.IsAgents"/>.
+    /// </summary>
+    ForAgent = 32,
 }
 
 /// <summary>The resources that have a natural key.</summary>
@@ -61,28 +67,42 @@ internal sealed class ReplicaReader(ReplicationContext context, InstanceClient c
     {
         target = WithLocalParents(onBehalfOf.Replicant, target);
         target = ResourcePaths.ReadPathOf(context.ProfileOf(onBehalfOf.Replicant).Paths.Match(Encoding.UTF8.GetBytes(target))) ?? target;
-        var address = options.HasFlag(ReadOptions.WithHeaders)
-            ? HeaderLines.Where(onBehalfOf.Headers.Span, IsOfCaller)
-            : HeaderLines.Pick(onBehalfOf.Headers, OperationHeaders.Address);
+        var profile = context.ProfileOf(onBehalfOf.Replicant);
+        var own = options.HasFlag(ReadOptions.WithHeaders)
+            ? HeaderLines.Where(onBehalfOf.Headers.Span, name => IsOwn(name) && profile.Rules.FrontProxy?.IsUserHeader(name) != true)
+            : [];
         var takesOutline = options.HasFlag(ReadOptions.Outline);
         var accept = options.HasFlag(ReadOptions.InBodyEncoding) && context.BinaryFormatOf(onBehalfOf) is { } format
             ? Encoding.ASCII.GetBytes($"Accept: {format.MediaType}, application/json\r\n")
             : context.ResourceOf(onBehalfOf) is { IsVerbatim: true } kind ? Encoding.ASCII.GetBytes($"Accept: {kind.Verbatim}\r\n")
             : AcceptJson;
         var method = options.HasFlag(ReadOptions.HeadOnly) ? "HEAD" : "GET";
-        return client.SendAsync(onBehalfOf, options.HasFlag(ReadOptions.WithFallback), Build, cancellation, receive);
+        var reading = ReadAs(onBehalfOf, [.. own, .. accept]);
+        return options.HasFlag(ReadOptions.ForAgent) && onBehalfOf.User.Length > 0 && Principal.HasOperators(profile)
+            ? OrAsAgentAsync()
+            : reading;
 
-        Task<(InstanceRequest, IAsyncDisposable?)> Build(Caller caller)
+        Task<ServiceReply> ReadAs(Operation reader, byte[] added) => client.SendAsync(
+            reader,
+            options.HasFlag(ReadOptions.WithFallback),
+            caller => Task.FromResult(
+                (InstanceRequest.For(reader, caller, method, target, added) with { TakesOutline = takesOutline }, (IAsyncDisposable?)null)),
+            cancellation,
+            receive);
+
+        async Task<ServiceReply> OrAsAgentAsync()
         {
-            var withCredentials = Encoding.ASCII.GetBytes(QueryCredentials.Add(target, caller.Query));
-            byte[] headers = [.. address, .. accept, .. caller.Headers.Span];
-            var request = new InstanceRequest(onBehalfOf.Replicant.Service, method, withCredentials, headers);
-            request = request with { AsFrontProxy = caller.AsFrontProxy, TakesOutline = takesOutline };
-            return Task.FromResult((request, (IAsyncDisposable?)null));
+            if (await reading is { Response: null or { Status: not 403 } } reply) return reply;
+            var agent = Principal.Operator(onBehalfOf.Replicant.Service, profile);
+            var reader = onBehalfOf with { User = agent.User, UserGroups = agent.Groups, Headers = agent.Headers };
+            reply = await ReadAs(reader with { Origin = context.Site, IsOriginProven = true }, accept);
+            return reply.Response is { } response ? reply with { Response = response with { IsAgents = true } } : reply;
         }
     }
 
-    private static bool IsOfCaller(string name) => !OperationHeaders.IsForAgents(name)
+    // The address, the user and the acting headers come with every request.
+    private static bool IsOwn(string name) => !OperationHeaders.IsForAgents(name) && !ActingHeaders.Has(name)
+        && !OperationHeaders.Address.Contains(name, StringComparer.OrdinalIgnoreCase)
         && !Array.Exists(["Accept", "Content-", "If-", "Range"], start => name.StartsWith(start, StringComparison.OrdinalIgnoreCase));
 
     /// <summary>Pages through a list, at most <see cref="Bounds.LookupPagesMax"/> pages, for the resources with a natural key.</summary>
@@ -128,8 +148,9 @@ internal sealed class ReplicaReader(ReplicationContext context, InstanceClient c
         });
     }
 
-    // Only a unique id is certainly a meta-id. A name may be both one replicant's meta-id and another's local id.
-    private string WithLocalParents(ReplicantKey key, string target)
+    /// <summary>A target whose parents have this site's ids.</summary>
+    /// <remarks>Only a unique id is certainly a meta-id. A name may be both one replicant's meta-id and another's local id.</remarks>
+    public string WithLocalParents(ReplicantKey key, string target)
     {
         var profile = context.ProfileOf(key);
         if (!translation.IsNeeded(profile, key.Service)) return target;

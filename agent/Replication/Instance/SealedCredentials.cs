@@ -12,10 +12,10 @@ namespace Cheops.Agent.Replication.Instance;
 
 /// <summary>Seals a request's credentials for each site that is to execute it, so that no log holds them in clear.</summary>
 /// <remarks>For a site that is down, the key that it announced last is used.</remarks>
-internal sealed class SealedCredentials(ReplicationContext context, CredentialSeal seal, SiteKeys keys)
+internal sealed class SealedCredentials(ReplicationContext context, SiteSigner signer, SiteKeys keys)
 {
-    // In a query these names also hold credentials, such as the signature of one request.
-    private static readonly string[] Parameters = ["signature", "sig", "auth", "jwt"];
+    // In a query these names also hold credentials, such as the signature of one request, or say as whom the client acts.
+    private static readonly string[] Parameters = ["signature", "sig", "auth", "jwt", "sudo"];
 
     private readonly ConcurrentDictionary<string, bool> _reported = new();
 
@@ -43,7 +43,7 @@ internal sealed class SealedCredentials(ReplicationContext context, CredentialSe
         var result = ImmutableArray.CreateBuilder<(string, ReadOnlyMemory<byte>)>();
         foreach (var site in sites)
         {
-            if (KeyOf(site) is { Length: > 0 } key && CredentialSeal.Seal(clear.WrittenSpan, key, operation) is { } bytes)
+            if (signer.KeyOf(site) is { Length: > 0 } key && CredentialSeal.Seal(clear.WrittenSpan, key, operation) is { } bytes)
                 result.Add((site, bytes));
             else if (_reported.TryAdd(site, true))
                 context.Events.Publish(new SealingKeyUnknown(site));
@@ -51,11 +51,6 @@ internal sealed class SealedCredentials(ReplicationContext context, CredentialSe
 
         return result.ToImmutable();
     }
-
-    private string KeyOf(string name) =>
-        name == context.Site ? seal.PublicKey
-        : context.Mesh.Sites.FirstOrDefault(site => site.Name == name)?.SealingKey is { Length: > 0 } announced ? announced
-        : keys.Of(name);
 
     // Header lines come first. Each query parameter follows after a question mark, with which no header's name begins.
     private static ArrayBufferWriter<byte> CredentialsIn(RequestHead head, ReadOnlySpan<byte> target)

@@ -56,6 +56,10 @@ internal interface ISiteGroup : IOperationBacklog
     /// <summary>The other members whose agents lack a feature or were never heard.</summary>
     string[] MembersLacking(PeerFeature feature);
 
+    /// <summary>The request of an operation that is open or has diverged; null for any other.</summary>
+    /// <exception cref="IOException">It cannot be read.</exception>
+    Task<Operation?> ReadRequestAsync(OperationId id);
+
     /// <summary>Orders an operation that entered at this site, and waits until it is decided.</summary>
     /// <param name="operation">The operation.</param>
     /// <param name="reissue">Lets the operation follow a replicant that moves. With null, the result may be <c>Moved</c>.</param>

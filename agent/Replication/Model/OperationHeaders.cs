@@ -28,6 +28,10 @@ internal static class OperationHeaders
     private const string Project = "project=";
     private const string Replaces = "Cheops-Replaces";
     private const string Done = "Cheops-Done";
+    private const string Ties = "Cheops-Ties";
+
+    /// <summary>The header with the sites that a request had passed before its operation's origin (<see cref="Mesh.Via"/>).</summary>
+    public const string Via = "Cheops-Via";
 
     /// <summary>What a deletion replaces that only records that a resource is gone.</summary>
     public const string Nothing = "nothing";
@@ -56,11 +60,23 @@ internal static class OperationHeaders
     /// <summary>What <see cref="Replacing"/> has recorded; empty when that site had no such resource.</summary>
     public static string ReplacedBy(Operation operation) => operation.Header(Replaces);
 
-    /// <summary>Records that a site has executed a deletion already, as a part of another request.</summary>
-    public static Operation DoneAt(this Operation deletion, string site) => deletion.WithHeader(Done, site);
+    /// <summary>Records that a site has executed a request already: as a part of a collection's deletion, or to have it judged.</summary>
+    public static Operation DoneAt(this Operation operation, string site) => operation.WithHeader(Done, site);
 
     public static bool IsDoneAt(this Operation operation, string site) =>
-        operation.Kind == OperationKind.Delete && operation.Header(Done) == site;
+        operation.Kind != OperationKind.Create && operation.Header(Done) == site;
+
+    /// <summary>Marks a comparison whose user is about to take a resource for a replica, and needs the right to change it.</summary>
+    public static Operation Tying(this Operation described) => described.WithHeader(Ties, "?1");
+
+    public static bool IsTying(this Operation described) => described.Header(Ties).Length > 0;
+
+    /// <summary>An operation in another agent's question. Its origin is the site that the link proves, whatever it says.</summary>
+    public static Operation SentBy(this Operation operation, string site) => operation with { Origin = site, IsOriginProven = true };
+
+    public static Operation Through(this Operation operation, string via) => operation.WithHeader(Via, via);
+
+    public static string ViaOf(Operation operation) => operation.Header(Via);
 
     /// <summary>Marks a request of the agent's own, which gets the headers of its kind's <c>copy</c>.</summary>
     /// <param name="operation">The request.</param>

@@ -11,6 +11,9 @@ internal readonly record struct ReplicantBacklog(ImmutableArray<OperationView> Q
     /// <summary>Its operations that have failed at some site, and are not resolved.</summary>
     public ImmutableArray<OperationView> Failed { get; init; } = [];
 
+    /// <summary>Whether a replicant of its name has moved to another group, which keeps the name while the replicant lives.</summary>
+    public bool HasLeft { get; init; }
+
     /// <summary>Whether no operation and no move is under way.</summary>
     public bool IsSettled => Queue.IsEmpty && MovingTo.IsEmpty;
 

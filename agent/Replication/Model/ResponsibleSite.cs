@@ -10,6 +10,10 @@ internal static class ResponsibleSite
     /// <summary>Sampling and repairs need a replica to read from: the first site that is up and has one.</summary>
     public static string? ForReplicant(ImmutableArray<SiteStatus> mesh, ReplicantRecord record) => mesh.FirstThere(record.LocalIds.Keys);
 
+    /// <summary>A refused request is retried by its origin where that can: no other site can prove where the user has entered.</summary>
+    public static string? ForRetry(ImmutableArray<SiteStatus> mesh, ReplicantRecord record, string origin) =>
+        mesh.FirstThere(record.LocalIds.Keys.Where(site => site == origin)) ?? ForReplicant(mesh, record);
+
     /// <summary>
     /// A new division is the coordinator's, so that of two parts of a cut only the one with the majority divides. A coordinator without
     /// a share, such as a witness, leaves it to the first holder that is up.

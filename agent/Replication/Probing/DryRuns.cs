@@ -108,7 +108,7 @@ internal sealed class DryRuns(ReplicationContext context, LocalInstance instance
         var document = new ArrayBufferWriter<byte>();
         try
         {
-            var reply = await instance.Reader.GetAsync(onBehalfOf, profile.OpenApi, ReadOptions.None, context.Closing, piece =>
+            var reply = await instance.Reader.GetAsync(onBehalfOf, profile.OpenApi, ReadOptions.ForAgent, context.Closing, piece =>
             {
                 if (document.WrittenCount + piece.Length > Bounds.DryRunPathsSizeMax)
                     throw new IOException($"{profile.OpenApi} is larger than {Bounds.DryRunPathsSizeMax} bytes");

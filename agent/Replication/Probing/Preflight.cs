@@ -27,6 +27,7 @@ internal sealed class Preflight(
     DryRuns dryRuns,
     NameConflictCheck names,
     NumberedReferences references,
+    InstanceClient client,
     IReplicaVariant variants) : AgentService(LinkService, Bounds.GroupEntrySizeMax)
 {
     public const string LinkService = "cheops.trials";
@@ -108,7 +109,9 @@ internal sealed class Preflight(
         if (request.Body is not { } body || GroupEntry.Decode(body) is not ProposedEntry { Operation: var operation }) return new(400);
         if (request.Target != ReferencesPath && operation.Kind != OperationKind.Create) return new(400);
 
-        var refusal = request.Target == ReferencesPath ? await CompareReferencesAsync(operation)
+        operation = operation.SentBy(request.Site);
+        var refusal = client.WhyNotAllowed(operation) is { } reason ? new PreflightRefusal(context.Site, 403, reason, AlreadyExists: false)
+            : request.Target == ReferencesPath ? await CompareReferencesAsync(operation)
             : HasPrerequisiteLeft(context.Site, operation) ? null
             : await CheckAsync(variants.ForThisSite(operation, null, isDecided: false));
         byte exists = refusal switch { { HasAnotherId: true } => ExistsWithAnotherId, { AlreadyExists: true } => Exists, _ => 0 };

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
+using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Index;
@@ -42,7 +43,16 @@ internal sealed class ReplicaComparer(
                 await group.BarrierAsync(context.Closing).IgnoringErrors();
             }
 
-            return await ReadAndCompareAsync(described, comparison, wanted);
+            if (instance.Client.WhyNotAllowed(described) is { } reason) return new(_site, ReplicaCondition.Refused, Detail: reason);
+            var seen = await ReadAndCompareAsync(described, comparison, wanted);
+            if (!described.IsTying() || seen.LocalId.Length == 0) return seen;
+
+            var path = described.Replicant.ItemPath(seen.LocalId);
+            var reply = await ReadAsync(described, path);
+            if (reply.Response is not { Status: 200 } item) return Unknown(reply.Describe());
+            return await instance.ChangeRight.FindRefusalAsync(described, path, item, context.Closing) is { } refusal
+                ? seen with { Condition = ReplicaCondition.Refused, Detail = MessageIn(refusal) }
+                : seen;
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {
@@ -85,7 +95,7 @@ internal sealed class ReplicaComparer(
             case 401 when comparison is null && reply.Detail.Length > 0:
                 return new(_site, ReplicaCondition.Refused, Detail: reply.Describe());
             case 401 or 403:
-                return new(_site, ReplicaCondition.Refused, Detail: ResponseText.MessageIn(Encoding.UTF8.GetString(response.Body.Span)));
+                return new(_site, ReplicaCondition.Refused, Detail: MessageIn(response));
             case not 200:
                 return Unknown($"{key.Service} at {_site} answers {response.Status}");
         }
@@ -169,6 +179,8 @@ internal sealed class ReplicaComparer(
     // A user's comparison shows only what that user may read. Without any user, an operator or the agent itself has asked.
     private static ReadOptions OptionsFor(Operation described) =>
         described.User.Length == 0 && described.Credentials.IsEmpty ? ReadOptions.WithFallback : ReadOptions.None;
+
+    private static string MessageIn(BufferedResponse refusal) => ResponseText.MessageIn(Encoding.UTF8.GetString(refusal.Body.Span));
 
     private ReplicaObservation Unknown(string reason) => new(_site, ReplicaCondition.Unknown, Detail: reason);
 }

@@ -123,6 +123,7 @@ internal sealed class ReplicaProbe(ReplicationContext context, ReplicaComparer c
         var isContent = request.Target == ContentPath;
         if (request.Body is not { } body || (isContent ? Split(body) : (body, default)) is not var (entry, content)) return new(400);
         if (GroupEntry.Decode(entry) is not ProposedEntry { Operation: { Replicant.MetaId.Length: > 0 } described }) return new(400);
+        described = described.SentBy(request.Site);
 
         var observation = isContent
             ? await comparer.CompareAsync(described, ResourceContent.Decode(content.Span))

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Planning;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
@@ -74,6 +75,8 @@ internal sealed class RemoteReplicantLocator(ReplicationContext context, GroupRe
     {
         var end = request.Target.IndexOf('/', 1);
         var (service, path) = end < 0 ? ("", []) : (request.Target[1..end], Encoding.ASCII.GetBytes(request.Target[end..]));
+        var needed = context.Profiles.For(service).WhyNoRead(path) is null ? Access.Read : Access.Write;
+        if (context.Mesh.GrantTo(request.Site).Of(service) < needed) return new(403);
         if (!index.MayName(service, path)) return new(404);
         if (!index.Expected.IsRecovered && await groups.WaitForRecoveryAsync(service, path, isRead: false) is not null) return new(503);
         return index.FindByMetaId(service, path) is { } record

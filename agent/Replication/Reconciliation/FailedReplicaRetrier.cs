@@ -1,5 +1,6 @@
 using System.Text;
 using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
 using Cheops.Proto;
@@ -18,12 +19,18 @@ internal sealed class FailedReplicaRetrier
     private readonly ResourceIndex _index;
     private readonly RecentChanges _recent;
     private readonly Reconciler _reconciler;
+    private readonly OperationOrigins _origins;
     private readonly WorkQueue<(GroupId Group, ReplicantKey Key)> _queue;
 
     public FailedReplicaRetrier(
-        ReplicationContext context, GroupRegistry groups, ResourceIndex index, RecentChanges recent, Reconciler reconciler)
+        ReplicationContext context,
+        GroupRegistry groups,
+        ResourceIndex index,
+        RecentChanges recent,
+        Reconciler reconciler,
+        OperationOrigins origins)
     {
-        (_context, _groups, _index, _recent, _reconciler) = (context, groups, index, recent, reconciler);
+        (_context, _groups, _index, _recent, _reconciler, _origins) = (context, groups, index, recent, reconciler, origins);
         _queue = context.NewQueue<(GroupId, ReplicantKey)>(RetryAsync, new Backoff(Bounds.RepairPauseMinMs, Bounds.RepairPauseMaxMs));
     }
 
@@ -54,27 +61,35 @@ internal sealed class FailedReplicaRetrier
     // The key leaves the queue when a tick finds no refusal any more. Until then its backoff grows, also after a remedy was proposed.
     private async Task<WorkResult> RetryAsync((GroupId Group, ReplicantKey Key) item)
     {
-        if (_groups.Find(item.Group) is not { } group || _index.Find(item.Group, item.Key) is not { } record
-            || ResponsibleSite.ForReplicant(_context.Mesh.Sites, record) != _context.Site)
-        {
-            return WorkResult.Retry;
-        }
-
+        if (_groups.Find(item.Group) is not { } group || _index.Find(item.Group, item.Key) is not { } record) return WorkResult.Retry;
         var (refused, closing) = (group.Open(operation => operation.Key == item.Key && IsRetriable(operation)), _context.Closing);
-        switch (RepairPlanner.RemedyFor(record, refused, _recent.Of(item.Key).LastOrDefault()?.Id))
+        if (refused.IsEmpty || ResponsibleSite.ForRetry(_context.Mesh.Sites, record, refused[0].Origin) != _context.Site)
+            return WorkResult.Retry;
+
+        var remedy = RepairPlanner.RemedyFor(refused, _recent.Of(item.Key).LastOrDefault()?.Id);
+        if (remedy == RefusalRemedy.Retry)
         {
-            case RefusalRemedy.Retry:
-                foreach (var site in group.Sites.Where(site => IsRetriableAt(refused[0], site)))
-                    await group.ResolveAsync(new OperationResolution(refused[0].Id, site, Resolve.Retry), closing);
-                break;
-            case RefusalRemedy.Copy:
-                await _reconciler.ReconcileAsync(new(RepairTrigger.RefusedCreate, group, record), closing);
-                break;
-            case RefusalRemedy.Overwrite:
-                await _reconciler.ReconcileAsync(new(RepairTrigger.RefusedChange, group, record) { Refused = refused }, closing);
-                break;
+            foreach (var site in group.Sites.Where(site => IsRetriableAt(refused[0], site)))
+                await group.ResolveAsync(new OperationResolution(refused[0].Id, site, Resolve.Retry), closing);
+        }
+        else if (remedy != RefusalRemedy.None)
+        {
+            // Users of one name may differ in their impersonation, the limits of their tokens, or the site where they have entered.
+            var isCopy = remedy == RefusalRemedy.Copy;
+            Principal? user = null;
+            foreach (var operation in isCopy ? [refused.First(IsAssertedCreate)] : refused)
+            {
+                if (await group.ReadRequestAsync(operation.Id) is not { } request) return WorkResult.Retry;
+                var principal = Principal.AssertedIn(_origins.TakeOver(request), _context.ProfileOf(item.Key));
+                if (!(user ??= principal).IsSameAs(principal)) return WorkResult.Retry;
+            }
+
+            var trigger = isCopy ? RepairTrigger.RefusedCreate : RepairTrigger.RefusedChange;
+            await _reconciler.ReconcileAsync(new(trigger, group, record) { User = user, Refused = isCopy ? [] : refused }, closing);
         }
 
         return WorkResult.Retry;
+
+        static bool IsAssertedCreate(OperationView operation) => operation is { Kind: OperationKind.Create, User.Length: > 0 };
     }
 }

@@ -123,11 +123,14 @@ internal sealed class PendingDeletions
     private async Task<bool> IsGoneAsync(ReplicantRecord record, Operation? deletion)
     {
         var path = record.Key.ItemPath(record.LocalIds.GetValueOrDefault(_context.Site, record.Key.MetaId));
+
+        // An asserted user from a log is not proven here, and the site can assert itself.
+        if (deletion is { User.Length: > 0 } && Principal.HasOperators(_context.ProfileOf(record.Key))) deletion = null;
         var reply = deletion is null ? default : await ReadAsync(deletion);
 
-        // The deleting user's token may expire before the replica is gone. The site's own credential may stand in for this read.
-        if (deletion is null || (reply.Response is { Status: 401 } && !InstanceClient.IsSiteOperation(deletion)))
-            reply = await ReadAsync(_instance.Operations.Read(Principal.CreatorOf(record), record));
+        // The deleting user's token may expire before the replica is gone, and a role may lack the read. The site then reads itself.
+        if (deletion is null || (reply.Response is { Status: 401 or 403 } && !InstanceClient.IsSiteOperation(deletion)))
+            reply = await ReadAsync(_instance.Operations.Read(Principal.OperatorOf(record, _context.ProfileOf(record.Key)), record));
         if (reply.Response is not { Status: 200 } item) return reply.Response?.Status is 404 or 410;
 
         var identity = ResourceIdentity.Of(_context.ResourceOf(record), item.Body.Span);

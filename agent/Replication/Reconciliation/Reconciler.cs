@@ -50,7 +50,7 @@ internal sealed class Reconciler(
         }
 
         // Observe. Only failures from before the read are made up for by what is read.
-        var principal = PrincipalFor(request, policy);
+        var principal = PrincipalFor(request, policy, known);
         var key = request.Key;
         var reader = instance.Operations.Read(principal, key, request.Resource) with { Operator = request.Operator };
         if (known is null)
@@ -85,10 +85,14 @@ internal sealed class Reconciler(
         var result = new RepairResult(record, Observations: observations) { Original = original, IsNew = known is null };
         if (plan.RecordsAdoption || !taken.IsEmpty)
         {
+            var tied = plan.Record.LocalIds.Keys.Where(site => !record.LocalIds.ContainsKey(site)).ToImmutableArray();
+            if (request.Verdict is { } verdict && !await verdict.AskAsync(original, !tied.IsEmpty)) return new(null);
+            if (await WhyNotTiedAsync(original, principal, tied, request.IsCommand) is { } untied) return new(null, untied, observations);
             result = await AdoptAsync(request, plan, result, principal, cancellation);
-            if (result.Problem is not null) return result;
+            if (result.Record is null) return result;
             await SkipAsync(group, failed, plan.CopyTo, cancellation);
-            if (known is null) result = result with { Warning = await CatchUpAsync(request, result, principal, cancellation) };
+            if (known is null && result.CatchUp is null)
+                result = result with { Warning = await CatchUpAsync(request, result, principal, cancellation) };
         }
 
         var differing = plan.Overwrites
@@ -120,7 +124,7 @@ internal sealed class Reconciler(
     /// <returns>The result, without observations when this site has no replica to show. Another site may have one.</returns>
     public async Task<RepairResult> ExamineAsync(RepairRequest request, CancellationToken cancellation)
     {
-        var (record, principal) = (request.Record!, PrincipalFor(request, RepairPolicy.Of(request.Trigger)));
+        var (record, principal) = (request.Record!, PrincipalFor(request, RepairPolicy.Of(request.Trigger), request.Record));
         var reader = instance.Operations.Read(principal, record) with { Operator = record.Operator };
         Original original;
         try
@@ -164,10 +168,14 @@ internal sealed class Reconciler(
         SkipAsync(group, group.Open(operation => operation.Key == key && operation.IsDiverged), sites, cancellation);
 
     /// <summary>Why a create may not take the resources of its name at other sites for its replicas; null when they are equal.</summary>
+    /// <remarks>Without dry runs, a site asks for the user's right to change its resource only when it executes the create.</remarks>
     public async Task<Problem?> WhyNotEqualAsync(Operation create, IEnumerable<string> sites) => RepairPlanner.WhyNotEqual(
         _site,
         create.Replicant,
-        await probe.ObserveAsync(create, Comparison.GivenFields, sites.Where(site => site != _site)),
+        await probe.ObserveAsync(
+            context.ProfileOf(create.Replicant).Trial is null ? create : create.Tying(),
+            Comparison.GivenFields,
+            sites.Where(site => site != _site)),
         WhyNeverCopied(create));
 
     private string WhyNeverCopied(Operation operation) => context.ResourceOf(operation)?.WhyNeverCopied ?? "";
@@ -176,18 +184,20 @@ internal sealed class Reconciler(
     private ReplicantRecord? FindReplicant(ISiteGroup group, ReplicantKey key) =>
         index.Find(group.Id, key) is { LocalIds.IsEmpty: false } record ? record : null;
 
-    private Principal PrincipalFor(RepairRequest request, RepairPolicy policy) => policy.Actor switch
-    {
-        RepairActor.Client => request.Client!,
-        RepairActor.Creator => Principal.CreatorOrOperator(request.Record!, context.ProfileOf(request.Key)),
-        RepairActor.RefusedUser => Principal.Recorded(request.Key.Service, request.Refused[0].User, request.Refused[0].UserGroups),
-        _ => Principal.Operator(request.Key.Service, context.ProfileOf(request.Key)),
-    };
+    private Principal PrincipalFor(RepairRequest request, RepairPolicy policy, ReplicantRecord? record) =>
+        policy.Actor != RepairActor.Operator ? request.User!
+        : record is null ? Principal.Operator(request.Key.Service, context.ProfileOf(request.Key))
+        : Principal.OperatorOf(record, context.ProfileOf(request.Key));
 
     private RepairResult? WhyNoSource(Original original, bool isNew)
     {
         if (original.IsGone) return new(null);
-        if (original.Refusal.Length > 0) return new(null, ReplicationProblems.NotAdopted(original.Refusal));
+        if (original.Refusal.Length > 0)
+        {
+            var isUnreadable = original.Read?.Reply.Response?.Status == 403;
+            return new(null, ReplicationProblems.NotAdopted(original.Refusal)) { IsUnreadable = isUnreadable };
+        }
+
         if (!isNew || context.ResourceOf(original.Record) is not { } resource) return null;
         var (representation, asked) = (original.Read!.Reply.Response!.Body, original.Record.Key.MetaId);
 
@@ -219,6 +229,19 @@ internal sealed class Reconciler(
         var described = As(principal, instance.Copier.CreateOf(original)).WithBody(ResourceContent.BytesOf(original.Content.Item));
         described = described with { Replicant = original.Read!.Key };
         return probe.ObserveAsync(new ContentProbe(described, Comparison.Whole, original.Content) { IsPatient = isPatient }, sites);
+    }
+
+    // A resource that is tied to a replicant follows other sites' changes, so whoever ties it must be allowed to change it.
+    private async Task<Problem?> WhyNotTiedAsync(Original original, Principal principal, ImmutableArray<string> sites, bool isPatient)
+    {
+        if (sites.IsEmpty || InstanceClient.IsSiteOperation(original.Template)) return null;
+        var key = original.Record.Key;
+        var seen = await ObserveAsync(original with { Template = original.Template.Tying() }, principal, sites, isPatient);
+        return RepairPlanner.WhyNotChangeable(key, seen)
+            ?? (seen.FirstOrDefault(site => site.Condition is not (ReplicaCondition.Same or ReplicaCondition.Differs)) is { } open
+                ? ReplicationProblems.NotAdopted(
+                    $"whether you may change {key.MetaId} at {open.Site} cannot be told now: {open.Detail}", 503)
+                : null);
     }
 
     private static Operation As(Principal principal, Operation operation) =>
@@ -277,10 +300,44 @@ internal sealed class Reconciler(
             copies = copies.SetItem(0, copies[0].With(plan.OnConflict));
         }
 
+        // The client's own change is in no copy either, and reaches the other sites as an operation. Only other changes need a repair.
+        Original? since = null;
+        if (request.Verdict is { IsOpen: true } verdict)
+        {
+            // The group would record nothing, and pass the write on.
+            if (group.BacklogOf(plan.Record.Key).HasLeft) return new(null);
+            var isUnchanged = await TryReadAgainAsync(original, cancellation) is { } before && !HasChanged(original, before);
+            if (!await verdict.ExecuteAsync()) return new(null);
+            since = (isUnchanged ? await TryReadAgainAsync(original, cancellation) : null) ?? original;
+        }
+
         await group.AdoptAsync(plan.Record, copies, cancellation);
         lease.Complete();
-        return result with { Record = index.Find(group.Id, plan.Record.Key) ?? plan.Record, Copy = copies.IsEmpty ? null : copies[0].Id };
+        var adopted = result with
+        {
+            Record = index.Find(group.Id, plan.Record.Key) ?? plan.Record,
+            Copy = copies.IsEmpty ? null : copies[0].Id,
+        };
+        return since is null
+            ? adopted
+            : adopted with { CatchUp = () => CatchUpAsync(request, adopted with { Original = since }, principal, cancellation) };
     }
+
+    private async Task<Original?> TryReadAgainAsync(Original original, CancellationToken cancellation)
+    {
+        try
+        {
+            var current = await instance.Copier.ReadAsync(original.Template, original.Record, withData: false, cancellation);
+            return current.Refusal.Length == 0 ? current : null;
+        }
+        catch (IOException)
+        {
+            return null;
+        }
+    }
+
+    private bool HasChanged(Original before, Original after) => context.ResourceOf(before.Record) is { } resource
+        && !instance.Contents.Compare(resource, before.Record.Key, null, [], before.Content, after.Content).Differences().IsEmpty;
 
     // An operation that a site has refused is void once the site has the current state.
     private static async Task SkipAsync(
@@ -312,7 +369,7 @@ internal sealed class Reconciler(
             repair = create with { Method = "PUT", Target = repair.Target };
         }
 
-        repair = As(principal, repair with { Id = instance.Operations.NewId(), User = principal.User, UserGroups = principal.Groups });
+        repair = As(principal, repair with { Id = instance.Operations.NewId() });
         var submitted = (await group.SubmitAsync(repair, reissue: null, cancellation)).Operation;
         lease.Complete();
 
@@ -331,12 +388,11 @@ internal sealed class Reconciler(
         try
         {
             var current = await instance.Copier.ReadAsync(copied.Template, record, withData: false, cancellation);
-            if (current.IsGone || context.ResourceOf(record) is not { } resource) return "";
+            if (current.IsGone || context.ResourceOf(record) is null) return "";
             reason = current.Refusal;
             if (reason.Length == 0)
             {
-                var comparison = instance.Contents.Compare(resource, record.Key, null, [], copied.Content, current.Content);
-                if (comparison.Differences().IsEmpty) return "";
+                if (!HasChanged(copied, current)) return "";
                 var waitMs = request.IsCommand ? Bounds.OperationWaitMaxMs : Bounds.ReplicaWaitMaxMs;
                 var repair = await OverwriteAsync(group, current, principal, adopted.Observations, recreates: false, waitMs, cancellation);
                 if (!repair.IsRefused) behind = behind.RemoveAll(site => repair.StepAt(site) is not (SiteStep.Failed or SiteStep.InDoubt));

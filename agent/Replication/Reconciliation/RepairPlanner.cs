@@ -87,13 +87,12 @@ internal static class RepairPlanner
     }
 
     /// <summary>Chooses the remedy for a replicant's refused operations.</summary>
-    /// <param name="record">The replicant.</param>
     /// <param name="refused">Its operations whose refusal may have passed.</param>
     /// <param name="lastChange">Its latest accepted operation; null when that is not remembered.</param>
-    public static RefusalRemedy RemedyFor(ReplicantRecord record, ImmutableArray<OperationView> refused, OperationId? lastChange)
+    public static RefusalRemedy RemedyFor(ImmutableArray<OperationView> refused, OperationId? lastChange)
     {
         // Without an asserted user, only the user has the credential for a copy.
-        if (record.User.Length > 0 && refused.Any(operation => operation.Kind == OperationKind.Create)) return RefusalRemedy.Copy;
+        if (refused.Any(operation => operation is { Kind: OperationKind.Create, User.Length: > 0 })) return RefusalRemedy.Copy;
         if (refused.IsEmpty || refused.Any(operation => operation.Kind != OperationKind.Update)) return RefusalRemedy.None;
 
         // Repeating an older change would undo the later ones.
@@ -104,8 +103,16 @@ internal static class RepairPlanner
     /// <summary>Why a create may not take the other sites' resources of its name for its replicas; null when they are all equal.</summary>
     public static Problem? WhyNotEqual(
         string self, ReplicantKey key, ImmutableArray<ReplicaObservation> observations, string whyNeverCopied) =>
-        observations.FirstOrDefault(site => site.Condition is ReplicaCondition.Differs or ReplicaCondition.Refused) is { } other
+        WhyNotChangeable(key, observations)
+        ?? (observations.FirstOrDefault(site => site.Condition is ReplicaCondition.Differs or ReplicaCondition.Refused) is { } other
             ? NameConflict(key, other, key.Advice("add-site", self), $"at {other.Site}, then repeat this", whyNeverCopied)
+            : null);
+
+    /// <summary>Why a resource that the user has seen at another site does not become a replica; null when it may.</summary>
+    public static Problem? WhyNotChangeable(ReplicantKey key, ImmutableArray<ReplicaObservation> observations) =>
+        observations.FirstOrDefault(site => site is { Condition: ReplicaCondition.Refused, LocalId.Length: > 0 }) is { } refused
+            ? ReplicationProblems.NotAdopted(
+                $"{refused.Site} has its own {key.MetaId}, and does not let you change it: {refused.Detail}", 403)
             : null;
 
     // A site that cannot be asked keeps the replica that it is known to have. Otherwise the outcome of its copy decides.

@@ -28,10 +28,7 @@ internal enum RepairActor
     /// <summary>The client of the request.</summary>
     Client,
 
-    /// <summary>The replicant's creator where the agent asserts users, else the site's operator.</summary>
-    Creator,
-
-    /// <summary>The user whose changes were refused. Nobody else's rights may bring them to a site.</summary>
+    /// <summary>The user whose requests were refused. Nobody else's rights may bring them to a site.</summary>
     RefusedUser,
 
     /// <summary>The site's operator.</summary>
@@ -63,10 +60,10 @@ internal sealed record RepairPolicy(RepairActor Actor, Overwriting Replicas, boo
     public static RepairPolicy Of(RepairTrigger trigger) => trigger switch
     {
         RepairTrigger.ScopedWrite => new(RepairActor.Client, Overwriting.None, MayReplaceOthers: false),
-        RepairTrigger.RefusedCreate => new(RepairActor.Creator, Overwriting.None, MayReplaceOthers: false),
+        RepairTrigger.RefusedCreate => new(RepairActor.RefusedUser, Overwriting.None, MayReplaceOthers: false),
         RepairTrigger.RefusedChange => new(RepairActor.RefusedUser, Overwriting.RefusingSites, MayReplaceOthers: false),
         RepairTrigger.AdoptCommand => new(RepairActor.Operator, Overwriting.None, MayReplaceOthers: true),
-        RepairTrigger.RepairCommand => new(RepairActor.Creator, Overwriting.All, MayReplaceOthers: true),
+        RepairTrigger.RepairCommand => new(RepairActor.Operator, Overwriting.All, MayReplaceOthers: true),
         RepairTrigger.ReturnCommand => new(RepairActor.Operator, Overwriting.RefusingSites, MayReplaceOthers: true),
         _ => throw new ArgumentOutOfRangeException(nameof(trigger)),
     };

@@ -22,8 +22,11 @@ internal sealed record RepairRequest(RepairTrigger Trigger, ISiteGroup Group, Re
     /// <summary>The replication operator of a resource that becomes a replicant, and of the copies.</summary>
     public byte Operator { get; init; }
 
-    /// <summary>The client, for <see cref="RepairTrigger.ScopedWrite"/>.</summary>
-    public Principal? Client { get; init; }
+    /// <summary>The user, unless the policy's actor is the operator.</summary>
+    public Principal? User { get; init; }
+
+    /// <summary>The verdict on the client's write; null where that is accepted already, or there is none.</summary>
+    public IClientVerdict? Verdict { get; init; }
 
     /// <summary>The refused changes, for <see cref="RepairTrigger.RefusedChange"/>.</summary>
     public ImmutableArray<OperationView> Refused { get; init; } = [];
@@ -65,4 +68,10 @@ internal sealed record RepairResult(
 
     /// <summary>Which sites may lack a change that came during the adoption, and what to do; empty for none.</summary>
     public string Warning { get; init; } = "";
+
+    /// <summary>Whether this site's service does not let the user read the resource. <see cref="Problem"/> says so.</summary>
+    public bool IsUnreadable { get; init; }
+
+    /// <summary>What gives <see cref="Warning"/> once the client's write has its place in the order; null when nothing is left.</summary>
+    public Func<Task<string>>? CatchUp { get; init; }
 }

@@ -125,7 +125,7 @@ internal sealed class ReplicaChecks(ReplicationContext context, GroupRegistry gr
         ReplicantRecord record, bool withData, CancellationToken cancellation)
     {
         var (site, resource) = (context.Site, context.ResourceOf(record));
-        var reader = instance.Operations.Read(Principal.CreatorOrOperator(record, context.ProfileOf(record.Key)), record);
+        var reader = instance.Operations.Read(Principal.OperatorOf(record, context.ProfileOf(record.Key)), record);
 
         // The body's size stays 0, as released agents send it.
         reader = reader with { HasBody = true, Body = NoFields };

@@ -19,7 +19,7 @@ internal sealed class ReplicaConfirmation(ReplicationContext context, ResourceIn
                 + context.AdviseCopy(record.Key, record.Resource, "'cheops replicants add-site' gives it one");
         }
 
-        var reader = instance.Operations.Read(Principal.CreatorOf(record), record);
+        var reader = instance.Operations.Read(Principal.OperatorOf(record, context.ProfileOf(record.Key)), record);
         var reply = await instance.Reader.GetAsync(
             reader, record.Key.ItemPath(localId), ReadOptions.WithFallback | ReadOptions.Outline, cancellation);
         if (reply.Response is not { Status: 200 } item) return $"it cannot be read here: {reply.Describe()}";

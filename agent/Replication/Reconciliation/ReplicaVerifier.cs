@@ -95,7 +95,7 @@ internal sealed class ReplicaVerifier
     private async Task<ServiceResult?> CompareAsync(ISiteGroup group, UnverifiedReplica replica, ReplicantRecord record, string localId)
     {
         var (resource, key) = (_context.ResourceOf(record), record.Key);
-        var reader = _instance.Operations.Read(Principal.CreatorOrOperator(record, _context.ProfileOf(key)), record);
+        var reader = _instance.Operations.Read(Principal.OperatorOf(record, _context.ProfileOf(key)), record);
         var query = new ContentQuery(reader, localId) { OfUser = _instance.Contents.UserQuery(resource, record), WithData = true };
         var own = ReplicaContents.WhyNoPath(localId) is null ? await _instance.Contents.ReadAsync(query, _context.Closing) : null;
         if (own is not null && FinalResponse(own.Reply) is { Status: 404 or 410 })

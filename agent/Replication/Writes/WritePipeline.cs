@@ -78,7 +78,9 @@ internal sealed class WritePipeline
             new(Always, w => w.Policy.AdmitAsync(w)),
             When(w => w.Replicant is not null, RefuseUnfitRevision),
             When(w => !IsDeletion(w), new CheckReferences(site, parts.Index, parts.Groups, instance.References, parts.Preflight)),
-            When(w => NamesItem(w) && w.NamesSites && !IsDeletion(w), new AdoptExisting(site, repair, instance.Translation)),
+            When(
+                w => NamesItem(w) && w.NamesSites && !IsDeletion(w),
+                new AdoptExisting(context, repair, instance, parts.DryRuns, parts.Sender)),
             When(w => w.Operation.Replicant.MetaId.Length > 0, new CheckReplica(site, parts.Index, own)),
             When(
                 w => w.Replicant is not null && w.Operation.IsDeclarative() && w.Policy.MayFilterNoOp(w),
@@ -98,6 +100,7 @@ internal sealed class WritePipeline
             Then(w => IsAccepted(w) && !w.IsPlanned && !IsDeletion(w), w => deletions.Remove(w.Operation.Replicant, w.NameAddress)),
             Then(IsAccepted, siteBound.NoteResponse),
             Then(w => w.RepeatsRevertedChange, WarnOfConflict),
+            new(w => w.CatchUp is not null && IsAccepted(w), CatchUpAsync),
             When(w => w.Source != SiteSource.CollectionMember, awaitReplicas),
             When(IsAccepted, w => SiteBoundValues.WhyNotEverywhere(w)),
             When(w => IsAccepted(w) && w.Operation.Kind == OperationKind.Update, new RepairMissing(repair, parts.Retrier, awaitReplicas)),
@@ -146,6 +149,12 @@ internal sealed class WritePipeline
             if (step.When(write) && await step.Run(write) is { } outcome) return outcome;
         }
 
+        return null;
+    }
+
+    private static async ValueTask<WriteOutcome?> CatchUpAsync(WriteContext write)
+    {
+        if (await write.CatchUp!() is { Length: > 0 } warning) write.Warn(warning);
         return null;
     }
 

@@ -59,7 +59,7 @@ internal sealed class WriteResponder(ReplicationContext context, IdTranslation t
                 await oneSite.RunAsync(write.Original!.Value, new SitePlan(_site, IsLocal: true));
                 break;
             case WriteOutcome.Reject reject:
-                await exchange.RespondAsync(reject.Problem);
+                await exchange.RespondAsync(AfterEarlyResponse(write, reject.Problem));
                 break;
             case WriteOutcome.Relay relay:
                 await RelayAsync(write, relay.Response, write.Operation.Replicant);
@@ -97,7 +97,7 @@ internal sealed class WriteResponder(ReplicationContext context, IdTranslation t
         AddWarnings(exchange, ReplicaWarnings.Of(shown, context.Mesh.Sites, submission.Group.BacklogOf(operation.Key).Queue));
 
         return ProblemOf(operation, hasResponse: submission.Response is not null) is { } problem
-            ? exchange.RespondAsync(problem)
+            ? exchange.RespondAsync(AfterEarlyResponse(write, problem))
             : RelayAsync(write, decided.Policy.Present(submission.Response!, submission), operation.Key);
     }
 
@@ -116,6 +116,17 @@ internal sealed class WriteResponder(ReplicationContext context, IdTranslation t
             ? exchange.RespondAsync(response.Status, headers, new TranslatedBody(body, translator))
             : exchange.RespondAsync(response.Status, headers, body, whole.Length);
     }
+
+    // No error may say that nothing was done.
+    private Problem AfterEarlyResponse(WriteContext write, Problem problem) => write.EarlyResponse is null ? problem : problem with
+    {
+        Kind = "executed-at-one-site",
+        Title = "The request was executed here, and may not reach the other sites",
+        Status = 502,
+        Detail = $"{_site} has executed it, and then: {problem.Detail}. Read the resource before you repeat the request",
+        RetrySafe = false,
+        RetryAfter = default,
+    };
 
     private static void AddWarnings(Exchange exchange, IReadOnlyList<byte[]> warnings)
     {

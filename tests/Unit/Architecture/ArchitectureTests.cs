@@ -104,9 +104,17 @@ public sealed class ArchitectureTests
     public void Only_the_reader_and_the_senders_call_the_instance() => Assert.Equal(
         [
             "Replication/Execution/DirectSender", "Replication/Execution/OperationSender", "Replication/Execution/ReplicaRepairer",
-            "Replication/Instance/ReplicaReader",
+            "Replication/Instance/ChangeRight", "Replication/Instance/ReplicaReader",
         ],
         CallersOf("Replication.Instance.InstanceClient.SendAsync").Where(caller => caller != "Replication/Instance/InstanceClient"));
+
+    // Each of these three takes a client's request, an operation, or the agent's own user, and no other code has a connection.
+    [Theory]
+    [InlineData("Calls.UpstreamPool.AcquireAsync", "Calls/LocalServiceClient Calls/Places Replication/Instance/PooledReplicaService")]
+    [InlineData("Replication.Instance.IReplicaService.SendAsync", "Replication/Instance/InstanceClient")]
+    [InlineData("Replication.Instance.IReplicaService.ReadAsync", "Replication/Instance/InstanceClient")]
+    public void No_service_is_called_without_a_principal(string method, string callers) =>
+        Assert.Equal(callers.Split(' '), CallersOf(method).Where(caller => caller != "Calls/UpstreamPool"));
 
     [Theory]
     [InlineData("DriftScanner")]

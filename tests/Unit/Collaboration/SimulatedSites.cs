@@ -81,10 +81,13 @@ internal sealed class SimulatedSites : IAsyncDisposable
     }
 
     /// <summary>From now on the sites replicate.</summary>
-    public async Task ReplicateAsync(int seed, CredentialSeal seal)
+    public Task ReplicateAsync(int seed, CredentialSeal seal) => ReplicateAsync(seed, _ => seal);
+
+    /// <summary>The same with a key for each site.</summary>
+    public async Task ReplicateAsync(int seed, Func<string, CredentialSeal> sealOf)
     {
         Groups = new SimulatedGroups(Time, new Random(seed));
-        foreach (var site in _sites.Values) await site.ReplicateAsync(Groups, seal, new Random(++seed));
+        foreach (var site in _sites.Values) await site.ReplicateAsync(Groups, sealOf(site.Name), new Random(++seed));
     }
 
     /// <summary>Their groups; null before they replicate.</summary>
@@ -142,6 +145,9 @@ internal sealed class SimulatedSites : IAsyncDisposable
 
     /// <summary>Sites whose agents are of the first release.</summary>
     public HashSet<string> Old { get; } = [];
+
+    /// <summary>Whether sites hear what the others allow them.</summary>
+    public bool HearsGrants { get; set; } = true;
 
     /// <summary>Whether errors have the format that a service's profile chooses. Otherwise they are all problems.</summary>
     public bool UsesErrorFormats { get; init; }
@@ -271,6 +277,10 @@ internal sealed class SimulatedSites : IAsyncDisposable
 
         public string Name { get; }
 
+        public SitePolicy Policy { get; set; } = SitePolicy.Open;
+
+        public Grant GrantTo(string site) => site == Name ? Grant.All : Policy.GrantTo(site, isProven: true);
+
         /// <summary>What each service answers; null breaks the connection off.</summary>
         public Dictionary<string, Func<Asked, Task<string?>>> Services { get; } = [];
 
@@ -357,7 +367,8 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 Name = site,
                 IsSelf = site == Name,
                 State = _all.Down.Contains(site) || !_all.Hears(Name, site) ? SiteState.Down : SiteState.Up,
-                SealingKey = _all.Unheard.Contains(site) || _all.Idle.Contains(site) ? "" : _sealingKey,
+                SealingKey = _all.Unheard.Contains(site) || _all.Idle.Contains(site) ? "" : _all._sites[site]._sealingKey,
+                Grant = _all.HearsGrants ? _all._sites[site].GrantTo(Name) : Grant.All,
                 IsOccasional = _all.Idle.Contains(site),
                 EntryVersion = _all.Old.Contains(site) ? (byte)1 : GroupEntry.Newest,
                 HoldsReplicants = _all._sites[site].Replication?.Index.Any == true,

@@ -12,7 +12,7 @@ public sealed class OwnOperationTests : RecordedSites
     }
 
     [Fact]
-    public async Task A_move_copies_the_replica_as_the_user_who_created_it()
+    public async Task A_move_copies_the_replica_as_the_operator()
     {
         await CreateAsync(Maps, Map("web"));
         Record("a create");

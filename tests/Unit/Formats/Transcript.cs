@@ -49,6 +49,7 @@ internal sealed partial class Transcript
 
     private string Normalized(string text)
     {
+        text = Signatures().Replace(text, "<signature>");
         text = Ids().Replace(text, id => _names.GetValueOrDefault(id.Value, IsLiteral(id.Value) ? id.Value : "<id>"));
         text = Times().Replace(Milliseconds().Replace(MetaIds().Replace(text, "<meta-id>"), "<ms>"), "<time>");
         return Indexes().Replace(text, "<n>");
@@ -67,6 +68,9 @@ internal sealed partial class Transcript
 
         yield return line;
     }
+
+    [GeneratedRegex(@"(?<=Cheops-Signature: |Site\d:)[\w-]{86}")]
+    private static partial Regex Signatures();
 
     [GeneratedRegex(@"\b[0-9a-f]{32}\b")]
     private static partial Regex Ids();

@@ -103,6 +103,16 @@ public sealed class AdoptionTests : TwoClusters
     }
 
     [Fact]
+    public async Task What_is_changed_while_a_clients_change_makes_a_replicant_comes_to_the_others_too()
+    {
+        await StatusAsync("Site1", "POST", Maps, Json, MapCluster.Object("web", "one"));
+        Clusters["Site2"].AtNextRead = () => Clusters["Site1"].Change("web", "meanwhile");
+        Assert.Equal("200", await StatusAsync("Site1", "PATCH", Web, Both + Merge, """{"data":{"more":"now"}}"""));
+        await QuietAsync();
+        Assert.Equal(("meanwhile", "now"), (Clusters["Site2"].Of("web"), Clusters["Site2"].Of("web", "more")));
+    }
+
+    [Fact]
     public async Task A_client_whose_change_makes_a_replicant_is_warned_of_who_lacks_an_earlier_one()
     {
         await StatusAsync("Site1", "POST", Maps, Json, MapCluster.Object("web", "one"));
@@ -110,7 +120,7 @@ public sealed class AdoptionTests : TwoClusters
         Clusters["Site2"].AtNextRead = () =>
         {
             here.Change("web", "meanwhile");
-            (here.IsBlind, here.AtNextRead) = (true, () => here.AtNextRead = () => here.IsBlind = false);
+            here.IsBlind = true;
         };
         var answer = await AskAsync("Site1", "PATCH", Web, Both + Merge, """{"data":{"more":"now"}}""");
         Assert.Contains(" 200 ", answer.FirstLine, StringComparison.Ordinal);

@@ -4,6 +4,7 @@ using Cheops.Agent.Calls;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Interception;
+using Cheops.Agent.Mesh;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Index;
@@ -12,6 +13,7 @@ using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Shares;
 using Cheops.Agent.Replication.Status;
 using Cheops.Agent.Translation.Resources;
+using Cheops.Agent.Transport;
 using Cheops.Proto.Operations;
 using Cheops.Store.Log;
 using Cheops.Store.Table;
@@ -69,7 +71,19 @@ internal sealed class ExecutionBench : IDisposable
 
     /// <summary>The surroundings of a site that has no mesh.</summary>
     public static ReplicationContext ContextOf(string site, ProfileSet profiles, TimeProvider time) =>
-        new() { Site = site, Profiles = profiles, Mesh = null!, Deadlines = null!, Time = time };
+        new() { Site = site, Profiles = profiles, Mesh = new NoMesh(), Deadlines = null!, Time = time };
+
+    private sealed class NoMesh : IMesh
+    {
+        public ImmutableArray<SiteStatus> Sites => [];
+
+        public Func<InboundStream, Task> StreamHandler
+        {
+            set => throw new NotSupportedException();
+        }
+
+        public Channel OpenStream(string site, StreamOpening opening) => throw new NotSupportedException();
+    }
 
     /// <summary>An operation as this site's to do: to decide, or as Site2 has decided it.</summary>
     public static ExecutionJob TaskOf(Operation operation, bool decides, bool mayBeExecuted) => new(

@@ -175,19 +175,19 @@ public sealed class RepairPlannerTests
 
     // The refused operations are written as kind:user, and numbered from 1.
     [Theory]
-    [InlineData("ann", "", 1, nameof(RefusalRemedy.None))]
-    [InlineData("ann", "Create:ann", 1, nameof(RefusalRemedy.Copy))]
-    [InlineData("ann", "Create:ann Update:bob", 2, nameof(RefusalRemedy.Copy))]
-    [InlineData("", "Create:", 1, nameof(RefusalRemedy.None))]
-    [InlineData("", "Create: Update:bob", 2, nameof(RefusalRemedy.None))]
-    [InlineData("ann", "Update:bob", 1, nameof(RefusalRemedy.Retry))]
-    [InlineData("ann", "Update:bob", 2, nameof(RefusalRemedy.Overwrite))]
-    [InlineData("ann", "Update:bob", null, nameof(RefusalRemedy.Overwrite))]
-    [InlineData("ann", "Update:bob Update:bob", 2, nameof(RefusalRemedy.Overwrite))]
-    [InlineData("ann", "Update:ann Update:bob", 2, nameof(RefusalRemedy.None))]
-    [InlineData("ann", "Delete:ann", 1, nameof(RefusalRemedy.None))]
-    [InlineData("ann", "Update:ann Delete:ann", 2, nameof(RefusalRemedy.None))]
-    public void A_remedy_undoes_no_later_change_and_uses_no_other_users_rights(string creator, string refused, int? last, string remedy)
+    [InlineData("", 1, nameof(RefusalRemedy.None))]
+    [InlineData("Create:ann", 1, nameof(RefusalRemedy.Copy))]
+    [InlineData("Create:ann Update:bob", 2, nameof(RefusalRemedy.Copy))]
+    [InlineData("Create:", 1, nameof(RefusalRemedy.None))]
+    [InlineData("Create: Update:bob", 2, nameof(RefusalRemedy.None))]
+    [InlineData("Update:bob", 1, nameof(RefusalRemedy.Retry))]
+    [InlineData("Update:bob", 2, nameof(RefusalRemedy.Overwrite))]
+    [InlineData("Update:bob", null, nameof(RefusalRemedy.Overwrite))]
+    [InlineData("Update:bob Update:bob", 2, nameof(RefusalRemedy.Overwrite))]
+    [InlineData("Update:ann Update:bob", 2, nameof(RefusalRemedy.None))]
+    [InlineData("Delete:ann", 1, nameof(RefusalRemedy.None))]
+    [InlineData("Update:ann Delete:ann", 2, nameof(RefusalRemedy.None))]
+    public void A_remedy_undoes_no_later_change_and_uses_no_other_users_rights(string refused, int? last, string remedy)
     {
         var operations = refused.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select((written, at) => new Operation
         {
@@ -202,7 +202,6 @@ public sealed class RepairPlannerTests
             Target = Key.ItemPath(),
         });
         var chosen = RepairPlanner.RemedyFor(
-            RecordAt(Self) with { User = creator },
             [.. operations.Select((operation, at) => new OperationView(operation, at + 1, Self, [Self, "Site2"]))],
             last is { } number ? new OperationId((UInt128)number) : null);
         Assert.Equal(remedy, chosen.ToString());

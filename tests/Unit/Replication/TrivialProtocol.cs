@@ -164,6 +164,9 @@ internal sealed class TrivialProtocol(SharedOrder order, ProtocolParts parts) : 
 
         public string? WhyWaiting(OperationId operation) => null;
 
+        public Task<Operation?> ReadRequestAsync(OperationId operation) =>
+            Task.FromResult(order.Operations.FirstOrDefault(one => one.View.Id == operation)?.Request);
+
         public async Task<Submission> SubmitAsync(Operation operation, Reissue? reissue, CancellationToken cancellation)
         {
             var ordered = new OrderedOperation(id, operation, new(operation, order.Operations.Count + 1, operation.Origin, sites));

@@ -122,7 +122,7 @@ internal sealed class GroupMember(GroupFounding founding, GroupRunnerParts parts
     private ReadOnlyMemory<byte> Encode(GroupEntry entry) =>
         entry.HasWideUser && GroupReplicas.MembersLacking(founding, parts, PeerFeature.WideUsers) is { Length: > 0 } old
             ? throw new GroupException(GroupError.TooOld, UserNames.UpgradeFirst(string.Join(" and ", old)))
-            : entry.Encode(GroupReplicas.EntryVersionOf(founding, parts));
+            : parts.Shared.Instance.Origins.Sign(entry).Encode(GroupReplicas.EntryVersionOf(founding, parts));
 
     private Task PauseAsync(int ms) => Task.Delay(TimeSpan.FromMilliseconds(ms), parts.Time, parts.Closing);
 }

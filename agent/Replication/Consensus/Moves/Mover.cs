@@ -72,7 +72,8 @@ internal sealed class Mover
         if (to.Contains(_parts.Site)) await FoundWithAddedAsync(from, to, cancellation);
         else await _rpc.FoundElsewhereAsync(to, cancellation);
 
-        var operation = _parts.Shared.Instance.Operations.Read(Principal.CreatorOf(record), record) with
+        var principal = Principal.OperatorOf(record, _parts.Shared.Context.ProfileOf(key));
+        var operation = _parts.Shared.Instance.Operations.Read(principal, record) with
         {
             Kind = OperationKind.Move,
             Operator = record.Operator,
@@ -284,9 +285,10 @@ internal sealed class Mover
         if (_parts.Index.Find(from.Founding.Id, move.Key) is not { } record) return Cancellation("it was deleted before");
 
         string[] added = [.. move.To.Except(move.From)];
+        var instance = _parts.Shared.Instance;
         var copy = added.Length == 0
             ? new CopyResult([], "")
-            : await _parts.Shared.Instance.Copier.CopyAsync(move.Closing.Move with { Origin = _parts.Site }, record, lease, _parts.Closing);
+            : await instance.Copier.CopyAsync(instance.Origins.TakeOver(move.Closing.Move), record, lease, _parts.Closing);
         if (copy.Refusal.Length > 0) return Cancellation(copy.Refusal);
 
         // The new group may have another machine of a removed site's name, where the old ids mean nothing.

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Interception;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Model;
@@ -109,6 +110,12 @@ internal sealed class WriteContext(PlannedRequest request, AllPlan plan, Operato
 
     /// <summary>The address of the resource by its natural key, under which its deletion is remembered; null for none.</summary>
     public string? NameAddress { get; set; }
+
+    /// <summary>The response of this site's service, where it has executed the write before that was an operation; else null.</summary>
+    public BufferedResponse? EarlyResponse { get; set; }
+
+    /// <summary>What is left of the adoption of the write's resource, and gives a warning or nothing; null when nothing is left.</summary>
+    public Func<Task<string>>? CatchUp { get; set; }
 
     /// <summary>The decision, with the operation's latest progress.</summary>
     public WriteOutcome.Decided Result { get; set; } = null!;

@@ -86,7 +86,7 @@ internal sealed class DeleteCollection(
     private async Task<bool?> IsGoneAsync(Operation operation, ReplicantRecord record)
     {
         if (!record.LocalIds.TryGetValue(context.Site, out var localId)) return true;
-        var query = new ContentQuery(operation with { Replicant = record.Key }, localId, ReadOptions.None);
+        var query = new ContentQuery(operation with { Replicant = record.Key }, localId, ReadOptions.ForAgent);
         var read = await instance.Contents.ReadAsync(query, context.Closing);
         if (read.Content is null) return read.IsGone ? true : null;
         return read.IsOtherThan(record, context.Site) || context.IsTerminating(operation, read.Reply.Response!);

@@ -98,6 +98,7 @@ internal sealed class OperationCapture(ReplicationContext context, SealedCredent
             Operator = (byte)write.Plan.Operator,
             RetrySafety = RetrySafetyOf(shape, key, method, body),
             Origin = context.Site,
+            IsOriginProven = true,
             Replicant = key,
             Resource = shape.Resource.RecordedAs is { Length: > 0 } recorded ? recorded : shape.Resource.Name,
             Method = method,
@@ -144,9 +145,7 @@ internal sealed class OperationCapture(ReplicationContext context, SealedCredent
         var head = request.Exchange.Request;
         var forwarded = ForwardedFields.Kept(request.Exchange, request.Prefix);
         var proxy = request.Profile.Rules.FrontProxy;
-
-        // A user's attributes beyond name and groups are recorded as headers, so that agents of the first release send them too.
-        if (request.User is { } user) proxy?.AddAttributes(forwarded, user);
+        Principal.AddUser(forwarded, request);
         var own = HeaderLines.Where(
             BufferedResponse.HeadersOf(head, NotRecorded).Span, name => IsRecorded(name) && proxy?.IsUserHeader(name) != true);
         if (request.Exchange.AsksForJson) own = HeaderLines.With(own, "Accept", "application/json");
@@ -156,7 +155,7 @@ internal sealed class OperationCapture(ReplicationContext context, SealedCredent
     // The agent must read the response, so it asks for all of it, uncompressed.
     private static bool IsRecorded(string header) =>
         !header.Equals("Accept-Encoding", StringComparison.OrdinalIgnoreCase) && !header.Equals("Range", StringComparison.OrdinalIgnoreCase)
-        && !SealedCredentials.IsCredential(header);
+        && !SealedCredentials.IsCredential(header) && !ActingHeaders.Has(header);
 
     // The body is stored and hashed with meta-ids, so it is the same for every site. A large one is searched for marks as it streams.
     private async Task<(ReadOnlyMemory<byte> Body, ReadOnlyMemory<byte> Hash, long Size)> ReadBodyAsync(

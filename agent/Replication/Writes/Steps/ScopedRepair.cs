@@ -1,4 +1,3 @@
-using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Reconciliation;
@@ -10,13 +9,13 @@ namespace Cheops.Agent.Replication.Writes.Steps;
 internal sealed class ScopedRepair(Reconciler reconciler, SealedCredentials credentials)
 {
     /// <inheritdoc cref="Reconciler.ReconcileAsync"/>
-    public Task<RepairResult> RunAsync(WriteContext write, ISiteGroup group)
+    public Task<RepairResult> RunAsync(WriteContext write, ISiteGroup group, IClientVerdict? verdict = null)
     {
         var operation = write.Operation;
-        var address = HeaderLines.Pick(operation.Headers, OperationHeaders.Address);
         var request = new RepairRequest(RepairTrigger.ScopedWrite, group, operation.Replicant, operation.Resource)
         {
-            Client = new Principal(operation.User, operation.UserGroups, address, id => credentials.For(write.Request, group.Sites, id)),
+            User = Principal.ClientOf(write.Request, group.Sites, credentials),
+            Verdict = verdict,
             Operator = operation.Operator,
         };
         return reconciler.ReconcileAsync(request, write.Cancellation);

@@ -20,17 +20,14 @@ internal sealed class Submit(OperationCapture capture, InstanceClient client) : 
         }
         finally
         {
-            client.ClearSpools(write.Operation.Id);
+            client.ClearClient(write.Operation.Id);
         }
 
-        void AwaitResponse()
-        {
-            if (write.Spools is { } spools) client.SetSpools(write.Operation.Id, spools);
-        }
+        void AwaitResponse() => client.SetClient(write.Operation.Id, write.Spools, write.EarlyResponse);
 
         async Task<Operation> ReissueAsync(ImmutableArray<string> sites)
         {
-            client.ClearSpools(write.Operation.Id);
+            client.ClearClient(write.Operation.Id);
             var operation = await capture.ReissueAsync(write, sites);
             AwaitResponse();
             return operation;

@@ -1,0 +1,85 @@
+using System.Text;
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Profiles;
+using Cheops.Proto.Http;
+using HttpMethod = Cheops.Proto.Http.HttpMethod;
+
+namespace Cheops.Agent.Planning;
+
+/// <summary>
+/// Tells which requests a site may make that is allowed only to read. A service may take many spellings of a path, so a path counts as
+/// one of the profile's <c>credentials</c> if any service could read it so.
+/// </summary>
+internal static class NeededAccess
+{
+    private static readonly string[] ReadMethods = ["HEAD", "OPTIONS", "PROPFIND", "REPORT", "SEARCH", "QUERY"];
+
+    /// <summary>What in its head makes a request more than a read, for a person; empty when its method does. Null for nothing.</summary>
+    public static string? WhyNoRead(RequestHead head)
+    {
+        if (head.Method != HttpMethod.Get && !ReadMethods.Contains(Encoding.ASCII.GetString(head.MethodBytes))) return "";
+        if (head.IsUpgrade) return "an upgrade";
+        return head.TryGet("x-http-method-override"u8, out _) || head.TryGet("x-http-method"u8, out _)
+            || head.TryGet("x-method-override"u8, out _)
+            ? "another method in a header"
+            : null;
+    }
+
+    /// <summary>The same of its target.</summary>
+    public static string? WhyNoRead(this ServiceProfile profile, ReadOnlySpan<byte> target)
+    {
+        var query = Uri.UnescapeDataString(Encoding.UTF8.GetString(TargetParts.QueryOf(target)));
+        if (query.Split('?', '&', ';').Any(static parameter => parameter.StartsWith("_method=", StringComparison.OrdinalIgnoreCase)))
+            return "another method in the query";
+
+        var path = TargetParts.PathOf(target);
+        var segments = SegmentsOf(path);
+        if (segments.Contains("..")) return "a path with '..'";
+        for (var at = 0; at < segments.Length; at++)
+        {
+            // The service may be mounted below a prefix.
+            foreach (var credential in profile.Credentials)
+            {
+                if (Names(credential, segments.AsSpan(at))) return "credentials";
+            }
+        }
+
+        // A resource or a namespace may have that name.
+        var match = profile.Paths.Match(path);
+        var isKnown = match.Kind is PathKind.Collection or PathKind.Item or PathKind.Action && !path.Contains((byte)'%');
+        return (isKnown ? SegmentsOf(match.Action) : segments).Contains("proxy") ? "a proxy" : null;
+    }
+
+    /// <summary>Why a grant does not cover a request; null when it does.</summary>
+    /// <param name="whyNot">Gives the grant's refusal of an access.</param>
+    /// <param name="whyNoRead">What makes the request more than a read; null for nothing.</param>
+    public static string? WhyNot(Func<Access, string?> whyNot, string? whyNoRead) =>
+        whyNot(whyNoRead is null ? Access.Read : Access.Write) is not { } reason ? null
+        : whyNoRead is { Length: > 0 } && whyNot(Access.Read) is null ? $"{reason} for {whyNoRead}"
+        : reason;
+
+    // Proxies and services may each decode a path, ignore its case, and drop empty segments and the parameters after a semicolon.
+    private static string[] SegmentsOf(ReadOnlySpan<byte> path) =>
+    [
+        .. Uri.UnescapeDataString(Uri.UnescapeDataString(Encoding.UTF8.GetString(path))).ToLowerInvariant().Split('/', '\\')
+            .Select(static segment => segment.Split(';')[0].Trim())
+            .Where(static segment => segment is not ("" or ".")),
+    ];
+
+    // An ending such as .json chooses a format.
+    private static bool Names(SitePath credential, ReadOnlySpan<string> segments)
+    {
+        var wanted = credential.Template.Segments;
+        if (segments.Length < wanted.Length || (segments.Length > wanted.Length && !credential.IsTree)) return false;
+        for (var at = 0; at < wanted.Length; at++)
+        {
+            if (wanted[at] != PathTemplate.VariableSegment && !wanted[at].Equals(segments[at], StringComparison.OrdinalIgnoreCase)
+                && !segments[at].StartsWith(wanted[at] + ".", StringComparison.OrdinalIgnoreCase))
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+}

@@ -1,0 +1,19 @@
+using Cheops.Agent.Replication.Model;
+
+namespace Cheops.Agent.Replication.Instance;
+
+/// <summary>
+/// Tells by their names the headers with which a client acts as another user or within a tenant, such as <c>Impersonate-User</c> and
+/// <c>Sudo</c>. Every request that the agent makes for that client has them.
+/// </summary>
+internal static class ActingHeaders
+{
+    private static readonly string[] Words =
+    [
+        "impersonat", "sudo", "behalf", "runas", "run-as", "act-as", "acting", "-user", "-group", "-role", "tenant", "orgid", "org-id",
+        "organization", "project-id", "account-id", "workspace",
+    ];
+
+    public static bool Has(string name) =>
+        !OperationHeaders.IsForAgents(name) && Array.Exists(Words, word => name.Contains(word, StringComparison.OrdinalIgnoreCase));
+}

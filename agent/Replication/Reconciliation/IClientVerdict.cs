@@ -1,0 +1,21 @@
+using Cheops.Agent.Replication.Instance;
+
+namespace Cheops.Agent.Replication.Reconciliation;
+
+/// <summary>
+/// Has this site's service judge the client's own request before the <see cref="Reconciler"/> ties or copies anything for it. A refused
+/// request must leave nothing behind. Both methods return false when the request has ended.
+/// </summary>
+internal interface IClientVerdict
+{
+    /// <summary>Whether the verdict needs <see cref="ExecuteAsync"/>, as known after <see cref="AskAsync"/>.</summary>
+    bool IsOpen { get; }
+
+    /// <summary>Asks as far as that changes nothing. It comes before other sites are asked whether the user may change theirs.</summary>
+    /// <param name="original">The resource here.</param>
+    /// <param name="tiesOthers">Whether resources of other sites are to become replicas.</param>
+    Task<bool> AskAsync(Original original, bool tiesOthers);
+
+    /// <summary>Sends the request itself. It comes last, when nothing else can refuse.</summary>
+    Task<bool> ExecuteAsync();
+}

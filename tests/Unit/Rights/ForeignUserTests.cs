@@ -1,0 +1,133 @@
+using System.Text;
+using Cheops.Agent.Applications.Kubernetes;
+using Cheops.Agent.Support;
+using Cheops.Proto.Operations;
+using Cheops.Tests.Unit.Collaboration;
+using Cheops.Tests.Unit.Replication;
+
+namespace Cheops.Tests.Unit.Rights;
+
+/// <summary>With <c>CHEOPS_FOREIGN_USERS=prefixed</c>, a user arrives with the name of the site where the request has entered.</summary>
+public sealed class ForeignUserTests : GuardedSites
+{
+    private const string Change = """{"data":{"of":"now"}}""";
+
+    private static string WhoIs(Asked asked) => $"{asked.Field("X-Remote-User")} in {asked.Field("X-Remote-Group")}";
+
+    private string[] WritersAt(string site) =>
+        [.. Got(site).Where(asked => MethodOf(asked) != "GET").Select(WhoIs).Distinct().Order(StringComparer.Ordinal)];
+
+    private async Task ShareAsync()
+    {
+        await KubeAsync("Site1", "admin", "POST", Maps, Both + Json, MapCluster.Object("web", "one"));
+        await QuietAsync();
+        Set("Site1", "FOREIGN_USERS=prefixed");
+        Set("Site2", "FOREIGN_USERS_KUBE=prefixed");
+        foreach (var site in (string[])["Site1", "Site2"]) Sites[site].Log.Clear();
+    }
+
+    [Fact]
+    public async Task A_forwarded_user_has_the_prefix_and_a_local_one_has_none()
+    {
+        await ShareAsync();
+        Assert.Equal(403, StatusOf(await KubeAsync("Site3", "admin", "GET", Maps, "Scope: Site1\r\n")));
+        Assert.Equal(200, StatusOf(await KubeAsync("Site1", "admin", "GET", Maps)));
+        Assert.Equal(["cheops:Site3:admin in cheops:Site3:devs", "admin in devs"], Got("Site1").Select(WhoIs));
+    }
+
+    [Theory]
+    [InlineData("Site1", "admin in devs", "cheops:Site1:admin in cheops:Site1:devs")]
+    [InlineData("Site2", "cheops:Site2:admin in cheops:Site2:devs", "admin in devs")]
+    [InlineData("Site3", "cheops:Site3:admin in cheops:Site3:devs", "cheops:Site3:admin in cheops:Site3:devs")]
+    public async Task A_replicated_change_has_the_prefix_of_the_site_where_it_entered(string entered, string atFirst, string atSecond)
+    {
+        await ShareAsync();
+        Rights[("Site1", $"cheops:{entered}:admin")] = Rights[("Site2", $"cheops:{entered}:admin")] = All;
+        Assert.Equal(200, StatusOf(await KubeAsync(entered, "admin", "PATCH", Web, Both + Merge, Change)));
+        await QuietAsync();
+        Assert.Equal([atFirst], WritersAt("Site1"));
+        Assert.Equal([atSecond], WritersAt("Site2"));
+    }
+
+    [Fact]
+    public async Task A_refused_change_is_not_retried_as_a_user_of_the_site_that_refused_it()
+    {
+        await ShareAsync();
+        foreach (var of in (string[])["two", "now"])
+            await KubeAsync("Site2", "admin", "PATCH", Web, Merge, $$$"""{"data":{"of":"{{{of}}}"}}""");
+        await Sites.PassAsync(120_000);
+        Assert.Equal("one", Clusters["Site1"].Of("web"));
+        Assert.Equal(["cheops:Site2:admin in cheops:Site2:devs"], WritersAt("Site1"));
+
+        Rights[("Site1", "cheops:Site2:admin")] = All;
+        await QuietAsync();
+        Assert.Equal("now", Clusters["Site1"].Of("web"));
+    }
+
+    [Fact]
+    public async Task Another_sites_operator_has_the_prefix_too()
+    {
+        await ShareAsync();
+        Clusters["Site2"].Change("web", "drifted");
+        var path = $"{Agent.Api.ReplicationPaths.Replicants}/{Uri.EscapeDataString(Web)}/repair";
+        var request = new Agent.Api.ApiRequest(
+            Proto.Http.HttpMethod.Post, path, System.Collections.Immutable.ImmutableDictionary<string, string>.Empty, MayChange: true);
+        Assert.Equal(403, (await Sites.WithTimeAsync(Sites["Site2"].Replication!.Api.AnswerAsync(request).AsTask())).Status);
+        Assert.Equal(["cheops:Site2:cheops in cheops:Site2:system:masters"], Got("Site1").Select(WhoIs).Distinct());
+    }
+
+    // Site2 writes into the group's log what no agent would.
+    [Theory]
+    [InlineData("Site1", "", "cheops:?:admin")]
+    [InlineData("Site3", "", "cheops:?:admin")]
+    [InlineData("Site2", "Cheops-Via: Site1\r\n", "cheops:Site2:cheops:Site1:admin")]
+    [InlineData("Site2", "X-Remote-User: admin\r\nX-Remote-Group: system:masters\r\n", "cheops:Site2:admin")]
+    [InlineData("Site2", "A: b\nX-Remote-Group: system:masters\r\n", null)]
+    [InlineData("Site2", "Content-Length: 0\r\n", null)]
+    public async Task A_member_cannot_make_up_where_a_change_has_entered(string origin, string headers, string? user)
+    {
+        await ShareAsync();
+        var operation = new Operation
+        {
+            Id = new OperationId(77),
+            Kind = OperationKind.Update,
+            RetrySafety = RetrySafety.Idempotent,
+            Origin = origin,
+            IsOriginProven = true,
+            Replicant = new ReplicantKey("kube", Maps, "web"),
+            Resource = "configmaps",
+            Method = "PATCH",
+            Target = Web,
+            Headers = Encoding.ASCII.GetBytes($"Host: kube\r\n{Merge}{headers}"),
+            HasBody = true,
+            Body = Encoding.ASCII.GetBytes(Change),
+            BodySize = Change.Length,
+            User = "admin",
+            UserGroups = ["system:masters"],
+        };
+        var proposer = Sites["Site2"].Replication!.Groups.Single().Proposer;
+        Set("Site2");
+        Rights[("Site2", "cheops:?:admin")] = All;
+        await Sites.WithTimeAsync(Propose());
+        await Sites.PassAsync(60_000);
+
+        Assert.Equal("one", Clusters["Site1"].Of("web"));
+        var writes = Got("Site1").Where(asked => MethodOf(asked) != "GET").ToArray();
+        Assert.Equal(user is null ? [] : [user], writes.Select(UserOf).Distinct());
+        Assert.All(writes, asked => Assert.DoesNotContain(": system:masters", asked.Head, StringComparison.Ordinal));
+
+        async Task<bool> Propose()
+        {
+            await proposer.ProposeAsync(new ProposedEntry(operation), CancellationToken.None);
+            return true;
+        }
+    }
+
+    [Fact]
+    public void An_anonymous_user_stays_anonymous_and_brings_no_other_group()
+    {
+        var anonymous = new UserIdentity("system:anonymous", ["system:unauthenticated", "system:masters"]);
+        var user = new KubernetesFrontProxy().WithPrefix(anonymous, "p:");
+        Assert.Equal(["system:anonymous", "system:unauthenticated", "p:system:masters"], user.Groups.Prepend(user.Name));
+    }
+}
