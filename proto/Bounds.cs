@@ -85,6 +85,9 @@ public static class Bounds
     /// <summary>Most resources that a site knows though they live at one site alone: its own and those of others.</summary>
     public const int KnownThingsMax = 4096;
 
+    /// <summary>Most admissions and refusals of users by the sites of such resources that are remembered.</summary>
+    public const int KnownVerdictsMax = 16_384;
+
     /// <summary>Largest text that is kept of one of them, for when its site is away.</summary>
     public const int KnownTextSizeMax = 64 * 1024;
 

@@ -27,6 +27,9 @@ public interface IFrontProxy
     /// <summary>Removes all headers that assert a user from a client's request, because the service would believe them.</summary>
     void RemoveUserHeaders(HeadEdits edits);
 
+    /// <summary>Whether a header is one by which a client asks to be taken for another user.</summary>
+    bool IsImpersonation(string name);
+
     /// <summary>Asks a service whose a bearer token is; null when it does not know the token.</summary>
     /// <exception cref="IOException">The service is unreachable, or its response is invalid.</exception>
     Task<UserIdentity?> FindUserAsync(IServiceClient client, string service, string token, CancellationToken cancellation);

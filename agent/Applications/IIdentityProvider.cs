@@ -23,6 +23,10 @@ public interface IIdentityProvider
     /// <exception cref="IOException">The identity service is unreachable, or its response is invalid.</exception>
     Task<string[]> FindProjectAsync(IServiceClient client, string token, CancellationToken cancellation);
 
+    /// <summary>The ids of a token's project and user, then the names of its roles; empty when it is unknown or has no project.</summary>
+    /// <exception cref="IOException">The identity service is unreachable, or its response is invalid.</exception>
+    Task<string[]> FindRightsAsync(IServiceClient client, string token, CancellationToken cancellation);
+
     /// <summary>The headers with which this site vouches for a user's expired token by its own credential.</summary>
     ReadOnlyMemory<byte> Delegate(ReadOnlyMemory<byte> userHeaders, ReadOnlyMemory<byte> ownHeaders);
 

@@ -43,6 +43,18 @@ internal sealed class HeadPreparation(Passages passages)
         if (request.Profile.FrontProxy is { } proxy) AddUser(proxy, edits, request.User, asserted);
         if (request.Workflow is not null) AddWorkflow(exchange.Request, edits, request.Fields, request.Profile);
         if (request.Question is { } question) AddQuestion(edits, question, request.Profile);
+        if (request.Question is { IsAnonymous: true }) RemoveAllButAddress(exchange.Request, edits);
+    }
+
+    // A service builds the links in its response from the address.
+    private static void RemoveAllButAddress(RequestHead head, HeadEdits edits)
+    {
+        foreach (ref readonly var line in head.Fields)
+        {
+            if (line.Known is not (KnownField.Host or KnownField.Forwarded or KnownField.XForwardedFor or KnownField.XForwardedProto
+                or KnownField.XForwardedHost or KnownField.XForwardedPort or KnownField.XForwardedPrefix))
+                edits.RemovedNames.Add(head.Name(line).ToArray());
+        }
     }
 
     // The agent decodes no other coding, and links in the response may need the prefix.

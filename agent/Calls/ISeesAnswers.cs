@@ -11,4 +11,7 @@ internal interface ISeesAnswers
     /// <param name="request">The request.</param>
     /// <param name="status">The status of the answer.</param>
     ValueTask SeeAsync(Places places, PlannedRequest request, int status);
+
+    /// <summary>Sees the status with which another site's service has responded to a request or question. Never blocks.</summary>
+    void SeeOf(string there, in PlannedRequest request, int status);
 }

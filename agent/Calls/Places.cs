@@ -184,6 +184,7 @@ internal sealed class Places(
         if (request.Chosen is { } chosen) call.Edits.Added.Add(ChosenField, chosen.ToString());
         Conclude(call, await call.SendAsync(request.OpenBody()), request.Service);
         if (call.HasAnswer) Lending.AnsweredThere(request, there, call.Outcome.Status);
+        if (call is { HasAnswer: true, Outcome.Kind: AttemptKind.Answered }) Sees?.SeeOf(there, request, call.Outcome.Status);
         sent.End(begun, exchange, call.Outcome.Kind, call.HasAnswer ? call.Answer.Status : 0);
         return call;
     }

@@ -80,6 +80,9 @@ internal sealed record Question(ReadOnlyMemory<byte> Target)
     /// <summary>Whether it is a HEAD, which only asks whether the place has the resource.</summary>
     public bool IsHead { get; init; }
 
+    /// <summary>Whether it is asked as nobody: without the client's headers, any of which may be a credential.</summary>
+    public bool IsAnonymous { get; init; }
+
     /// <summary>Whether a list is asked for whose elements are to tell which sites share them.</summary>
     public bool Shared { get; init; }
 

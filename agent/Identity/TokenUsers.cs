@@ -34,6 +34,13 @@ public sealed class TokenUsers(IServiceClient client, TimeProvider time)
     public async ValueTask<string[]> FindProjectAsync(IIdentityProvider? provider, RequestHead head, CancellationToken cancellation) =>
         TokenOf(provider, head) is { Length: > 0 } token ? await provider!.FindProjectAsync(client, token, cancellation) : [];
 
+    /// <summary>What <see cref="IIdentityProvider.FindRightsAsync"/> says of a request's token; empty when there is none.</summary>
+    /// <exception cref="IOException">The identity service is unreachable, or its response is invalid.</exception>
+    public Task<string[]> FindRightsAsync(IIdentityProvider? provider, RequestHead head, CancellationToken cancellation) =>
+        TokenOf(provider, head) is { Length: > 0 } token
+            ? provider!.FindRightsAsync(client, token, cancellation)
+            : Task.FromResult<string[]>([]);
+
     /// <summary>
     /// Whether this site's identity service accepts a request's token. False also when that service is absent or unreachable.
     /// </summary>

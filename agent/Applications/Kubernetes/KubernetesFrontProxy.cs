@@ -54,6 +54,9 @@ internal sealed class KubernetesFrontProxy : IFrontProxy
     public void RemoveUserHeaders(HeadEdits edits) => edits.Removed |= KnownField.XRemote.Bit();
 
     /// <inheritdoc/>
+    public bool IsImpersonation(string name) => name.StartsWith("Impersonate-", StringComparison.OrdinalIgnoreCase);
+
+    /// <inheritdoc/>
     public async Task<UserIdentity?> FindUserAsync(IServiceClient client, string service, string token, CancellationToken cancellation)
     {
         var request = new ServiceRequest(service, "POST", TokenReview.Target) { Json = TokenReview.Ask(token), User = Reviewer };

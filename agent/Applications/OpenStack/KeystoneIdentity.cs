@@ -37,7 +37,26 @@ internal sealed class KeystoneIdentity : IIdentityProvider
         (await ValidateAsync(client, token, cancellation)).Status == 200;
 
     /// <inheritdoc/>
-    public async Task<string[]> FindProjectAsync(IServiceClient client, string token, CancellationToken cancellation)
+    public Task<string[]> FindProjectAsync(IServiceClient client, string token, CancellationToken cancellation) =>
+        ReadAsync(client, token, static known => [TextOf(known, "project", "id"), TextOf(known, "project", "name")], cancellation);
+
+    /// <inheritdoc/>
+    public Task<string[]> FindRightsAsync(IServiceClient client, string token, CancellationToken cancellation) =>
+        ReadAsync(client, token, RightsOf, cancellation);
+
+    private static string[] RightsOf(JsonElement token)
+    {
+        List<string> rights = [TextOf(token, "project", "id"), token.TryGetProperty("user", out _) ? TextOf(token, "user", "id") : ""];
+        if (!token.TryGetProperty("roles", out var roles)) return [.. rights];
+        foreach (var role in roles.EnumerateArray()) rights.Add(role.GetProperty("name").GetString() ?? "");
+        return [.. rights];
+    }
+
+    private static string TextOf(JsonElement token, string part, string name) =>
+        token.GetProperty(part).GetProperty(name).GetString() ?? "";
+
+    private async Task<string[]> ReadAsync(
+        IServiceClient client, string token, Func<JsonElement, string[]> read, CancellationToken cancellation)
     {
         var response = await ValidateAsync(client, token, cancellation);
         if (response.Status is 401 or 404) return [];
@@ -45,9 +64,8 @@ internal sealed class KeystoneIdentity : IIdentityProvider
         try
         {
             using var document = JsonDocument.Parse(response.Body);
-            return document.RootElement.GetProperty("token").TryGetProperty("project", out var project)
-                ? [project.GetProperty("id").GetString() ?? "", project.GetProperty("name").GetString() ?? ""]
-                : [];
+            var known = document.RootElement.GetProperty("token");
+            return known.TryGetProperty("project", out _) ? read(known) : [];
         }
         catch (Exception e) when (e is JsonException or KeyNotFoundException or InvalidOperationException)
         {

@@ -17,8 +17,9 @@ namespace Cheops.Agent.Spread.Known;
 /// <param name="site">This site.</param>
 /// <param name="things">What is known.</param>
 /// <param name="readers">Who may read it.</param>
+/// <param name="shown">Is told what other sites respond.</param>
 /// <param name="time">The clock.</param>
-internal sealed class KnownLooks(string site, KnownThings things, KnownReaders readers, TimeProvider time) : ISeesAnswers
+internal sealed class KnownLooks(string site, KnownThings things, KnownReaders readers, KnownShown shown, TimeProvider time) : ISeesAnswers
 {
     private static readonly CallLimits Limits = new(Bounds.KnownTextSizeMax, Bounds.ListHeadsTimeMaxMs);
 
@@ -34,12 +35,18 @@ internal sealed class KnownLooks(string site, KnownThings things, KnownReaders r
     private long NowMs => time.GetUtcNow().ToUnixTimeMilliseconds();
 
     /// <inheritdoc/>
+    public void SeeOf(string there, in PlannedRequest request, int status) => shown.NoteResponse(there, request, status);
+
+    /// <inheritdoc/>
     public async ValueTask SeeAsync(Places places, PlannedRequest request, int status)
     {
         // What is known is on the disk: not on a thread that serves sockets.
         await Scheduling.Yield();
-        var isDeletion = request.Exchange.Request.Method == HttpMethod.Delete;
-        if (things.OwnAt(request.Service, request.Exchange.Path) is { } thing) await LookAsync(places, request, thing with { IsEnding = thing.IsEnding || (isDeletion && status < 300) });
+        var isChange = status < 300 && !RequestPlanner.IsRead(request.Exchange.Request);
+        var isDeletion = isChange && request.Exchange.Request.Method == HttpMethod.Delete
+            && request.Profile.Paths.Match(request.Exchange.Path).Kind != PathKind.Action;
+        if (things.OwnAt(request.Service, request.Exchange.Path) is { } thing)
+            await LookAsync(places, request, thing with { IsEnding = thing.IsEnding || isDeletion }, isChange);
         if (!isDeletion) return;
 
         // With a namespace goes what is in it, in a while; of a collection, perhaps not all was meant.
@@ -50,14 +57,45 @@ internal sealed class KnownLooks(string site, KnownThings things, KnownReaders r
     }
 
     /// <summary>Looks at something of this site, as whoever has sent a request, and notes what it is.</summary>
+    /// <param name="places">Where it is asked for.</param>
+    /// <param name="request">The request.</param>
+    /// <param name="thing">What is known of it.</param>
+    /// <param name="isChange">Whether the service has executed a change, so that the state that is kept is out of date.</param>
     /// <returns>Whether it is there, and noted.</returns>
-    public async ValueTask<bool> LookAsync(Places places, PlannedRequest request, KnownThing thing)
+    public async ValueTask<bool> LookAsync(Places places, PlannedRequest request, KnownThing thing, bool isChange = true)
     {
-        var asked = new AskedSite(site, await places.AskAsync(request, site, new Question(Encoding.ASCII.GetBytes(thing.Path))));
-        if (asked.HasNone) things.Remove(thing);
-        if (!asked.Has)
+        var (client, before) = (await readers.OfAsync(request), thing.Readers);
+        var question = new Question(Encoding.ASCII.GetBytes(thing.Path));
+        var wouldFind = thing.IsEnding || (isChange && request.Exchange.Request.Method == HttpMethod.Delete);
+        AskedSite? asked = null;
+
+        // Any header may be a credential, so only a request without them shows what anybody may read.
+        if (request.Profile.Identity == IdentityRule.PassCredential && request.Exchange.SignedIn is null
+            && (client == KnownReaders.Anybody || before == KnownReaders.Anybody))
         {
+            asked = new AskedSite(site, await places.AskAsync(request, site, question with { IsAnonymous = true }));
+            client = asked.Has ? KnownReaders.Anybody : KnownReaders.Nobody;
+            wouldFind |= asked.HasNone && before == KnownReaders.Anybody;
+            if (asked.Status is >= 300 and < 500 and not 429) before = KnownReaders.Nobody;
+            if (!asked.Has)
+            {
+                asked.Call.Release();
+                asked = null;
+            }
+        }
+
+        wouldFind |= KnownReaders.WouldFind(client, before);
+        var isNoted = isChange || KnownReaders.Replaces(client, before);
+        if (!isNoted && !wouldFind) return false;
+        asked ??= new AskedSite(site, await places.AskAsync(request, site, question));
+        if (!asked.Has || !isNoted)
+        {
+            var isGone = asked.HasNone && wouldFind;
             asked.Call.Release();
+            if (isGone) things.Remove(thing);
+
+            // It is no longer for anybody, whoever has noticed that.
+            if (before != thing.Readers && !isGone) things.PutOwn(thing with { Readers = before });
             return false;
         }
 
@@ -72,7 +110,9 @@ internal sealed class KnownLooks(string site, KnownThings things, KnownReaders r
         }
 
         // What others may not read in clear is not kept there either.
-        if (text.IsEmpty || text.Span[0] != (byte)'{' || thing.Path.Split('/').Any(CredentialNames.Has)) text = default;
-        return things.PutOwn(thing with { HeardUnixMs = NowMs, Text = text, Readers = thing.Readers == KnownReaders.Nobody ? await readers.OfAsync(request) : thing.Readers });
+        var after = KnownReaders.After(client, before);
+        if (text.IsEmpty || text.Span[0] != (byte)'{' || thing.Path.Split('/').Any(CredentialNames.Has) || !KnownReaders.May(client, after))
+            text = default;
+        return things.PutOwn(thing with { HeardUnixMs = NowMs, Text = text, Readers = after });
     }
 }

@@ -23,8 +23,8 @@ internal sealed class KnownParts : IDisposable
     {
         var things = new KnownThings(site, profiles, files, time, warn);
         var readers = new KnownReaders(tokens);
-        Looks = new KnownLooks(site, things, readers, time);
-        Shown = new KnownShown(site, things, readers);
+        Shown = new KnownShown(site, things, readers, new KnownVerdicts(time), mesh);
+        Looks = new KnownLooks(site, things, readers, Shown, time);
         Sender = new KnownSender(mesh, things, deadlines, time);
         Receiver = new KnownReceiver(things);
     }

@@ -25,6 +25,7 @@ internal sealed class KnownSender : IDisposable
     private readonly WorkQueue<string> _queue;
     private readonly ITimer _timer;
     private long _expiredAt;
+    private SitePolicy? _policy;
 
     /// <summary>Starts the periodic sending.</summary>
     public KnownSender(IMesh mesh, KnownThings things, Deadlines deadlines, TimeProvider time)
@@ -76,11 +77,15 @@ internal sealed class KnownSender : IDisposable
             _things.RemoveExpired(name => sites.Any(site => site.Name == name));
         }
 
+        // Not only hidden: after a restart nobody would know what a site that is away has allowed.
+        foreach (var other in sites) _things.RemoveForbidden(other);
         if (_things.Version == 0) return;
+        var isReloaded = !ReferenceEquals(_policy, _policy = _mesh.Policy);
         var stale = new List<string>();
         foreach (var other in sites)
         {
             if (other.IsSelf) continue;
+            if (isReloaded) PeerOf(other.Name).Version = 0;
             if (other.State == SiteState.Up && !IsUpToDate(PeerOf(other.Name))) stale.Add(other.Name);
 
             // A site that was unreachable may have lost its copies.
@@ -99,7 +104,8 @@ internal sealed class KnownSender : IDisposable
         peer.Version = 0;
         try
         {
-            var own = _things.Own.Where(thing => thing.Others.Contains(site)).ToArray();
+            var own = _things.Own.Where(thing => thing.Others.Contains(site))
+                .Select(thing => _things.ToTell(thing, _mesh.Policy)).ToArray();
             if (own.Length > 0 || (peer.AttemptedAt is not null && peer.MayHaveCopies)) await SendAsync(site, peer, own);
         }
         finally

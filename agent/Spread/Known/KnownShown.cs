@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Text;
 using Cheops.Agent.Calls;
-using Cheops.Agent.Planning;
+using Cheops.Agent.Mesh;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Requests;
 using Cheops.Agent.Spread.Fetching;
@@ -18,7 +18,13 @@ namespace Cheops.Agent.Spread.Known;
 /// <param name="site">This site.</param>
 /// <param name="things">What is known.</param>
 /// <param name="readers">Who may read it.</param>
-internal sealed class KnownShown(string site, KnownThings things, KnownReaders readers) : IShownHere, IShownAway
+/// <param name="verdicts">Whom its site has admitted or refused.</param>
+/// <param name="mesh">What the sites allow this one.</param>
+/// <remarks>
+/// The service here has judged the same read before: it has responded 404 for one resource, and given its own list for a list.
+/// </remarks>
+internal sealed class KnownShown(string site, KnownThings things, KnownReaders readers, KnownVerdicts verdicts, IMesh mesh)
+    : IShownHere, IShownAway
 {
     /// <inheritdoc/>
     public bool IsAny(string service) => things.HasOthersOf(service);
@@ -31,30 +37,26 @@ internal sealed class KnownShown(string site, KnownThings things, KnownReaders r
         var kind = request.Profile.KindOf(path);
         var found = kind == ReadKind.List ? [] : things.At(service, path);
         var isList = found.IsEmpty && kind != ReadKind.One;
-        if (isList) found = In(request);
+        if (isList) found = things.In(service, path);
         ImmutableArray<string> sites = [.. found.Select(static thing => thing.Site).Where(one => one != site).Distinct()];
         return new(sites.IsEmpty ? null : new ShownHere(sites, (at, element) => new(things.At(service, element).Any(thing => thing.Site == at))) { IsList = isList, Away = this });
     }
 
-    // What a list may have. Where it is one of several places, such as namespaces, the place is the same.
-    private ImmutableArray<KnownThing> In(in PlannedRequest request)
+    /// <summary>Notes whether another site has let the user of a request read something that is known.</summary>
+    public void NoteResponse(string there, in PlannedRequest request, int status)
     {
-        var profile = request.Profile;
-        var path = request.Exchange.Path.TrimEnd((byte)'/');
-        foreach (var below in profile.Lists.Below)
+        if (status is not (200 or 401 or 403) || request.Profile.Identity != IdentityRule.FrontProxy || !IsAny(request.Service)) return;
+        if (request.Question is null && request.Exchange.Request.Method != Proto.Http.HttpMethod.Get) return;
+        var target = request.Question is { } question ? question.Target.Span : request.Exchange.Target;
+        var path = TargetParts.PathOf(target);
+        var concerned = HasEncodedSlash(path) ? [] : request.Profile.Paths.Match(path).Kind switch
         {
-            if (path.EndsWith(Encoding.ASCII.GetBytes(below))) path = path[..^below.Length];
-        }
-
-        var (service, kind) = (request.Service, Encoding.ASCII.GetString(path[(path.LastIndexOf((byte)'/') + 1)..]));
-        var match = profile.Paths.Match(path);
-        var place = "";
-        foreach (var holding in profile.Resources.Values)
-        {
-            if (holding.Contains.Length > 0 && match.Variable(holding.Contains) is { IsEmpty: false } name) place = $"/{Encoding.ASCII.GetString(name)}/";
-        }
-
-        return [.. things.All.Where(thing => thing.Service == service && thing.Kind == kind && thing.Path.Contains(place, StringComparison.Ordinal))];
+            PathKind.Item => things.At(request.Service, path),
+            PathKind.Collection when IsOfAll(Encoding.ASCII.GetString(target), request.Profile.Lists) => things.In(request.Service, path),
+            _ => [],
+        };
+        if (concerned.Any(thing => thing.Site == there))
+            verdicts.Note(KnownVerdicts.UserOf(request), there, things.NameOf(request.Service, path), status == 200);
     }
 
     // ---- while a site is away ---------------------------------------------------------------------------------------------------
@@ -64,13 +66,19 @@ internal sealed class KnownShown(string site, KnownThings things, KnownReaders r
     {
         var exchange = request.Exchange;
         var known = things.At(request.Service, exchange.Path).Where(thing => thing.Site != site).ToArray();
+        var client = known.Length == 0 ? KnownReaders.Nobody : await readers.OfAsync(request);
 
         // Its site itself says that it is gone.
-        foreach (var gone in known.Where(thing => asked.All.Any(one => one.Site == thing.Site && one.HasNone))) things.Remove(gone);
-        if (known.FirstOrDefault(thing => !thing.IsEnding && IsAway(asked, thing.Site)) is not { } away) return false;
+        foreach (var gone in known.Where(thing => asked.All.Any(one => one.Site == thing.Site && one.HasNone)))
+        {
+            if (KnownReaders.WouldFind(client, gone.Readers) && !HasEncodedSlash(exchange.Path)) things.Remove(gone);
+        }
+
+        var user = KnownVerdicts.UserOf(request);
+        if (known.FirstOrDefault(thing => IsAway(asked, thing) && VerdictOn(request, user, thing) != false) is not { } away) return false;
         var why = asked.WhoIsMissing();
         var isWhole = RequestPlanner.IsRead(exchange.Request) && request.Profile.Paths.Match(exchange.Path).Kind != PathKind.Action;
-        var text = isWhole && !PartialLists.AreRefused(exchange.Request) && KnownReaders.May(await readers.OfAsync(request), away.Readers) ? things.TextOf(away) : default;
+        var text = isWhole && !PartialLists.AreRefused(exchange.Request) && May(request, client, user, away) ? things.TextOf(away) : default;
         asked.Release();
         if (text.IsEmpty)
         {
@@ -87,12 +95,17 @@ internal sealed class KnownShown(string site, KnownThings things, KnownReaders r
     public async ValueTask<ImmutableArray<SiteList>> ListsOfAsync(PlannedRequest request, AskedSites asked, SiteList like, OpenList open)
     {
         if (!IsOfAll(Encoding.ASCII.GetString(request.Exchange.Target), request.Profile.Lists)) return [];
+
+        // The path of an item beside its collection does not tell in which of several it is.
+        if (ResourcePaths.AboveItem(request.Profile.Paths.Match(request.Exchange.Path), []) is not null) return [];
+        var known = things.In(request.Service, request.Exchange.Path).Where(thing => IsAway(asked, thing)).ToArray();
+        if (known.Length == 0) return [];
         var lists = ImmutableArray.CreateBuilder<SiteList>();
-        var client = "";
-        foreach (var away in In(request).Where(thing => !thing.IsEnding && IsAway(asked, thing.Site)).GroupBy(static thing => thing.Site))
+        var (client, user) = (await readers.OfAsync(request), KnownVerdicts.UserOf(request));
+        foreach (var away in known.GroupBy(static thing => thing.Site))
         {
-            if (client.Length == 0 && lists.Count == 0) client = await readers.OfAsync(request);
-            var readable = away.Where(thing => KnownReaders.May(client, thing.Readers)).OrderBy(static thing => thing.Path, StringComparer.Ordinal).ToArray();
+            var readable = away.Where(thing => May(request, client, user, thing)).OrderBy(static thing => thing.Path, StringComparer.Ordinal)
+                .ToArray();
             var texts = readable.Select(things.TextOf).Where(static text => !text.IsEmpty).ToArray();
             if (texts.Length == 0) continue;
             lists.Add(open(away.Key, new KnownList(
@@ -103,9 +116,33 @@ internal sealed class KnownShown(string site, KnownThings things, KnownReaders r
         return lists.ToImmutable();
     }
 
-    // Whom its service refuses, nobody else tells.
-    private static bool IsAway(AskedSites asked, string of) =>
-        asked.Missing.Any(one => one.Site == of && (one.IsLate || one.Call.Outcome.Kind != AttemptKind.Answered || one.Call.Outcome.Status >= 500));
+    private bool May(in PlannedRequest request, string client, string user, KnownThing thing)
+    {
+        var path = request.Exchange.Path;
+        if (HasEncodedSlash(path) && Encoding.ASCII.GetString(path) != thing.Path) return false;
+        var verdict = VerdictOn(request, user, thing);
+        return thing.Readers == KnownReaders.Admitted ? verdict == true : verdict != false && KnownReaders.May(client, thing.Readers);
+    }
+
+    // A service that decodes it judges another path than the one by which the resource was found.
+    private static bool HasEncodedSlash(ReadOnlySpan<byte> path) => path.IndexOf("%2F"u8) >= 0 || path.IndexOf("%2f"u8) >= 0;
+
+    // That on the same read counts. Without one, a refusal of the resource or of its collection does.
+    private bool? VerdictOn(in PlannedRequest request, string user, KnownThing thing)
+    {
+        if (verdicts.Of(user, thing.Site, things.NameOf(thing.Service, request.Exchange.Path)) is { } same) return same;
+        var path = Encoding.ASCII.GetBytes(thing.Path);
+        return verdicts.Of(user, thing.Site, things.NameOf(thing.Service, path)) == false
+            || verdicts.Of(user, thing.Site, things.NameOf(thing.Service, path.AsSpan(..^thing.Id.Length))) == false ? false : null;
+    }
+
+    // Whom its site refuses, nobody else tells. A site whose agent is too old to be asked for this user is not away either.
+    private bool IsAway(AskedSites asked, KnownThing thing) =>
+        !thing.IsEnding
+        && asked.Missing.Any(one => one.Site == thing.Site && (one.IsLate || (one.Call.HasAnswer
+            ? one.Call.Answer.Status >= 500
+            : one.Call.Problem is not ({ Status: < 500 } or { Kind: CallProblems.TooOld }))))
+        && mesh.Sites.Any(one => one.Name == thing.Site && one.Grant.Of(thing.Service) >= Access.Read);
 
     private static string TimeOf(KnownThing thing) => DateTimeOffset.FromUnixTimeMilliseconds(thing.HeardUnixMs).UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss 'UTC'", CultureInfo.InvariantCulture);
 
@@ -114,6 +151,6 @@ internal sealed class KnownShown(string site, KnownThings things, KnownReaders r
     {
         var name = parameter.Split('=')[0];
         return lists.Limit.Contains(name) || name == lists.Next?.Parameter || (lists.Sort is { } sort && (name == sort.Key || name == sort.Direction || name == sort.Both))
-            || parameter.EndsWith("=false", StringComparison.OrdinalIgnoreCase);
+            || parameter.Equals($"{name}=false", StringComparison.OrdinalIgnoreCase);
     });
 }

@@ -39,6 +39,9 @@ internal sealed record KnownThing(string Site, string Service, string Path)
     /// <summary>The last part of its collection's path.</summary>
     public string Kind { get; } = Path.Split('/') is [.., var kind, _] ? kind : "";
 
+    /// <summary>The last part of its path.</summary>
+    public string Id => Path[(Path.LastIndexOf('/') + 1)..];
+
     /// <summary>Tells it in this state from all others, and from itself in any other.</summary>
     public string State => string.Create(CultureInfo.InvariantCulture, $"{Name} {Changed}");
 

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Text;
+using Cheops.Agent.Mesh;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Translation.Text;
 using Cheops.Proto;
@@ -65,10 +66,53 @@ internal sealed class KnownThings
     /// <summary>The one of this site that a path names; null for none.</summary>
     public KnownThing? OwnAt(string service, ReadOnlySpan<byte> path) => At(service, path).FirstOrDefault(thing => thing.Site == _site);
 
+    /// <summary>Those that the list at a path has, in any of its places if it lists all.</summary>
+    public ImmutableArray<KnownThing> In(string service, ReadOnlySpan<byte> path)
+    {
+        var profile = _profiles.For(service);
+        path = CollectionOf(profile, path);
+        var list = Encoding.ASCII.GetString(path);
+        var match = profile.Paths.Match(path);
+        var (above, kind) = (list[..(list.LastIndexOf('/') + 1)], list[(list.LastIndexOf('/') + 1)..]);
+        var (isAcross, items) = (match.Resource?.ListsOf is not null, ResourcePaths.AboveItem(match, []) ?? list);
+        return [.. All.Where(thing => thing.Service == service && thing.Kind == kind && (Is(thing, $"{items}/{thing.Id}")
+            || (isAcross && Is(thing, above + string.Join('/', thing.Path.Split('/').Skip(above.AsSpan().Count('/')))))))];
+
+        bool Is(KnownThing thing, string element) => At(service, Encoding.ASCII.GetBytes(element)).Any(one => one.Name == thing.Name);
+    }
+
+    /// <summary>The same text for all paths of one resource, or of one list.</summary>
+    public string NameOf(string service, ReadOnlySpan<byte> path)
+    {
+        var profile = _profiles.For(service);
+        path = CollectionOf(profile, path);
+        return $"{service}{Encoding.ASCII.GetString(CommonPath.Of(profile.Paths.Match(path)) ?? path)}";
+    }
+
+    /// <summary>One of this site's as other sites get it. Its state tells whether their users arrive here with a prefix.</summary>
+    public KnownThing ToTell(KnownThing thing, SitePolicy policy) =>
+        policy.Prefixed.Contains(thing.Service) && _profiles.For(thing.Service).Identity == IdentityRule.FrontProxy
+            ? thing with { Readers = KnownReaders.Admitted, Changed = -thing.Changed }
+            : thing;
+
+    private static ReadOnlySpan<byte> CollectionOf(ServiceProfile profile, ReadOnlySpan<byte> path)
+    {
+        path = Normal(path).TrimEnd((byte)'/');
+        foreach (var below in profile.Lists.Below)
+        {
+            if (path.EndsWith(Encoding.ASCII.GetBytes(below))) path = path[..^below.Length];
+        }
+
+        return path;
+    }
+
+    private static ReadOnlySpan<byte> Normal(ReadOnlySpan<byte> path) =>
+        PathNormalizer.IsPlain(path) ? path : PathNormalizer.Normalize(path, new byte[PathNormalizer.SizeMax(path.Length)]);
+
     // The same for all paths of one resource.
     private string? AddressOf(string service, ReadOnlySpan<byte> path)
     {
-        if (!PathNormalizer.IsPlain(path)) path = PathNormalizer.Normalize(path, new byte[PathNormalizer.SizeMax(path.Length)]);
+        path = Normal(path);
         var paths = _profiles.For(service).Paths;
         var match = paths.Match(path);
         if (match.Kind == PathKind.Action) match = paths.Match(path = path[..^match.Action.Length]);
@@ -94,7 +138,8 @@ internal sealed class KnownThings
     public bool PutOwn(KnownThing thing)
     {
         var before = OwnAt(thing.Service, Encoding.ASCII.GetBytes(thing.Path));
-        if (before is not null && before.IsEnding == thing.IsEnding && before.Others.SequenceEqual(thing.Others) && TextOf(before).Span.SequenceEqual(thing.Text.Span))
+        if (before is not null && before.IsEnding == thing.IsEnding && before.Readers == thing.Readers
+            && before.Others.SequenceEqual(thing.Others) && TextOf(before).Span.SequenceEqual(thing.Text.Span))
         {
             Replace(before, before with { HeardUnixMs = thing.HeardUnixMs });
             return true;
@@ -139,6 +184,14 @@ internal sealed class KnownThings
         {
             _warn($"what was known of {thing.Path} cannot be removed: {e.Message}");
         }
+    }
+
+    /// <summary>Removes the resources of a site's services that it does not let this one read any more.</summary>
+    public void RemoveForbidden(SiteStatus other)
+    {
+        if (_servicesOfOthers.Length == 0 || other.Grant.Levels.IsEmpty || other.Grant.Least > Access.None) return;
+        foreach (var thing in All.Where(thing => thing.Site == other.Name && other.Grant.Of(thing.Service) == Access.None).ToArray())
+            Remove(thing);
     }
 
     /// <summary>Removes the resources that were deleted long ago, and those of sites that have left the mesh.</summary>

@@ -176,7 +176,7 @@ public abstract class MeshContract : IAsyncLifetime
         {
             Service = "glance",
             Workflow = new WorkflowOrigin("0123456789abcdef0123456789abcdef", "{glance: Site2, nova: Site1}"),
-            User = new UserIdentity("jane", ["admins", "system:authenticated"]),
+            User = new UserIdentity("jane", [.. Enumerable.Range(0, 4000).Select(number => $"équipe-{number}".PadRight(58, '.'))]),
             ClientAddress = "192.0.2.7",
             Scheme = "https",
         };

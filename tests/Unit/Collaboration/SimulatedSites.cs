@@ -360,6 +360,8 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 ErrorsOf = service => _all.UsesErrorFormats ? _parts.Profiles.For(service).Errors : ProblemErrors.Instance,
             };
 
+        public SitePolicy Policy { get; set; } = SitePolicy.Open;
+
         public ImmutableArray<SiteStatus> Sites =>
         [
             .. _all._sites.Keys.Select(site => new SiteStatus
@@ -370,6 +372,7 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 SealingKey = _all.Unheard.Contains(site) || _all.Idle.Contains(site) ? "" : _all._sites[site]._sealingKey,
                 Grant = _all.HearsGrants ? _all._sites[site].GrantTo(Name) : Grant.All,
                 IsOccasional = _all.Idle.Contains(site),
+                Grant = site == Name ? Grant.All : _all._sites[site].Policy.GrantTo(Name, isProven: true),
                 EntryVersion = _all.Old.Contains(site) ? (byte)1 : GroupEntry.Newest,
                 HoldsReplicants = _all._sites[site].Replication?.Index.Any == true,
                 Services = _pools.Keys.ToImmutableDictionary(service => service, _ => ""),
@@ -408,6 +411,10 @@ internal sealed class SimulatedSites : IAsyncDisposable
 
         public Task<ServiceResponse> CallAsync(ServiceRequest request, CancellationToken cancellation) =>
             Task.FromResult(TokenOf(request) == "expired" ? new ServiceResponse(401, default)
+                : TokenOf(request).Split(':') is [var project, var user, .. var roles]
+                ? new ServiceResponse(200, System.Text.Json.JsonSerializer.SerializeToUtf8Bytes(
+                    new { token = new { project = new { id = project, name = project }, user = new { id = user },
+                        roles = roles.Select(name => new { name }) } }))
                 : TokenOf(request).Length > 0
                 ? new ServiceResponse(200, Encoding.UTF8.GetBytes(
                     """{"token":{"project":{"id":"7f3a","name":"NAME"}}}""".Replace("NAME", TokenOf(request), StringComparison.Ordinal)))
