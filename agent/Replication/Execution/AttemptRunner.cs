@@ -147,6 +147,9 @@ internal sealed class AttemptRunner(
         if (reply.Response is { } response && IsSuccess(response, job, isRepetition: true))
             return new(await DoneAsync(attempt with { Job = job }, response));
 
+        // Later operations must not reach a resource that this user had no right to tie.
+        if (reply.Response is { Status: 401 or 403 } && job.Operation.TiesAt(context.Site)) return new(StaysOwn(reply.Response));
+
         // A 401 is no refusal here: the site goes on trying, with the credentials that the operation may fall back to.
         var isRefused = reply.Response is { } refusal && ServiceStatus.IsRefusal(refusal.Status);
         var isBlocked = isRefused && !arePredecessorsDone && await execution.IsBlockedByPredecessorAsync(job.Operation, reply.Response!);
@@ -207,8 +210,12 @@ internal sealed class AttemptRunner(
     private bool TryOwnTag(ExecutionJob job, RetryState retry, BufferedResponse refusal) =>
         !retry.IsTagDemanded && (retry.IsTagDemanded = context.MayDemandTag(job.Operation, refusal.Status));
 
+    private ExecutionOutcome StaysOwn(BufferedResponse refusal) =>
+        ExecutionOutcome.NoReplica($"{context.Site} has refused the change ({refusal.Status}), so its equal resource stays its own");
+
     private ExecutionOutcome Fail(ExecutionJob job, ExecutionOutcome outcome, BufferedResponse refusal)
     {
+        if (outcome.Kind == OutcomeKind.Refused && job.Operation.TiesAt(context.Site)) return StaysOwn(refusal);
         context.Events.Publish(new OperationRefused(job.View, refusal.Status, outcome.Kind == OutcomeKind.InDoubt));
         return outcome.Kind == OutcomeKind.Refused && context.ExplainByRevision(job.Operation, refusal) is { } reason
             ? outcome with { Result = outcome.Result with { Excerpt = Excerpts.Of(reason) } }

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
@@ -35,7 +36,7 @@ internal sealed class NameConflictResolver(
         var differences = ResourceDiff.Differences(context.ResourceOf(operation), existing.Body, requests.Desired(operation), isCopy);
         if (differences is { IsEmpty: true })
         {
-            if (await right.FindRefusalAsync(operation, job.ItemPathAt(context.Site), existing, cancellation) is not { } refusal)
+            if (await FindRefusalAsync(job, existing, cancellation) is not { } refusal)
                 return await outcomes.DoneAsync(job, existing, job.View.Key.MetaId);
             var reason = $"{context.Site} has an equal one of its own, which the user may not change (it answers {refusal.Status})";
             context.Events.Publish(new OperationFailed(job.View, reason));
@@ -51,6 +52,18 @@ internal sealed class NameConflictResolver(
             { } response => ExecutionOutcome.Refused(response),
             null => throw new IOException(reply.Describe()),
         };
+    }
+
+    // Without dry runs the create itself shows the right. A POST has met the name only after the service had let its user write there.
+    private async Task<BufferedResponse?> FindRefusalAsync(ExecutionJob job, BufferedResponse existing, CancellationToken cancellation)
+    {
+        var operation = job.Operation;
+        if (right.CanAsk(operation)) return await right.FindRefusalAsync(operation, job.ItemPathAt(context.Site), existing, cancellation);
+        if (operation.Method == "POST" || InstanceClient.IsSiteOperation(operation)) return null;
+        var reply = await sender.ResendAsync(job, cancellation);
+        return reply.Response is not { } response || ServiceStatus.IsBusy(response.Status) ? throw new IOException(reply.Describe())
+            : response.Status is 401 or 403 or 404 ? response
+            : null;
     }
 
     // Some services never reuse the id of a deleted resource. The replica then gets an id of its own.

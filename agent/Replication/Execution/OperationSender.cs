@@ -109,7 +109,7 @@ internal sealed class OperationSender(
             caller => Task.FromResult((requests.BuildReplacement(create, existing, caller), (IAsyncDisposable?)null)),
             cancellation);
 
-    /// <summary>Sends another form of a create that the service has just refused. A look-up verifies such a create.</summary>
+    /// <summary>Sends a create whose name is in use, or another form of it. It is idempotent, or a look-up verifies it.</summary>
     public Task<ServiceReply> ResendAsync(ExecutionJob create, CancellationToken cancellation) => instance.Client.SendAsync(
         create.Operation, mayFallBack: true, caller => requests.BuildAsync(create, caller, default, cancellation), cancellation);
 }

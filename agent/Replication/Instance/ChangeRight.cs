@@ -6,48 +6,50 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Instance;
 
 /// <summary>
-/// Finds out whether a user may change a resource of this site, before it is tied to other sites. The service judges a change that says
-/// nothing new: an empty PATCH, or, where it knows no PATCH, a PUT of what it has just shown. Both are dry runs where it has those.
+/// Finds out whether a user may change a resource of this site, before it is tied to other sites. The service judges a dry run of a change
+/// that says nothing new.
 /// </summary>
+/// <remarks>
+/// Without dry runs no made-up change is harmless: an empty PATCH empties the resource at some services, and a resource that is written
+/// back loses what its read has masked. There the user's own request decides (<see cref="OperationHeaders.Tying"/>).
+/// </remarks>
 internal sealed class ChangeRight(ReplicationContext context, InstanceClient client, ReplicaReader reader)
 {
-    private static readonly byte[] NoFields = "{}"u8.ToArray();
+    /// <summary>Whether an operation's service can be asked.</summary>
+    public bool CanAsk(Operation operation) => context.ProfileOf(operation.Replicant).Trial is not null;
 
-    /// <summary>The service's refusal of the user; null when it has none. A kind that takes neither method gives none.</summary>
+    /// <summary>The service's refusal of the user; null when it has none, or cannot be asked.</summary>
     /// <param name="user">Supplies the service and the user.</param>
     /// <param name="path">The resource's path, as for a read.</param>
     /// <param name="shown">The resource as the user has read it.</param>
     /// <param name="cancellation">Aborts the requests.</param>
-    /// <exception cref="IOException">The service cannot be asked now.</exception>
+    /// <exception cref="IOException">The service does not respond now.</exception>
     public async Task<BufferedResponse?> FindRefusalAsync(
         Operation user, string path, BufferedResponse shown, CancellationToken cancellation)
     {
-        // An operator whom the agent does not assert acts with this site's own credential.
-        if (InstanceClient.IsSiteOperation(user)) return null;
-        var trial = context.ProfileOf(user.Replicant).Trial;
-        var target = reader.WithLocalParents(user.Replicant, path) + (trial is null ? "" : $"?{trial.Mark.Name}={trial.Mark.Value}");
-        var patched = await SendAsync("PATCH", trial is null ? "application/json" : "application/merge-patch+json", NoFields);
+        if (context.ProfileOf(user.Replicant).Trial is not { Mark: var mark }) return null;
+        var target = $"{reader.WithLocalParents(user.Replicant, path)}?{mark.Name}={mark.Value}";
 
-        // A role may allow one of the two methods only. A PUT that is no dry run may drop what no read shows, so it is the last resort.
-        var lacksMethod = patched.Status is 404 or 405 or 501;
-        if (!lacksMethod && (trial is null || !IsRefusal(patched))) return IsRefusal(patched) ? patched : null;
-        var put = await SendAsync("PUT", "application/json", shown.Body);
-        return IsRefusal(put) ? put : put.Status >= 300 && IsRefusal(patched) && put.Status != 409 ? patched : null;
-
-        async Task<BufferedResponse> SendAsync(string method, string mediaType, ReadOnlyMemory<byte> body)
+        // A role may allow one of the two methods only.
+        BufferedResponse? refusal = null;
+        foreach (var (method, mediaType) in (ValueTuple<string, string>[])[("PATCH", "merge-patch+json"), ("PUT", "json")])
         {
-            var condition = shown.Header("ETag") is ['"', ..] tag ? $"If-Match: {tag}\r\n" : "";
-            var added = Encoding.Latin1.GetBytes($"Accept: application/json\r\nContent-Type: {mediaType}\r\n{condition}");
+            var added = Encoding.ASCII.GetBytes($"Accept: application/json\r\nContent-Type: application/{mediaType}\r\n");
             var reply = await client.SendAsync(user, mayFallBack: true, Build, cancellation);
-            return reply.Response is { } response && (response.Status == 501 || !ServiceStatus.IsBusy(response.Status))
-                ? response
-                : throw new IOException($"whether the user may change {path} cannot be told: {reply.Describe()}");
+            if (reply.Response is not { } response || (response.Status != 501 && ServiceStatus.IsBusy(response.Status)))
+                throw new IOException($"whether the user may change {path} cannot be told: {reply.Describe()}");
+            if (response.Status is 401 or 403) refusal ??= response;
+            else if (response.Status is not (404 or 405 or 415 or 501)) return null;
 
             Task<(InstanceRequest, IAsyncDisposable?)> Build(Caller caller) => Task.FromResult((
-                InstanceRequest.For(user, caller, method, target, added) with { Body = new MemoryBody(body), BodySize = body.Length },
+                InstanceRequest.For(user, caller, method, target, added) with
+                {
+                    Body = new MemoryBody(shown.Body),
+                    BodySize = shown.Body.Length,
+                },
                 (IAsyncDisposable?)null));
         }
-    }
 
-    private static bool IsRefusal(BufferedResponse response) => response.Status is 401 or 403;
+        return refusal;
+    }
 }

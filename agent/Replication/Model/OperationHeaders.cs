@@ -66,10 +66,14 @@ internal static class OperationHeaders
     public static bool IsDoneAt(this Operation operation, string site) =>
         operation.Kind != OperationKind.Create && operation.Header(Done) == site;
 
-    /// <summary>Marks a comparison whose user is about to take a resource for a replica, and needs the right to change it.</summary>
-    public static Operation Tying(this Operation described) => described.WithHeader(Ties, "?1");
+    /// <summary>
+    /// Names the sites whose own resources the user takes for replicas, which needs the right to change them. In a comparison, each asks
+    /// its service for that right. In a change, a site whose service refuses the change keeps its resource as its own.
+    /// </summary>
+    public static Operation Tying(this Operation operation, IEnumerable<string> sites) =>
+        operation.WithHeader(Ties, string.Join(',', sites));
 
-    public static bool IsTying(this Operation described) => described.Header(Ties).Length > 0;
+    public static bool TiesAt(this Operation operation, string site) => operation.Header(Ties).Split(',').Contains(site);
 
     /// <summary>An operation in another agent's question. Its origin is the site that the link proves, whatever it says.</summary>
     public static Operation SentBy(this Operation operation, string site) => operation with { Origin = site, IsOriginProven = true };

@@ -45,7 +45,7 @@ internal sealed class ReplicaComparer(
 
             if (instance.Client.WhyNotAllowed(described) is { } reason) return new(_site, ReplicaCondition.Refused, Detail: reason);
             var seen = await ReadAndCompareAsync(described, comparison, wanted);
-            if (!described.IsTying() || seen.LocalId.Length == 0) return seen;
+            if (!described.TiesAt(_site) || seen.LocalId.Length == 0) return seen;
 
             var path = described.Replicant.ItemPath(seen.LocalId);
             var reply = await ReadAsync(described, path);

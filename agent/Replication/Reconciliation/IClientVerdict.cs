@@ -1,10 +1,11 @@
+using System.Collections.Immutable;
 using Cheops.Agent.Replication.Instance;
 
 namespace Cheops.Agent.Replication.Reconciliation;
 
 /// <summary>
 /// Has this site's service judge the client's own request before the <see cref="Reconciler"/> ties or copies anything for it. A refused
-/// request must leave nothing behind. Both methods return false when the request has ended.
+/// request must leave nothing behind. Both methods return false when nothing is to be tied or copied.
 /// </summary>
 internal interface IClientVerdict
 {
@@ -13,8 +14,8 @@ internal interface IClientVerdict
 
     /// <summary>Asks as far as that changes nothing. It comes before other sites are asked whether the user may change theirs.</summary>
     /// <param name="original">The resource here.</param>
-    /// <param name="tiesOthers">Whether resources of other sites are to become replicas.</param>
-    Task<bool> AskAsync(Original original, bool tiesOthers);
+    /// <param name="tied">The sites whose own resources are to become replicas.</param>
+    Task<bool> AskAsync(Original original, ImmutableArray<string> tied);
 
     /// <summary>Sends the request itself. It comes last, when nothing else can refuse.</summary>
     Task<bool> ExecuteAsync();

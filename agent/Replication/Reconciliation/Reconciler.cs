@@ -86,8 +86,8 @@ internal sealed class Reconciler(
         if (plan.RecordsAdoption || !taken.IsEmpty)
         {
             var tied = plan.Record.LocalIds.Keys.Where(site => !record.LocalIds.ContainsKey(site)).ToImmutableArray();
-            if (request.Verdict is { } verdict && !await verdict.AskAsync(original, !tied.IsEmpty)) return new(null);
-            if (await WhyNotTiedAsync(original, principal, tied, request.IsCommand) is { } untied) return new(null, untied, observations);
+            if (request.Verdict is { } verdict && !await verdict.AskAsync(original, tied)) return new(null);
+            if (await WhyNotTiedAsync(request, original, principal, tied) is { } untied) return new(null, untied, observations);
             result = await AdoptAsync(request, plan, result, principal, cancellation);
             if (result.Record is null) return result;
             await SkipAsync(group, failed, plan.CopyTo, cancellation);
@@ -168,12 +168,12 @@ internal sealed class Reconciler(
         SkipAsync(group, group.Open(operation => operation.Key == key && operation.IsDiverged), sites, cancellation);
 
     /// <summary>Why a create may not take the resources of its name at other sites for its replicas; null when they are equal.</summary>
-    /// <remarks>Without dry runs, a site asks for the user's right to change its resource only when it executes the create.</remarks>
+    /// <remarks>Without dry runs, a site sees whether the user may change its resource only when it executes the create.</remarks>
     public async Task<Problem?> WhyNotEqualAsync(Operation create, IEnumerable<string> sites) => RepairPlanner.WhyNotEqual(
         _site,
         create.Replicant,
         await probe.ObserveAsync(
-            context.ProfileOf(create.Replicant).Trial is null ? create : create.Tying(),
+            instance.ChangeRight.CanAsk(create) ? create.Tying(sites) : create,
             Comparison.GivenFields,
             sites.Where(site => site != _site)),
         WhyNeverCopied(create));
@@ -232,11 +232,19 @@ internal sealed class Reconciler(
     }
 
     // A resource that is tied to a replicant follows other sites' changes, so whoever ties it must be allowed to change it.
-    private async Task<Problem?> WhyNotTiedAsync(Original original, Principal principal, ImmutableArray<string> sites, bool isPatient)
+    private async Task<Problem?> WhyNotTiedAsync(
+        RepairRequest request, Original original, Principal principal, ImmutableArray<string> sites)
     {
-        if (sites.IsEmpty || InstanceClient.IsSiteOperation(original.Template)) return null;
-        var key = original.Record.Key;
-        var seen = await ObserveAsync(original with { Template = original.Template.Tying() }, principal, sites, isPatient);
+        if (sites.IsEmpty) return null;
+        var (key, template) = (original.Record.Key, original.Template);
+        if (!instance.ChangeRight.CanAsk(template))
+        {
+            // A write that is still to be executed there shows the right. An operator acts with each site's own credential.
+            return request.Verdict is not null || request.IsCommand ? null : ReplicationProblems.NotAdopted(
+                $"{sites[0]} has an equal {key.MetaId} of its own. To make that a replica, say {key.Advice("add-site", sites[0])}");
+        }
+
+        var seen = await ObserveAsync(original with { Template = template.Tying(sites) }, principal, sites, request.IsCommand);
         return RepairPlanner.WhyNotChangeable(key, seen)
             ?? (seen.FirstOrDefault(site => site.Condition is not (ReplicaCondition.Same or ReplicaCondition.Differs)) is { } open
                 ? ReplicationProblems.NotAdopted(

@@ -36,9 +36,6 @@ public abstract class GuardedSites : IAsyncLifetime
     /// <summary>The methods that a user may use at a site. The operator's group and the user <c>admin</c> may use all.</summary>
     protected Dictionary<(string Site, string User), string> Rights { get; } = [];
 
-    /// <summary>Whether the shops know PATCH.</summary>
-    protected bool ShopsPatch { get; set; } = true;
-
     public async Task InitializeAsync()
     {
         foreach (var name in Names)
@@ -46,8 +43,7 @@ public abstract class GuardedSites : IAsyncLifetime
             var (cluster, shop) = (Clusters[name] = new MapCluster(name, Sites.Time), Shops[name] = []);
             Sites[name].Services["kube"] = asked =>
                 Refusal(name, asked) is { } refusal ? Task.FromResult<string?>(refusal) : cluster.AnswerAsync(asked);
-            Sites[name].Services["shop"] = asked => Task.FromResult<string?>(
-                !ShopsPatch && MethodOf(asked) == "PATCH" ? Answer(405, "{}") : Refusal(name, asked) ?? Serve(shop, asked));
+            Sites[name].Services["shop"] = asked => Task.FromResult<string?>(Refusal(name, asked) ?? Serve(shop, asked));
             _seals.Add(CredentialSeal.Open(Path.Combine(_directory.FullName, name)));
         }
 
@@ -122,17 +118,15 @@ public abstract class GuardedSites : IAsyncLifetime
 
     private static string Answer(int status, string body) => SimulatedSites.Answer(status, body, Json);
 
-    // POST …/sell takes one from the stock.
     private static string Serve(Dictionary<string, JsonObject> shop, Asked asked)
     {
         var (method, path) = (MethodOf(asked), asked.FirstLine.Split(' ')[1].Split('?')[0]);
         var said = asked.Content.Length > 0 ? JsonNode.Parse(asked.Content)!.AsObject() : [];
         if (said["price"]?.GetValue<int>() < 0) return Answer(422, """{"message":"a price is not negative"}""");
         if (method == "PUT") shop[path] = said;
-        if (!shop.TryGetValue(path.Replace("/sell", "", StringComparison.Ordinal), out var item)) return Answer(404, "{}");
+        if (!shop.TryGetValue(path, out var item)) return Answer(404, "{}");
         if (method == "DELETE") shop.Remove(path);
         if (method == "PATCH") said.ToList().ForEach(field => item[field.Key] = field.Value!.DeepClone());
-        if (method == "POST") item["stock"] = item["stock"]!.GetValue<int>() - 1;
         return Answer(200, item.ToJsonString());
     }
 }

@@ -29,7 +29,7 @@ public sealed class UserRightsTests : GuardedSites
         if (isAtBoth) Clusters["Site2"].Replace("web", "one");
 
         var refused = await KubeAsync("Site1", "dev", "PATCH", Web, Both + Merge, Change);
-        Assert.Equal((403, """{"message":"Site1 forbids dev to PATCH"}"""), (StatusOf(refused), refused.Content.Replace("PUT", "PATCH")));
+        Assert.Equal((403, """{"message":"Site1 forbids dev to PATCH"}"""), (StatusOf(refused), refused.Content));
         await QuietAsync();
         Assert.False(HasReplicants);
         Assert.All(Got("Site2"), asked => Assert.Equal("GET", MethodOf(asked)));
@@ -40,21 +40,53 @@ public sealed class UserRightsTests : GuardedSites
     }
 
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task A_user_who_may_only_read_there_ties_nothing_and_changes_nothing(bool shopsPatch)
+    [InlineData("GET", 403)]
+    [InlineData("GET PATCH", 200)]
+    public async Task Where_dry_runs_show_that_the_user_may_only_read_there_nothing_is_done(string rights, int status)
     {
-        (ShopsPatch, Rights[("Site1", "ann")], Rights[("Site2", "ann")]) = (shopsPatch, All, "GET");
-        Put(Tea, "Site1", "Site2");
-        var refused = await ShopAsync("Site1", "ann", "PUT", Tea, Both + Json, """{"price":4,"stock":10}""");
-        Assert.Equal(403, StatusOf(refused));
-        Assert.Contains("Site2 has its own tea, and does not let you change it", refused.Content, StringComparison.Ordinal);
-        Assert.Equal((3, 3, false), (PriceAt("Site1"), PriceAt("Site2"), HasReplicants));
-
-        Rights[("Site2", "ann")] = All;
-        Assert.Equal(200, StatusOf(await ShopAsync("Site1", "ann", "PUT", Tea, Both + Json, """{"price":4,"stock":10}""")));
+        (Rights[("Site1", "dev")], Rights[("Site2", "dev")]) = (All, rights);
+        Clusters["Site1"].Replace("web", "one");
+        Clusters["Site2"].Replace("web", "one");
+        var response = await KubeAsync("Site1", "dev", "PATCH", Web, Both + Merge, Change);
         await QuietAsync();
-        Assert.Equal((4, 4), (PriceAt("Site1"), PriceAt("Site2")));
+        var of = status == 200 ? "now" : "one";
+        Assert.Equal((status, of, of), (StatusOf(response), Clusters["Site1"].Of("web"), Clusters["Site2"].Of("web")));
+        Assert.Equal(status == 200, HasReplicants);
+        Assert.Equal(status == 403, response.Content.Contains("Site2 has its own web, and does not let you", StringComparison.Ordinal));
+    }
+
+    // The second change says nothing new, so the two resources stay equal. In the third case it is a create, since Site1 has none.
+    [Theory]
+    [InlineData(4, true)]
+    [InlineData(3, true)]
+    [InlineData(3, false)]
+    public async Task Without_dry_runs_a_site_that_refuses_the_user_keeps_its_resource(int price, bool isHere)
+    {
+        (Rights[("Site1", "ann")], Rights[("Site2", "ann")]) = (All, "GET");
+        Put(Tea, isHere ? ["Site1", "Site2"] : ["Site2"]);
+        var body = $$"""{"price":{{price}},"stock":10}""";
+        var response = await ShopAsync("Site1", "ann", "PUT", Tea, Both + Json, body);
+        Assert.Equal(200, StatusOf(response));
+        Assert.Contains(isHere ? "Site2 has refused the change" : "at Site2", response.Field("Warning"), StringComparison.Ordinal);
+        await ShopAsync("Site1", "ann", "PUT", Tea, Both + Json, body);
+
+        Assert.Equal(200, StatusOf(await ShopAsync("Site1", "admin", "DELETE", Tea)));
+        await Sites.PassAsync(30_000);
+        Assert.Equal((null, 3), (PriceAt("Site1"), PriceAt("Site2")));
+    }
+
+    [Fact]
+    public async Task Without_dry_runs_equal_resources_are_tied_by_the_users_change_and_get_no_other()
+    {
+        Put(Tea, "Site1", "Site2");
+        Assert.Equal(200, StatusOf(await ShopAsync("Site1", "admin", "PATCH", Tea, Both + Json, """{"price":4}""")));
+        await QuietAsync();
+        Assert.All(
+            ["Site1", "Site2"],
+            site => Assert.Equal("""{"price":4}""", Assert.Single(Got(site), asked => MethodOf(asked) != "GET").Content));
+        await ShopAsync("Site2", "admin", "DELETE", Tea);
+        await QuietAsync();
+        Assert.Equal((null, null), (PriceAt("Site1"), PriceAt("Site2")));
     }
 
     [Fact]

@@ -17,8 +17,8 @@ internal sealed class RepairMissing(ScopedRepair repair, FailedReplicaRetrier re
     {
         var change = write.Progress;
         retrier.Hasten(write.Group.Id, change.Key);
-        var isMissing = change.Sites.Any(site =>
-            change.StepAt(site) == SiteStep.Skipped && change.ResultAt(site)?.Status == ServiceResult.NoReplica);
+        var isMissing = change.Sites.Any(site => !write.Operation.TiesAt(site)
+            && change.StepAt(site) == SiteStep.Skipped && change.ResultAt(site)?.Status == ServiceResult.NoReplica);
         if (!isMissing || !write.NamesSites || !write.Operation.IsDeclarative()) return null;
         try
         {

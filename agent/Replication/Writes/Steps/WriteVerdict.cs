@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Index;
@@ -11,8 +12,8 @@ namespace Cheops.Agent.Replication.Writes.Steps;
 
 /// <summary>
 /// The verdict on one write that would make a replicant, or bring a lost replica back. A dry run gives it. Without one, the service gets
-/// the write before it is an operation; the write of a replicant must keep its place in the group's order, so only the user's right to
-/// change the replica is asked for.
+/// the write before it is an operation. The write of a replicant must keep its place in the group's order, so its lost replicas come
+/// back only afterwards then (<see cref="RepairMissing"/>).
 /// </summary>
 internal sealed class WriteVerdict(
     ReplicationContext context, LocalInstance instance, DryRuns dryRuns, DirectSender sender, WriteContext write) : IClientVerdict
@@ -24,17 +25,22 @@ internal sealed class WriteVerdict(
     public bool IsOpen { get; private set; }
 
     /// <inheritdoc/>
-    public async Task<bool> AskAsync(Original original, bool tiesOthers)
+    public async Task<bool> AskAsync(Original original, ImmutableArray<string> tied)
     {
         var (operation, tried) = (write.Operation, await dryRuns.RunAsync(write.Operation, asSent: true));
         if (IsRefusal(tried)) return End(new WriteOutcome.Relay(tried!));
         var isAccepted = tried is not null && ServiceStatus.IsSuccess(tried.Status);
         IsOpen = !isAccepted && original.IsNew;
+        if (!instance.ChangeRight.CanAsk(operation))
+        {
+            if (IsOpen && !tied.IsEmpty) write.Operation = operation.Tying(tied);
+            return IsOpen;
+        }
 
-        // A request below the resource, such as a comment, says nothing of the right to change the resource itself.
+        // A request below the resource, such as one to scale it, says nothing of the right to change the resource itself.
         var isOfItem = operation.Method is "PUT" or "PATCH"
             && operation.Target.Split('?')[0].TrimEnd('/') == operation.Replicant.ItemPath();
-        if (isOfItem && (isAccepted || (IsOpen && !tiesOthers))) return true;
+        if (isOfItem && (isAccepted || (IsOpen && tied.IsEmpty))) return true;
         var (path, shown) = (original.Read!.Key.ItemPath(original.Record.LocalIds[context.Site]), original.Read.Reply.Response!);
         return await instance.ChangeRight.FindRefusalAsync(original.Template, path, shown, write.Cancellation) is not { } refusal
             || End(new WriteOutcome.Relay(refusal));
