@@ -514,6 +514,18 @@ public static class Bounds
     /// <summary>How long a request waits for a removed site to be taken back into a group, in milliseconds.</summary>
     public const int ReturnTimeMaxMs = 8_000;
 
+    /// <summary>How long a write waits for its group to leave out a site that is not allowed any more, in milliseconds.</summary>
+    public const int NarrowingWaitMaxMs = 8_000;
+
+    /// <summary>Replicants that the log names when their sites stop allowing each other to write.</summary>
+    public const int NarrowedNamesMax = 20;
+
+    /// <summary>How long a group shows that a member has not honoured a removal, in milliseconds.</summary>
+    public const int DisputeShownMs = 24 * 3_600_000;
+
+    /// <summary>Characters of the rules for third sites that a heartbeat carries. A site with more tells none.</summary>
+    public const int HeartbeatRulesLengthMax = 16 * 1024;
+
     /// <summary>Times that sites were removed from a group and came back, which a replay of its log can tell apart.</summary>
     public const int AbsencesKept = 1024;
 

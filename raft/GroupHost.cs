@@ -113,7 +113,11 @@ public sealed class GroupHost : IGroupHost
 
     /// <inheritdoc/>
     public ValueTask<ImmutableArray<SiteRemoval>> RemoveSiteAsync(string site, CancellationToken cancellation = default) =>
-        _removals.RemoveSiteAsync(site, cancellation);
+        _removals.RemoveSiteAsync(site, _site.Name, cancellation);
+
+    /// <inheritdoc/>
+    public ValueTask<ImmutableArray<SiteRemoval>> RemoveGoneAsync(string site, CancellationToken cancellation = default) =>
+        _removals.RemoveSiteAsync(site, "", cancellation);
 
     /// <inheritdoc/>
     public ValueTask<ImmutableArray<SiteRemoval>> RemoveSiteAtAsync(
@@ -159,6 +163,7 @@ public sealed class GroupHost : IGroupHost
     private void Tick()
     {
         _meetings.MeetStrangers();
+        _removals.ExcludeShutOut();
         if (_site.Copy is { IsDoubted: true, HasHeardAny: true } && _groups.Open.All(group => group.IsWhole)) _site.Copy.EndDoubt();
         _reclaimer.ReclaimAtTick();
         foreach (var group in _groups.Open)
@@ -218,6 +223,8 @@ public sealed class GroupHost : IGroupHost
         {
             if (question.Frame.Kind == GroupFrameKind.Found) await _founder.AnswerFoundAsync(from, question);
             else if (question.Frame.Kind == GroupFrameKind.Compare) await _meetings.AnswerCompareAsync(from, question);
+            else if (question.Frame is { Kind: GroupFrameKind.HasMet, A: > 0 })
+                await _site.Consents.AnswerAsync(from, question, _groups.Find(question.Frame.Group)?.Members);
             else if (question.Frame.Kind == GroupFrameKind.HasMet) await _witnesses.AnswerHasMetAsync(from, question);
             else if (question.Frame.Kind == GroupFrameKind.RemoveSite) await _removals.AnswerRemoveSiteAsync(from, question);
             else if (_groups.Find(question.Frame.Group) is { } group) await group.AnswerAsync(from, question);

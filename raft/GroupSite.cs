@@ -15,6 +15,7 @@ internal sealed class GroupSite : IDisposable
     {
         _closing = new CancellationTokenSource();
         Closing = _closing.Token;
+        Consents = new RemovalConsents(this);
     }
 
     /// <summary>This site.</summary>
@@ -49,6 +50,9 @@ internal sealed class GroupSite : IDisposable
 
     /// <summary>What is doubted of data that are a copy.</summary>
     public CopiedData Copy { get; init; } = new(isCopy: false);
+
+    /// <summary>Which removals count.</summary>
+    public RemovalConsents Consents { get; }
 
     /// <summary>Whether a site is this one.</summary>
     public bool IsHere(string site) => string.Equals(site, Name, StringComparison.Ordinal);

@@ -72,6 +72,9 @@ public sealed record GroupStatus(
 {
     /// <summary>Members that were removed, and count no longer.</summary>
     public ImmutableArray<string> Removed { get; init; } = [];
+
+    /// <summary>Which members have not honoured the last removal that was asked for, for a person; empty when all have.</summary>
+    public string Dispute { get; init; } = "";
 }
 
 /// <summary>What a group's entries drive at one site. Called by one caller at a time.</summary>
@@ -201,6 +204,10 @@ public interface IGroupHost : IAsyncDisposable
     /// <exception cref="GroupException">It is this site: the others decide that.</exception>
     ValueTask<ImmutableArray<SiteRemoval>> RemoveSiteAsync(string site, CancellationToken cancellation = default);
 
+    /// <summary>Does the same for a site that was removed from the mesh. It counts where a majority honours that.</summary>
+    ValueTask<ImmutableArray<SiteRemoval>> RemoveGoneAsync(string site, CancellationToken cancellation = default) =>
+        RemoveSiteAsync(site, cancellation);
+
     /// <summary>
     /// Makes one of a group's sites that was removed a member again, with the data that it has now. It is given all that the group holds,
     /// as one that has lost its data is. Nothing happens when it is a member.
@@ -248,6 +255,15 @@ public interface IGroupTransport
     /// <summary>What is known of another site; null for one that is not configured.</summary>
     GroupPeer? Peer(string site);
 
+    /// <summary>Whether any site is known to allow another less than everything.</summary>
+    bool IsNarrowed => false;
+
+    /// <summary>Whether a site may be the witness of the sites that are left of a pair.</summary>
+    bool MayWitness(string witness, ImmutableArray<string> sites) => true;
+
+    /// <summary>Whether this site honours a site's removal. <paramref name="asker"/> is empty for one from the mesh.</summary>
+    bool Honours(string asker, string removed) => true;
+
     /// <summary>Sends one message.</summary>
     /// <param name="site">Where to.</param>
     /// <param name="message">At most <see cref="Proto.Bounds.FramePayloadSizeMax"/> bytes.</param>
@@ -267,4 +283,10 @@ public sealed record GroupPeer(bool IsUp, string Incarnation, TimeSpan? RoundTri
 {
     /// <summary>Whether it is known to be gone, and not merely not heard from yet.</summary>
     public bool IsAway { get; init; }
+
+    /// <summary>Whether this site allows it to write to no service. It is away then: no message passes either way.</summary>
+    public bool IsBarred { get; init; }
+
+    /// <summary>Whether it allows this site to write to no service. It is away then, too.</summary>
+    public bool Bars { get; init; }
 }

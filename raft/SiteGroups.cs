@@ -119,7 +119,7 @@ internal sealed class SiteGroups(GroupSite site, Func<GroupFounding, IGroupMachi
         try
         {
             var own = Own(answered.Founding.Id)!;
-            switch (Step(answered))
+            switch (Step(answered, isForReturn: false))
             {
                 case FoundingStep.Accept:
                     // The other's record wins, and it has accepted it: with this acceptance there are both.
@@ -140,12 +140,12 @@ internal sealed class SiteGroups(GroupSite site, Func<GroupFounding, IGroupMachi
     }
 
     /// <summary>Takes the record that another member sends; false when it names other data than are known here.</summary>
-    public async ValueTask<bool> TryTakeAsync(FoundingRecord sent, bool isFromSite)
+    public async ValueTask<bool> TryTakeAsync(FoundingRecord sent, bool isFromSite, bool isForReturn)
     {
         await _gate.WaitAsync();
         try
         {
-            switch (Step(sent))
+            switch (Step(sent, isForReturn))
             {
                 case FoundingStep.Accept:
                     // A witness waits until the sites agree; a site that accepts the other's record completes it.
@@ -187,10 +187,20 @@ internal sealed class SiteGroups(GroupSite site, Func<GroupFounding, IGroupMachi
     private static bool MayBeAway(GroupFounding founding, string voter) =>
         founding.Sites.Length > 2 || string.Equals(voter, founding.Witness, StringComparison.Ordinal);
 
-    private FoundingStep Step(FoundingRecord sent)
+    private FoundingStep Step(FoundingRecord sent, bool isForReturn)
     {
         var id = sent.Founding.Id;
         var isEmpty = !_open.TryGetValue(id, out var group) || group.Log.LastIndex == 0;
+
+        // The other of two voters has decided alone. Unless this site honours it, that counts only as the first step of a return.
+        if (group is { BelongsHere: true, Members: { IsWitness: false, Others: [var other] } } && sent.Generation > group.Record.Generation
+            && sent.IncarnationOf(_site.Name) is null && !isForReturn
+            && !_site.Transport.Honours(other, _site.Name) && !_site.Consents.WasGiven(_site.Name))
+        {
+            group.Members.Dispute = RemovalConsents.Describe(_site.Name, _site.Name, other);
+            return FoundingStep.Keep;
+        }
+
         return FoundingRules.Take(Own(id), isEmpty, sent, _site.Name, _site.IncarnationOf);
     }
 

@@ -11,22 +11,29 @@ namespace Cheops.Raft;
 
 /// <summary>
 /// A site that will not come back leaves the groups of this site, and those of another one whose host is asked. Who asks is a
-/// site of the mesh, which its link proves, and decides nothing: each group's remaining members agree or do not.
+/// site of the mesh, which its link proves, and decides nothing: each group's voters honour it or do not. Members that are shut out
+/// are removed without a command.
 /// </summary>
 internal sealed class SiteRemovals(GroupSite site, SiteGroups groups, GroupFounder founder)
 {
     private readonly GroupSite _site = site;
     private readonly SiteGroups _groups = groups;
     private readonly GroupFounder _founder = founder;
+    private readonly ConcurrentDictionary<GroupId, ReplicaGroup> _excluding = new();
 
-    /// <inheritdoc cref="IGroupHost.RemoveSiteAsync"/>
-    public async ValueTask<ImmutableArray<SiteRemoval>> RemoveSiteAsync(string site, CancellationToken cancellation)
+    /// <summary>Removes a site from this site's groups.</summary>
+    /// <param name="site">The site.</param>
+    /// <param name="asker">Who asks; empty when the site was removed from the mesh, and null when it leaves by its own wish.</param>
+    /// <param name="cancellation">Ends the waiting.</param>
+    public async ValueTask<ImmutableArray<SiteRemoval>> RemoveSiteAsync(string site, string? asker, CancellationToken cancellation)
     {
         if (_site.IsHere(site)) throw new GroupException(GroupError.NotMember, "a site does not remove itself: the others decide that");
         var removals = new ConcurrentBag<SiteRemoval>();
         var groups = _groups.Open.Where(g => g.Founding.Voters.Contains(site)).ToArray();
         var options = new ParallelOptions { MaxDegreeOfParallelism = Bounds.GroupRemovalsMax };
-        await Parallel.ForEachAsync(groups, options, async (group, _) => removals.Add(await RemoveFromAsync(group, site, cancellation)));
+        if (asker is null && groups.Length > 0) _site.Consents.Give(site);
+        await Parallel.ForEachAsync(
+            groups, options, async (group, _) => removals.Add(await RemoveFromAsync(group, site, asker, cancellation)));
         return [.. removals.OrderBy(one => string.Join('&', one.Sites), StringComparer.Ordinal)];
     }
 
@@ -88,18 +95,51 @@ internal sealed class SiteRemovals(GroupSite site, SiteGroups groups, GroupFound
             using var bound = CancellationTokenSource.CreateLinkedTokenSource(_site.Closing);
             bound.CancelAfter(TimeSpan.FromMilliseconds(Bounds.SiteRemovalTimeMaxMs));
             // Should one message not take all, it takes what a person has to know.
-            var removals = (await RemoveSiteAsync(site, bound.Token)).OrderBy(one => one.IsDone);
+            var removals = (await RemoveSiteAsync(site, from == site ? null : from, bound.Token)).OrderBy(one => one.IsDone);
             await _site.Post.AnswerAsync(from, question.Frame, new GroupFrame { Kind = GroupFrameKind.Reply }, RemovedGroups.ToBytes(removals));
         }
     }
 
-    private static async ValueTask<SiteRemoval> RemoveFromAsync(ReplicaGroup group, string site, CancellationToken cancellation)
+    /// <summary>Begins to remove a witness that is unfit, and of three or more sites one that is barred or bars most others.</summary>
+    /// <remarks>Neither site of a pair removes the other: both might, and their logs could never be joined again.</remarks>
+    public void ExcludeShutOut()
+    {
+        if (!_site.Transport.IsNarrowed) return;
+        foreach (var group in _groups.Open.Where(static group => group.BelongsHere && !group.Members.IsWitness))
+        {
+            var (members, sites) = (group.Members, group.Members.Remaining);
+            if (_excluding.Count >= Bounds.GroupRemovalsMax || (!members.ReachesMajority && members.Others.Length > 1)) continue;
+            if (members.Others.FirstOrDefault(members.IsUnfitWitness) is { } witness) _ = ExcludeAsync(group, witness, null);
+            else if (sites.Length < 3) continue;
+            else if (sites.FirstOrDefault(site => _site.Transport.Peer(site) is { IsBarred: true }) is { } barred)
+                _ = ExcludeAsync(group, barred, _site.Name);
+            else if (sites.FirstOrDefault(site => _site.Transport.Peer(site) is { Bars: true }) is { } barring)
+                _ = ExcludeAsync(group, barring, barring);
+        }
+    }
+
+    private async Task ExcludeAsync(ReplicaGroup group, string site, string? asker)
+    {
+        if (!_excluding.TryAdd(group.Id, group)) return;
+        try
+        {
+            await RemoveFromAsync(group, site, asker, _site.Closing);
+        }
+        finally
+        {
+            _excluding.TryRemove(group.Id, out _);
+        }
+    }
+
+    private async ValueTask<SiteRemoval> RemoveFromAsync(ReplicaGroup group, string site, string? asker, CancellationToken cancellation)
     {
         var sites = group.Founding.Sites;
         if (!group.BelongsHere) return new SiteRemoval(sites, group.Status.Problem);
         if (!group.Record.Voters.Contains(site)) return new SiteRemoval(sites, "");
         try
         {
+            if (asker is not null && await _site.Consents.WhyNotAsync(group.Members, site, asker, false, cancellation) is { } reason)
+                return new SiteRemoval(sites, reason);
             await group.RemoveAsync(site, cancellation);
             return new SiteRemoval(sites, "");
         }

@@ -387,6 +387,7 @@ internal static class ReplicationCommands
             "knownByNameOnly" => " (known by name only)",
             _ => local == "-" ? " not made yet" : "",
         };
+        if (replica.Value.TryGetProperty("notAllowed", out _)) behind += $" (not allowed: {Text(replica.Value, "notAllowed")})";
         return $"{replica.Name}{(local == "-" || local == metaId ? "" : "=" + local)}{state}{behind}";
     }
 

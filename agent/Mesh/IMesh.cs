@@ -136,6 +136,9 @@ public sealed record SiteStatus
     /// <summary>What this site allows it. Known only in what is shown to people.</summary>
     public Grant Granted { get; init; } = Grant.All;
 
+    /// <summary>What it allows third sites, as it was heard last. It tells that only to sites that may write there.</summary>
+    public SitePolicy Policy { get; init; } = SitePolicy.Open;
+
     /// <summary>The random name of the site's durable data, made with it; empty when it was not heard.</summary>
     public string Incarnation { get; init; } = "";
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text;
 
 namespace Cheops.Agent.Mesh;
 
@@ -50,6 +51,46 @@ public sealed record SitePolicy
     /// <param name="isProven">Whether its link proves its name.</param>
     public bool Honours(string site, bool isProven) =>
         Admins?.Contains(site) ?? (!Narrows || GrantTo(site, isProven).Least == Access.Write);
+
+    /// <summary>The rules of <c>CHEOPS_ALLOW</c> as heartbeats carry them.</summary>
+    /// <param name="unproven">The sites whose links do not prove their names. Each gets a rule, so that no pattern matches it.</param>
+    public string WriteRules(IEnumerable<string> unproven)
+    {
+        var text = new StringBuilder(HasRulesForEach ? "! " : "");
+        Write(Grant.Others, Rules);
+        foreach (var (service, rules) in ServiceRules) Write(service, rules);
+        return text.ToString().TrimEnd();
+
+        void Write(string service, ImmutableDictionary<string, string>? rules)
+        {
+            text.Append(service).Append(':');
+            foreach (var site in rules is null ? [] : unproven) rules = rules!.SetItem(site, rules.GetValueOrDefault(site, "none"));
+            foreach (var (site, word) in rules ?? Grant.All.Levels) text.Append(site).Append('=').Append(word).Append(',');
+            (text[^1] == ',' ? text.Remove(text.Length - 1, 1) : text).Append(' ');
+        }
+    }
+
+    /// <summary>Reads what <see cref="WriteRules"/> wrote, and passes over what it does not understand.</summary>
+    public static SitePolicy ReadRules(string text)
+    {
+        var policy = Open;
+        foreach (var part in text.Split(' '))
+        {
+            if (part == "!") policy = policy with { HasRulesForEach = true };
+            if (part.Split(':') is not [var service, var list]) continue;
+            var rules = list.Length == 0 ? null : Grant.All.Levels;
+            foreach (var rule in list.Split(','))
+            {
+                if (rule.Split('=') is [var site, var word]) rules = rules!.SetItem(site, word);
+            }
+
+            policy = service == Grant.Others
+                ? policy with { Rules = rules }
+                : policy with { ServiceRules = policy.ServiceRules.SetItem(service, rules) };
+        }
+
+        return policy;
+    }
 
     // A name comes before a pattern, a longer pattern before a shorter one.
     private static Access AccessOf(ImmutableDictionary<string, string>? rules, string site, bool isProven)

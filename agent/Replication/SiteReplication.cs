@@ -120,7 +120,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         var administration = Protocol.Administration;
         var finder = new ReplicantFinder(context, new ReplicantSearch(parts.Site, parts.Profiles, parts.Table, Index));
         var confirmation = new ReplicaConfirmation(context, Index, instance);
-        Status = new ReplicationStatus(parts.Site, groups, administration, Index, checks, conflicts, _locator);
+        Status = new ReplicationStatus(parts.Site, parts.Mesh, groups, administration, Index, checks, conflicts, _locator);
         var (outcomes, gone) = (new RepairOutcomes(context, Index, reconciler), new GoneReplicants(groups, Index, checks));
         Api = new ReplicationApi(
             parts.Site,

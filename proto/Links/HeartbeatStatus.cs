@@ -59,6 +59,9 @@ public sealed record HeartbeatStatus
     /// <summary>What the sender allows the receiver, by service and <c>*</c> for the others; empty when it may write to all.</summary>
     public ImmutableDictionary<string, string> Allows { get; init; } = ImmutableDictionary<string, string>.Empty;
 
+    /// <summary>What the sender allows third sites; empty when all may write, or the receiver may not.</summary>
+    public string Rules { get; init; } = "";
+
     /// <summary>Round-trip times to other sites in microseconds.</summary>
     public ImmutableDictionary<string, long> RoundTrips { get; init; } = ImmutableDictionary<string, long>.Empty;
 
@@ -87,6 +90,7 @@ public sealed record HeartbeatStatus
         WriteMembers(json, "services", Services);
         if (!Troubles.IsEmpty) WriteMembers(json, "troubles", Troubles);
         if (!Allows.IsEmpty) WriteMembers(json, "allows", Allows);
+        if (Rules.Length is > 0 and <= Bounds.HeartbeatRulesLengthMax) json.WriteString("rules", Rules);
         json.WriteStartObject("roundTrips");
         foreach (var (name, microseconds) in RoundTrips) json.WriteNumber(name, microseconds);
         json.WriteEndObject();
@@ -130,6 +134,9 @@ public sealed record HeartbeatStatus
                 Services = Members(root, "services", Bounds.HeartbeatServicesMax, value => Limited(value.GetString())),
                 Troubles = Members(root, "troubles", Bounds.HeartbeatServicesMax, value => Printable(Limited(value.GetString()))),
                 Allows = Members(root, "allows", Bounds.HeartbeatServicesMax + 1, value => Limited(value.GetString())),
+                Rules = root.TryGetProperty("rules", out var rules) && rules.GetString() is { Length: <= Bounds.HeartbeatRulesLengthMax } t
+                    ? Printable(t)
+                    : "",
                 RoundTrips = Members(root, "roundTrips", Bounds.SiteCountMax, value => Math.Clamp(value.GetInt64(), 0, 3_600_000_000)),
             };
         }

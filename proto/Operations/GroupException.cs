@@ -29,6 +29,9 @@ public enum GroupError
 
     /// <summary>A member's agent would not understand the entry. Nothing was proposed.</summary>
     TooOld,
+
+    /// <summary>The sites do not allow each other to write. Nothing was proposed.</summary>
+    NotAllowed,
 }
 
 /// <summary>A group has not completed a request.</summary>

@@ -73,7 +73,7 @@ internal sealed class GroupFounder(GroupSite site, SiteGroups groups, Witnesses 
         var record = _groups.Own(id)!;
         try
         {
-            var answer = await AskFoundingAsync(site, record, cancellation);
+            var answer = await AskFoundingAsync(site, record, cancellation, isForReturn: true);
             if (answer.Frame.Kind == GroupFrameKind.Refused) return $"{site} refuses ({(GroupRefusal)answer.Frame.A})";
             return FoundingRecord.Read(answer.Body.Span) is { } told && told.Agrees(record)
                 ? null
@@ -85,9 +85,11 @@ internal sealed class GroupFounder(GroupSite site, SiteGroups groups, Witnesses 
         }
     }
 
-    private Task<GroupMessage> AskFoundingAsync(string site, FoundingRecord record, CancellationToken cancellation)
+    private Task<GroupMessage> AskFoundingAsync(
+        string site, FoundingRecord record, CancellationToken cancellation, bool isForReturn = false)
     {
         var question = new GroupFrame { Kind = GroupFrameKind.Found, Group = record.Founding.Id, Generation = (uint)record.Generation };
+        if (isForReturn) question = question with { A = 1 };
         return _site.Post.AskAsync(site, question, record.ToBytes(), _site.Options.ElectionTimeMin * 2, cancellation);
     }
 
@@ -100,7 +102,8 @@ internal sealed class GroupFounder(GroupSite site, SiteGroups groups, Witnesses 
             return;
         }
 
-        if (belongs != question.Frame.Incarnation || !await _groups.TryTakeAsync(sent, SiteGroups.IsSite(sent, from)))
+        if (belongs != question.Frame.Incarnation
+            || !await _groups.TryTakeAsync(sent, SiteGroups.IsSite(sent, from), question.Frame.A == 1))
         {
             await _site.Post.RefuseAsync(from, question.Frame, GroupRefusal.Incarnation);
             return;

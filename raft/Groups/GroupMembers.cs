@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Raft.Consensus;
 using Cheops.Raft.Log;
@@ -20,6 +21,8 @@ internal sealed class GroupMembers
     private FoundingRecord _record;
     private GroupFounding _founding;
     private bool _isAlone;
+    private string _dispute = "";
+    private long _disputedAt;
 
     /// <summary>Knows what a record tells.</summary>
     /// <param name="site">What the groups share.</param>
@@ -56,6 +59,16 @@ internal sealed class GroupMembers
         set => Volatile.Write(ref _isAlone, value);
     }
 
+    /// <inheritdoc cref="GroupStatus.Dispute"/>
+    public string Dispute
+    {
+        get => _dispute.Length > 0 && _site.Time.GetElapsedTime(_disputedAt).TotalMilliseconds < Bounds.DisputeShownMs ? _dispute : "";
+        set => (_disputedAt, _dispute) = (_site.Time.GetTimestamp(), value);
+    }
+
+    /// <summary>The sites that hold replicants, without those that were removed.</summary>
+    public ImmutableArray<string> Remaining => Founding.Sites.RemoveAll(site => Record.IncarnationOf(site) is null);
+
     /// <summary>Told of a member that does not know the group, or not as the one that belongs to it.</summary>
     public Action<string>? StrangerMet { get; set; }
 
@@ -70,8 +83,9 @@ internal sealed class GroupMembers
     /// <summary>
     /// Whether this site votes: it has met every other member, each of which told it of the groups that they share. Once it
     /// was let in, it votes only for members that hold what let it in: who is of an earlier generation is not heard.
+    /// A member that is shut out can never be met, and is not waited for.
     /// </summary>
-    public bool MayVote => Others.All(_site.Met.ContainsKey);
+    public bool MayVote => Others.All(other => _site.Met.ContainsKey(other) || IsShutOut(other));
 
     /// <summary>Whether this site may lead. Whoever campaigns in a generation holds the entry with which that began.</summary>
     public bool MayCampaign => IsAlone || (MayVote && HoldsGeneration(Record));
@@ -98,16 +112,24 @@ internal sealed class GroupMembers
     // ---- the others -----------------------------------------------------------------------------------------------------
 
     /// <summary>Whether a site is reached.</summary>
-    public bool IsReachable(string site) => _site.Post.IsUp(site);
+    public bool IsReachable(string site) => _site.Post.IsUp(site) && !IsUnfitWitness(site);
+
+    /// <summary>Whether a site is the witness, and may not be any more. It gets nothing, and is not heard.</summary>
+    public bool IsUnfitWitness(string site) =>
+        site == Founding.Witness && _site.Transport.IsNarrowed && !IsWitness && !_site.Transport.MayWitness(site, Remaining);
+
+    /// <summary>Whether no message passes between this site and a member, since one of them does not allow it.</summary>
+    public bool IsShutOut(string site) => _site.Transport.Peer(site) is { IsBarred: true } or { Bars: true } || IsUnfitWitness(site);
 
     /// <summary>Whether a majority is reached.</summary>
     public bool ReachesMajority => IsAlone || Others.Count(IsReachable) >= (Others.Length + 1) / 2;
 
     /// <summary>Whether a majority is known to be away. Waiting for one is worth it only while it may come back in a moment.</summary>
-    public bool IsMajorityAway => !IsAlone && Others.Count(v => !_site.Post.IsAway(v)) < (Others.Length + 1) / 2;
+    public bool IsMajorityAway => !IsAlone && Others.Count(v => !_site.Post.IsAway(v) && !IsUnfitWitness(v)) < (Others.Length + 1) / 2;
 
     /// <summary>Who is not reached.</summary>
-    public string Unreached => string.Join(", ", Others.Where(v => !IsReachable(v)));
+    public string Unreached =>
+        string.Join(", ", Others.Where(v => !IsReachable(v)).Select(v => IsShutOut(v) ? $"{v} (CHEOPS_ALLOW)" : v));
 
     /// <summary>Whether a member has other data than belong to the group.</summary>
     public bool IsStranger(string site) =>
@@ -146,6 +168,7 @@ internal sealed class GroupMembers
     public async Task<GroupMessage> AskAnyAsync(
         string site, GroupFrame question, ReadOnlyMemory<byte> body, TimeSpan timeout, CancellationToken token)
     {
+        if (IsUnfitWitness(site)) throw new IOException($"{site} may not be the witness any more");
         var frame = question with { Group = Id, Generation = (uint)Record.Generation };
         var answer = await _site.Post.AskAsync(site, frame, body, timeout, token);
         // Who says that this site is no member knows less of the members than this site, or more.

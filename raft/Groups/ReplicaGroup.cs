@@ -66,6 +66,9 @@ internal sealed class ReplicaGroup : IReplicaGroup
     /// <summary>How it was founded, with its members' incarnations.</summary>
     public FoundingRecord Record => _members.Record;
 
+    /// <summary>Its members.</summary>
+    public GroupMembers Members => _members;
+
     /// <summary>Its log.</summary>
     public GroupLog Log => _log;
 
@@ -97,6 +100,7 @@ internal sealed class ReplicaGroup : IReplicaGroup
                 node?.Leader?.Site, node is not null, _log.Term, _members.Record.Generation, _log.LastIndex, _log.CommitIndex, _applier.Index, _proposals.Problem)
             {
                 Removed = _members.IsRemoved ? [.. _members.Record.Removed.Remove(_site.Name), _site.Name] : _members.Record.Removed,
+                Dispute = _members.Dispute,
             };
         }
     }
@@ -191,6 +195,12 @@ internal sealed class ReplicaGroup : IReplicaGroup
         if (_members.Record.IncarnationOf(from) is not { } belongs)
         {
             await _members.RefuseAsync(from, question.Frame, GroupRefusal.NotMember);
+            return;
+        }
+
+        if (_members.IsUnfitWitness(from))
+        {
+            await _members.RefuseAsync(from, question.Frame, GroupRefusal.Unable);
             return;
         }
 

@@ -29,6 +29,7 @@ internal sealed class RosterChanges(GroupSite site, GroupMembers members, GroupN
     {
         var before = _members.Record;
         _members.Adopt(record);
+        if (record.Voters.Length > before.Voters.Length) _members.Dispute = "";
         if (record.Since != before.Since) _applier.Forgot(record.Index);
         if (!before.Voters.SequenceEqual(record.Voters)) _ = Task.Run(_node.FollowVotersAsync);
     }
@@ -44,7 +45,7 @@ internal sealed class RosterChanges(GroupSite site, GroupMembers members, GroupN
         if (changed is not null && next.Voters.Contains(changed)) _members.StrangerMet?.Invoke(changed);
     }
 
-    /// <summary>By decision of a person, a member counts no longer.</summary>
+    /// <summary>A member counts no longer. The caller has seen to the others' consent (<see cref="RemovalConsents"/>).</summary>
     /// <exception cref="GroupException">There is no majority without it.</exception>
     public async ValueTask RemoveAsync(string site, CancellationToken cancellation)
     {
@@ -83,12 +84,24 @@ internal sealed class RosterChanges(GroupSite site, GroupMembers members, GroupN
         record => record.Removed.Contains(site) ? record.Next(site, incarnation) : null,
         cancellation);
 
-    /// <summary>Another member was asked to remove one, and this site leads.</summary>
+    /// <summary>Another member was asked to remove one. This site leads, or hears the leader that the other does not.</summary>
     public async ValueTask AnswerRemoveAsync(string from, GroupMessage question)
     {
         var site = Encoding.ASCII.GetString(question.Body.Span);
         var node = await _node.WakeAsync(campaigns: false, _site.Closing);
-        if (_members.Record.Voters.Contains(site)) await ChangeAsync(node, site, default, _site.Closing);
+        if (_members.Record.Voters.Contains(site) && question.Frame.A == 1 && node.Leader is { IsRemote: true } leader)
+        {
+            // The leader will ask for the voters' consent, and take this site for the one that wants the removal.
+            var deadline = new Deadline(_site.Time, _site.Options.ElectionTimeMin);
+            if (_site.Consents.WasGiven(site) || _site.Transport.Honours(from, site) || IsDismissal(from, site))
+                await AskToRemoveAsync(leader.Site, site, relays: false, deadline, _site.Closing);
+        }
+        else if (_members.Record.Voters.Contains(site) && node.IsLeader
+            && (IsDismissal(from, site) || await _site.Consents.WhyNotAsync(_members, site, from, isLeader: true, _site.Closing) is null))
+        {
+            await ChangeAsync(node, site, default, _site.Closing);
+        }
+
         await _members.ReplyAsync(from, question.Frame, _members.Record.Voters.Contains(site) ? 0 : 1, _applier.Index);
     }
 
@@ -150,16 +163,33 @@ internal sealed class RosterChanges(GroupSite site, GroupMembers members, GroupN
         }
 
         var node = await _node.WakeAsync(campaigns: true, cancellation);
-        if (await _node.LeadingTermAsync(node, cancellation) is not null) await ChangeAsync(node, site, default, cancellation);
-        else if (node.Leader is { IsRemote: true } leader) await AskToRemoveAsync(leader.Site, site, deadline, cancellation);
-        else await GroupNode.WaitForLeaderAsync(node, cancellation);
+        if (await _node.LeadingTermAsync(node, cancellation) is not null)
+        {
+            await ChangeAsync(node, site, default, cancellation);
+        }
+        else if (node.Leader is { IsRemote: true } leader && _members.IsReachable(leader.Site))
+        {
+            await AskToRemoveAsync(leader.Site, site, relays: false, deadline, cancellation);
+        }
+        else
+        {
+            // The others may follow a leader that this site must not hear, and then they give no vote.
+            await GroupNode.WaitForLeaderAsync(node, cancellation);
+            if (!_members.Others.Any(_members.IsShutOut)) return;
+            foreach (var other in _members.Others.Where(other => other != site && _members.IsReachable(other)))
+                await AskToRemoveAsync(other, site, relays: true, deadline, cancellation);
+            await _node.PauseAsync(cancellation);
+        }
     }
 
-    private async ValueTask AskToRemoveAsync(string leader, string site, Deadline deadline, CancellationToken cancellation)
+    // Either site of a pair may dismiss its witness, and any member may go.
+    private bool IsDismissal(string from, string site) => site == from || site == _members.Founding.Witness;
+
+    private async ValueTask AskToRemoveAsync(string leader, string site, bool relays, Deadline deadline, CancellationToken cancellation)
     {
         try
         {
-            var question = new GroupFrame { Kind = GroupFrameKind.Remove };
+            var question = new GroupFrame { Kind = GroupFrameKind.Remove, A = relays ? 1 : 0 };
             var answer = await _members.AskAsync(leader, question, Encoding.ASCII.GetBytes(site), deadline.Left, cancellation);
             if (answer.A == 0) await _node.PauseAsync(cancellation);
             else await _applier.WaitAsync(answer.B).WaitAsync(deadline.Left, _site.Time, cancellation);

@@ -35,7 +35,7 @@ internal enum GroupFrameKind : byte
     Remove = 14,
     /// <summary>Remove a site from all groups of the asked.</summary>
     RemoveSite = 15,
-    /// <summary>Have you met this site, with these data?</summary>
+    /// <summary>Have you met this site, with these data? Or: do you honour this removal?</summary>
     HasMet = 16,
     /// <summary>Answers a question.</summary>
     Reply = 64,

@@ -122,6 +122,11 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
     /// <inheritdoc cref="IMesh.Honours"/>
     public bool Honours(string site) => site == _options.Site || _policy.Honours(site, IsProven(site));
 
+    string ILinkOwner.RulesFor(string site) =>
+        _policy is { Narrows: true } policy && GrantTo(site).Most == Access.Write
+            ? policy.WriteRules(_links.Keys.Where(peer => !IsProven(peer)))
+            : "";
+
     /// <summary>Takes over what other sites may do here, and tells them at once.</summary>
     public void SetPolicy(SitePolicy policy)
     {

@@ -12,6 +12,9 @@ internal interface ILinkOwner
     /// <summary>What this site allows a peer.</summary>
     Grant GrantTo(string site) => Grant.All;
 
+    /// <summary>What a peer is told of the rules for third sites.</summary>
+    string RulesFor(string site) => "";
+
     /// <summary>Whether this site takes no new requests.</summary>
     bool IsDraining { get; }
 

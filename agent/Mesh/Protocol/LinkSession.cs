@@ -47,6 +47,8 @@ internal sealed class LinkSession
     private TaskCompletionSource? _heard;
     private ImmutableDictionary<string, TimeSpan> _roundTripsFromThere = ImmutableDictionary<string, TimeSpan>.Empty;
     private volatile bool _ended;
+    private string _heardRules = "";
+    private SitePolicy _heardPolicy = SitePolicy.Open;
 
     public LinkSession(
         string self, string peer, uint session, ILinkTransport transport, ILinkOwner owner, WindowBudget budget, TimeProvider time,
@@ -182,6 +184,7 @@ internal sealed class LinkSession
                     EntryVersion = _liveness.HeardUs < 0 ? (byte)0 : PeerStatus.EntriesRead,
                     Troubles = PeerStatus.Troubles,
                     Grant = PeerStatus.Allows.IsEmpty ? Grant.All : new Grant(PeerStatus.Allows),
+                    Policy = PolicyOf(PeerStatus.Rules),
                     Relays = PeerStatus.Relays,
                     Through = Through,
                     Rest = TimeSpan.FromMicroseconds(_liveness.RestUs),
@@ -272,9 +275,17 @@ internal sealed class LinkSession
         SendBeat();
     }
 
+    // The status is made anew at every heartbeat of any link, and the rules rarely change.
+    private SitePolicy PolicyOf(string rules)
+    {
+        if (rules != _heardRules) (_heardRules, _heardPolicy) = (rules, SitePolicy.ReadRules(rules));
+        return _heardPolicy;
+    }
+
     private void SendBeat()
     {
-        var status = _owner.Status with { SharesBulk = _transport.SharesBulk, Allows = _owner.GrantTo(Peer).Levels };
+        var (allows, rules) = (_owner.GrantTo(Peer).Levels, _owner.RulesFor(Peer));
+        var status = _owner.Status with { SharesBulk = _transport.SharesBulk, Allows = allows, Rules = rules };
         Frame frame;
         ReadOnlyMemory<byte> payload;
         lock (Gate) (frame, payload) = _liveness.Next(status, NowUs);

@@ -45,6 +45,10 @@ internal sealed class ReplicationApi(
                 _ => NotFound(request.Path),
             };
         }
+        catch (GroupException e) when (e.Error == GroupError.NotAllowed)
+        {
+            return ApiAnswer.Failure(site, 403, "not-allowed", TitleFor(path), e.Message);
+        }
         catch (GroupException e)
         {
             return e.Error == GroupError.Full

@@ -115,7 +115,10 @@ internal sealed class SiteCommands(
         var unknown = $"{_site} knows no replicant {path}, and has no such resource of its own";
         var (key, resource) = finder.ResourceAt(path, service) ?? throw new CommandException(404, unknown);
 
-        var group = await protocol.OpenAsync([.. added.Append(_site).Distinct().Order(StringComparer.Ordinal)], cancellation);
+        ImmutableArray<string> sites = [.. added.Append(_site).Distinct().Order(StringComparer.Ordinal)];
+        await context.Mesh.ReachAllAsync(sites);
+        context.RequireTogether(key.Service, sites);
+        var group = await protocol.OpenAsync(sites, cancellation);
         var adoption = new RepairRequest(RepairTrigger.AdoptCommand, group, key, resource)
         {
             ReplacesOthers = replacesOthers,
@@ -148,6 +151,8 @@ internal sealed class SiteCommands(
     private async Task<Change> AddSiteAsync(ReplicantRecord record, string added, bool replacesOthers, CancellationToken cancellation)
     {
         var (group, key) = (groups.Require(record), record.Key);
+        await context.Mesh.ReachAllAsync([added]);
+        context.RequireTogether(key.Service, group.Sites.Add(added));
         var site = group.Sites.Contains(added) ? context.Mesh.Sites.FirstOrDefault(known => known.Name == added) : RequireUp(added);
         if (record.Shares.Length > 0 && site is { IsSelf: false } && !site.Has(PeerFeature.Shares))
             throw new CommandException(503, $"{added} would not understand that {key} is divided between sites: upgrade it first");
@@ -249,6 +254,8 @@ internal sealed class SiteCommands(
 
         if (group.Sites.Length == 1)
             throw new CommandException(409, $"{removed} has the only replica of {key}: delete the resource itself");
+        if (deletesReplica && context.Mesh.WhyNotAmong(key.Service, removed, group.RemainingSites) is { } refusal)
+            throw new GroupException(GroupError.NotAllowed, $"{refusal}. Say --keep-replica, and delete the resource at {removed}");
         if (deletesReplica && await IsLastReplicaAsync(record, removed))
         {
             throw new CommandException(
@@ -341,6 +348,17 @@ internal sealed class SiteCommands(
     private async Task<Change> MoveAsync(
         ReplicantRecord record, ISiteGroup from, ImmutableArray<string> to, bool deletesReplica, CancellationToken cancellation)
     {
+        // Without the group, this site can still part from the others. It tells them when they allow each other again.
+        var service = from.RemainingSites.Contains(_site) ? null : record.Key.Service;
+        if ((to.Length == 1 || !to.Contains(_site)) && context.Mesh.WhyNotAmong(service, _site, from.RemainingSites) is not null)
+        {
+            index.Unverified.Add(new(record.Key, record.Group, record.Resource, "", Suspicion.Released));
+            index.DropReplica(record.Group, record.Key, _site, static _ => false);
+            await protocol.CheckpointAsync();
+            var id = record.AddressAt(_site)?.Id ?? record.Key.MetaId;
+            return new(record.Key, to, IsDone: true) { Note = $"the resource {id} is {_site}'s own. The other sites could not be told" };
+        }
+
         try
         {
             await protocol.Administration.MoveAsync(record, to, deletesReplica, cancellation);

@@ -1,22 +1,25 @@
+using System.Collections.Immutable;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Mesh.Node;
 using Cheops.Raft;
 
 namespace Cheops.Agent.Replication.Consensus;
 
-/// <summary>Carries the groups' Raft messages over the mesh's links.</summary>
+/// <summary>Carries the groups' Raft messages over the mesh's links. None passes between two sites of which one bars the other.</summary>
 internal sealed class MeshGroupTransport : IGroupTransport
 {
     private const ulong GroupChannel = 1;
 
     private readonly MeshNode _mesh;
+    private readonly ImmutableArray<string> _self;
+    private readonly Func<IEnumerable<string>> _goneSites;
 
-    public MeshGroupTransport(string site, string incarnation, MeshNode mesh)
+    public MeshGroupTransport(string site, string incarnation, MeshNode mesh, Func<IEnumerable<string>> goneSites)
     {
-        (Site, Incarnation, _mesh) = (site, incarnation, mesh);
+        (Site, Incarnation, _mesh, _self, _goneSites) = (site, incarnation, mesh, [site], goneSites);
         mesh.MessageHandler = (from, channel, message) =>
         {
-            if (channel == GroupChannel) Handler?.Invoke(from, message);
+            if (channel == GroupChannel && WhyShutOut(from) is null) Handler?.Invoke(from, message);
         };
         mesh.SiteChanged = name => PeerChanged?.Invoke(name);
     }
@@ -40,6 +43,9 @@ internal sealed class MeshGroupTransport : IGroupTransport
         {
             if (known.Name != site) continue;
 
+            var (isBarred, bars) = (IsBar(_mesh.GrantTo(site)), IsBar(known.Grant));
+            if (isBarred || bars) return new GroupPeer(false, "", known.RoundTrip) { IsAway = true, IsBarred = isBarred, Bars = bars };
+
             // Until an idle site has been heard, it is not known whether it still has the same data.
             var isUp = known.State is SiteState.Up or SiteState.Draining && !(known.IsIdle && known.Incarnation.Length == 0);
             var isAway = known.State is SiteState.Down or SiteState.Incompatible;
@@ -50,6 +56,22 @@ internal sealed class MeshGroupTransport : IGroupTransport
     }
 
     /// <inheritdoc/>
-    public ValueTask SendAsync(string site, ReadOnlyMemory<byte> message, TimeSpan timeToLive) =>
-        _mesh.SendMessageAsync(site, GroupChannel, message, timeToLive);
+    public bool IsNarrowed => _mesh.IsNarrowed();
+
+    /// <inheritdoc/>
+    public bool MayWitness(string witness, ImmutableArray<string> sites) => _mesh.MayWitness(witness, sites);
+
+    /// <inheritdoc/>
+    /// <remarks>A site that honours everybody need not have heard of a removal from the mesh: it may not be an invited one.</remarks>
+    public bool Honours(string asker, string removed) =>
+        (asker.Length > 0 ? _mesh.Honours(asker) : _mesh.Policy is { Admins: null, Narrows: false }) || _goneSites().Contains(removed);
+
+    /// <inheritdoc/>
+    public ValueTask SendAsync(string site, ReadOnlyMemory<byte> message, TimeSpan timeToLive) => WhyShutOut(site) is { } reason
+        ? ValueTask.FromException(new IOException(reason))
+        : _mesh.SendMessageAsync(site, GroupChannel, message, timeToLive);
+
+    private static bool IsBar(Grant grant) => !grant.Levels.IsEmpty && grant.Most < Access.Write;
+
+    private string? WhyShutOut(string site) => _mesh.WhyNotAmong(null, site, _self);
 }

@@ -58,6 +58,7 @@ internal sealed class RaftAdministration(string site, ReplicaGroups groups, Move
         var status = runner.Group!.Status;
         var (open, diverged) = runner.Read(state => (state.OpenCount, state.Open.Count(operation => operation.IsDiverged)));
         string[] problems = [status.Problem, runner.Problem, groups.RiskOf(runner.Founding)];
+        string[] all = [groups.WhyNotAllowed(runner), status.Dispute, problems.FirstOrDefault(problem => problem.Length > 0, "")];
         return new GroupView(runner.Founding.Id, runner.Founding.Sites)
         {
             Witness = runner.Group.Witness,
@@ -70,7 +71,7 @@ internal sealed class RaftAdministration(string site, ReplicaGroups groups, Move
             AppliedIndex = status.AppliedIndex,
             OpenOperations = open,
             DivergedOperations = diverged,
-            Problem = problems.FirstOrDefault(problem => problem.Length > 0, ""),
+            Problem = string.Join("; ", all.Where(problem => problem.Length > 0)),
         };
     }
 }

@@ -33,6 +33,9 @@ internal sealed class RaftGroup(string self, GroupRunner runner, MoveRpc moves, 
     public string? Coordinator => runner.Group?.Status.Leader;
 
     /// <inheritdoc/>
+    public string Dispute => runner.Group?.Status.Dispute ?? "";
+
+    /// <inheritdoc/>
     public int OpenCount => runner.Read(static state => state.OpenCount);
 
     /// <inheritdoc/>

@@ -21,6 +21,7 @@ internal sealed class RaftProtocol : IReplicationProtocol
     private readonly SiteRemover _remover;
     private readonly SiteReturns _returns;
     private readonly WitnessSearch _witnesses;
+    private readonly Narrowings _narrowings;
     private int _ticks;
     private bool _isDiskReported;
     private Action? _acceptCopy;
@@ -44,6 +45,7 @@ internal sealed class RaftProtocol : IReplicationProtocol
         Mover = new Mover(_parts, _moveRpc, _returns);
         _remover = new SiteRemover(context, Runners, goneSites);
         _witnesses = new WitnessSearch(_parts);
+        _narrowings = new Narrowings(_parts, Mover, _returns);
         Recovery = new TableRecovery(parts.Index, Runners, context.Time, context.Closing);
         Administration = new RaftAdministration(context.Site, Runners, Mover, _remover);
     }
@@ -88,6 +90,7 @@ internal sealed class RaftProtocol : IReplicationProtocol
         _witnesses.Tick();
         _remover.Tick();
         _returns.Tick();
+        _narrowings.Tick();
         await ReplaceSilentDecidersAsync();
         foreach (var runner in LedHere) await _remover.TryRecordAsync(runner);
 

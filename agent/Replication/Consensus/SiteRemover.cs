@@ -85,8 +85,8 @@ internal sealed class SiteRemover
             if (removals.Where(removal => removal.Sites.SequenceEqual(founding.Sites)).MinBy(removal => !removal.IsDone) is { } reported)
                 return reported.Reason;
 
-            // A response may leave out a group that is done, so one response is enough.
-            string[] members = [.. founding.Voters.Where(name => name != self)];
+            // A response may leave out a group that is done, so one response is enough. A member that is shut out cannot be asked.
+            string[] members = [.. founding.Voters.Where(name => name != self && mesh.WhyNotAmong(null, name, [self]) is null)];
             return members.All(name => unreachable.ContainsKey(name) || !mesh.Sites.Any(site => site.Name == name))
                 ? string.Join(", ", members.Select(name => unreachable.GetValueOrDefault(name, $"{name} is gone")))
                 : "";
@@ -120,7 +120,7 @@ internal sealed class SiteRemover
     private async Task<WorkResult> RemoveGoneAsync(string site)
     {
         using var deadline = _context.DeadlineIn(Bounds.SiteRemovalTimeMaxMs);
-        await _groups.Host.Result.RemoveSiteAsync(site, deadline.Token);
+        await _groups.Host.Result.RemoveGoneAsync(site, deadline.Token);
         return WorkResult.Done;
     }
 

@@ -16,7 +16,7 @@ internal sealed class WitnessSearch
     private readonly GroupRunnerParts _parts;
     private readonly WorkQueue<GroupId> _queue;
 
-    // Removed witnesses that have been away since. They may come back as new ones.
+    // Removed witnesses that have been away or unfit since. They may come back as new ones.
     private readonly HashSet<(GroupId Group, string Site)> _departed = [];
     private int _ticks;
 
@@ -45,12 +45,15 @@ internal sealed class WitnessSearch
     private ImmutableArray<string> CandidatesFor(GroupRunner runner)
     {
         var (founding, removed, shared) = (runner.Founding, runner.Group!.Status.Removed, _parts.Shared);
-        foreach (var site in removed.Where(site => shared.Silent.IsSilent(site))) _departed.Add((founding.Id, site));
+        var mesh = shared.Context.Mesh;
+        foreach (var site in removed.Where(site => shared.Silent.IsSilent(site) || !mesh.MayWitness(site, founding.Sites)))
+            _departed.Add((founding.Id, site));
         var version = GroupReplicas.EntryVersionOf(founding, _parts);
         return
         [
-            .. from site in shared.Context.Mesh.Sites.WitnessesFor(founding.Sites)
+            .. from site in mesh.Sites.WitnessesFor(founding.Sites)
                where site.State == SiteState.Up && shared.EntryVersionOf(site.Name) >= version
+               where mesh.MayWitness(site.Name, founding.Sites)
                where !removed.Contains(site.Name) || _departed.Contains((founding.Id, site.Name))
                select site.Name,
         ];

@@ -27,6 +27,12 @@ internal enum Suspicion : byte
 
     /// <summary>The replica was made with other data of this site, which are lost.</summary>
     Inherited = 16,
+
+    /// <summary>The replica was changed here alone, while this site allowed none of the others. They may lack that.</summary>
+    ChangedAlone = 32,
+
+    /// <summary>The operator has made the replica this site's own, while the group could not be told.</summary>
+    Released = 64,
 }
 
 /// <summary>A replica of this site that has to be verified.</summary>
@@ -38,7 +44,7 @@ internal enum Suspicion : byte
 internal sealed record UnverifiedReplica(ReplicantKey Key, GroupId Group, string Resource, string LocalId, Suspicion Suspicion)
 {
     /// <summary>Whether a particular operation is known that the replica may lack.</summary>
-    public bool HasLapsed => (Suspicion & ~Suspicion.Inherited) != Suspicion.None;
+    public bool HasLapsed => (Suspicion & ~(Suspicion.Inherited | Suspicion.ChangedAlone)) != Suspicion.None;
 }
 
 /// <summary>The replicas here that the log takes for complete, while this site's data do not show that.</summary>

@@ -53,6 +53,9 @@ internal interface ISiteGroup : IOperationBacklog
     /// <summary>The member that is to take the group's own initiatives, as of the last barrier; null when there is none.</summary>
     string? Coordinator { get; }
 
+    /// <summary>Which members have not honoured the last removal of a site, for a person; empty when all have.</summary>
+    string Dispute => "";
+
     /// <summary>The other members whose agents lack a feature or were never heard.</summary>
     string[] MembersLacking(PeerFeature feature);
 

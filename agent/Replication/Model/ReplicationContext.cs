@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Cheops.Agent.Applications;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Mesh;
@@ -48,6 +49,14 @@ internal sealed record ReplicationContext
 
     /// <summary>The path at which a replicant is created; null when the item's path lacks a variable of it.</summary>
     public string? CollectionOf(ReplicantKey key) => ResourcePaths.CollectionOf(ProfileOf(key).Paths, key.Collection);
+
+    /// <summary>Refuses a command for sites that do not allow each other to write. Those that have left the mesh do not count.</summary>
+    /// <exception cref="GroupException">One of them does not allow another.</exception>
+    public void RequireTogether(string service, ImmutableArray<string> sites)
+    {
+        if (Mesh.WhyNotTogether(service, sites.RemoveAll(name => !Mesh.Sites.Any(site => site.Name == name))) is { } reason)
+            throw new GroupException(GroupError.NotAllowed, reason);
+    }
 
     public DeadlineScope DeadlineIn(int ms, CancellationToken cancellation = default) => new(ms, Time, cancellation);
 

@@ -86,6 +86,9 @@ internal sealed record RebalancingDelayed(string Reason) : Notice;
 /// <summary>A move cannot go on for now.</summary>
 internal sealed record MoveWaiting(ReplicantKey Key, ImmutableArray<string> To, string Reason) : Notice;
 
+/// <summary>The sites of some replicants do not allow each other to write any more. <paramref name="Named"/> has the first.</summary>
+internal sealed record ReplicantsCutOff(string Reason, int Count, string Named) : Notice;
+
 /// <summary>A pair of sites was founded without a witness, so neither can change anything alone.</summary>
 internal sealed record WitnessMissing(ImmutableArray<string> Sites) : Notice;
 

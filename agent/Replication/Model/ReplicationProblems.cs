@@ -1,3 +1,4 @@
+using Cheops.Agent.Calls;
 using Cheops.Agent.Interception;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
@@ -20,7 +21,9 @@ internal static class ReplicationProblems
     };
 
     public static Problem NotReplicated(GroupException error, OperationId operation) =>
-        error.Error == GroupError.TooOld ? UpgradeFirst(error.Message) : NotAgreed(error, operation);
+        error.Error == GroupError.TooOld ? UpgradeFirst(error.Message)
+        : error.Error == GroupError.NotAllowed ? CallProblems.NotAllowed(error.Message)
+        : NotAgreed(error, operation);
 
     private static Problem NotAgreed(GroupException error, OperationId operation) => new()
     {

@@ -67,7 +67,8 @@ internal sealed class Preflight(
 
     private IEnumerable<SiteStatus> Askable(Operation operation, ImmutableArray<string> sites) => context.Mesh.Sites.Where(site =>
         site is { IsSelf: false, State: SiteState.Up } && sites.Contains(site.Name)
-        && !site.Troubles.ContainsKey(operation.Replicant.Service));
+        && !site.Troubles.ContainsKey(operation.Replicant.Service)
+        && context.Mesh.WhyNotAmong(operation.Replicant.Service, site.Name, [context.Site]) is null);
 
     // An agent of the first release responds with an error, or not at all.
     private async Task<PreflightRefusal?> AskAsync(string site, string path, ReadOnlyMemory<byte> request)

@@ -79,7 +79,8 @@ internal sealed class ReplicaProbe(ReplicationContext context, ReplicaComparer c
         var isSlow = probe.IsPatient || content.Length > Bounds.BodyMemorySizeMax || probe.Content is { HasData: true };
         return [.. await Task.WhenAll(sites.Select(site => site == context.Site ? comparer.CompareAsync(head, probe.Content) : Ask(site)))];
 
-        async Task<ReplicaObservation> Ask(string site) => await AskAsync(site, isSlow ? _patientClient : _client, ContentPath, request)
+        async Task<ReplicaObservation> Ask(string site) =>
+            await AskAsync(site, head.Replicant.Service, isSlow ? _patientClient : _client, ContentPath, request)
             ?? await AskOldAgentAsync(site, probe) with { IsOfOldAgent = true };
     }
 
@@ -92,14 +93,23 @@ internal sealed class ReplicaProbe(ReplicationContext context, ReplicaComparer c
     }
 
     private async Task<ReplicaObservation> AskAsync(string site, Operation described, Comparison comparison) =>
-        await AskAsync(site, _client, comparison == Comparison.Whole ? WholePath : GivenFieldsPath, new ProposedEntry(described).Encode())
+        await AskAsync(
+            site,
+            described.Replicant.Service,
+            _client,
+            comparison == Comparison.Whole ? WholePath : GivenFieldsPath,
+            new ProposedEntry(described).Encode())
         ?? NotTold(site, 400);
 
     // Null when the site's agent does not understand the request.
-    private async Task<ReplicaObservation?> AskAsync(string site, AgentClient client, string path, ReadOnlyMemory<byte> request)
+    private async Task<ReplicaObservation?> AskAsync(
+        string site, string service, AgentClient client, string path, ReadOnlyMemory<byte> request)
     {
         if (context.Mesh.Sites.FirstOrDefault(other => other.Name == site) is not { State: SiteState.Up })
             return Unknown(site, $"{site} is not reached now");
+
+        // The question carries this site's content.
+        if (context.Mesh.WhyNotAmong(service, site, [context.Site]) is { } refusal) return Unknown(site, refusal);
         try
         {
             var response = await client.PostInTimeAsync(site, path, request, context.Time, context.Closing);

@@ -35,6 +35,7 @@ internal sealed class KnownReplicants(
         string StateOf(string site)
         {
             if (!remaining.Contains(site)) return "removed";
+            if (context.Mesh.WhyNotAmong(record.Key.Service, site, [context.Site]) is not null) return "not-allowed";
             var isUp = mesh.FirstOrDefault(known => known.Name == site) is { State: SiteState.Up or SiteState.Draining };
             if (site != context.Site && !isUp) return "unreachable";
             if (backlog.OpenAt(site) is > 0 and var behind) return $"pending({behind})";

@@ -47,6 +47,7 @@ internal sealed class RepairOutcomes(ReplicationContext context, ResourceIndex i
     /// <exception cref="CommandException">A site that is named, or is there, stays removed.</exception>
     public async Task ReadmitAsync(RepairRequest request, CancellationToken cancellation)
     {
+        context.RequireTogether(request.Key.Service, request.Group.Sites);
         foreach (var (site, reason) in await request.Group.ReadmitAsync(cancellation))
         {
             var isThere = context.Mesh.Sites.Any(known => known.Name == site && (known.IsSelf || known.State == SiteState.Up));

@@ -68,6 +68,9 @@ internal sealed class ReplicaVerifier
         if (_groups.Find(_index.Find(key)?.Group ?? known.Group) is not { IsReady: true } group || !group.RemainingSites.Contains(Site))
             return WorkResult.Poll;
 
+        // Nothing can be compared or recorded while the sites do not allow each other.
+        if (_context.Mesh.WhyNotTogether(key.Service, group.RemainingSites) is not null) return WorkResult.Poll;
+
         // The rest of the log may raise further suspicions, or show that the site was removed.
         await group.BarrierAsync(_context.Closing);
         if (_index.Unverified.Find(key) is not { } replica) return WorkResult.Done;
@@ -76,8 +79,9 @@ internal sealed class ReplicaVerifier
 
         // An operation that is under way makes replicas differ for a moment.
         if (!replica.HasLapsed && !group.BacklogOf(key).IsSettled) return WorkResult.Retry;
-        var found = record?.LocalIds.GetValueOrDefault(Site) is { } localId
-            ? await CompareAsync(group, replica, record, localId)
+        var found = replica.Suspicion.HasFlag(Suspicion.Released) && record is not null
+            ? new ServiceResult(ServiceResult.NoReplica, "", $"the operator of {Site} has made the replica that site's own")
+            : record?.LocalIds.GetValueOrDefault(Site) is { } localId ? await CompareAsync(group, replica, record, localId)
             : await FindDeletedAsync(replica);
         if (found is not null && !replica.HasLapsed && (!group.BacklogOf(key).IsSettled || _foundWrong.TryAdd(key, true)))
             return WorkResult.Retry;
@@ -98,8 +102,13 @@ internal sealed class ReplicaVerifier
         var reader = _instance.Operations.Read(Principal.OperatorOf(record, _context.ProfileOf(key)), record);
         var query = new ContentQuery(reader, localId) { OfUser = _instance.Contents.UserQuery(resource, record), WithData = true };
         var own = ReplicaContents.WhyNoPath(localId) is null ? await _instance.Contents.ReadAsync(query, _context.Closing) : null;
+        var isAhead = replica.Suspicion.HasFlag(Suspicion.ChangedAlone) && !replica.HasLapsed;
         if (own is not null && FinalResponse(own.Reply) is { Status: 404 or 410 })
-            return NoReplica("its service does not have the replica");
+        {
+            return isAhead
+                ? new ServiceResult(ServiceResult.NoReplica, "", $"it was deleted at {Site} alone, which did not allow the other sites")
+                : NoReplica("its service does not have the replica");
+        }
 
         ImmutableArray<ReplicaObservation> others = [];
         if (own?.Content is { } content)
@@ -111,6 +120,25 @@ internal sealed class ReplicaVerifier
 
             // Agents of earlier releases take each site's own values for differences.
             if (!replica.HasLapsed) others = others.RemoveAll(static other => other.IsOfOldAgent);
+        }
+
+        if (isAhead)
+        {
+            foreach (var site in group.RemainingSites.Where(site => site != Site && record.LocalIds.ContainsKey(site)))
+            {
+                var seen = others.FirstOrDefault(other => other.Site == site);
+                if (seen?.Condition == ReplicaCondition.Same || group.BacklogOf(key).HasLapsedAt(site)) continue;
+                if (!_context.Mesh.Sites.Any(known => known.Name == site && known.State == SiteState.Up))
+                    throw new IOException($"{site} is not reached");
+                if (group.MembersLacking(PeerFeature.Returns).Length > 0) continue;
+                var reason = Excerpts.Of(
+                    $"{Site} has changed it alone while it did not allow {site}, which needs "
+                    + $"{key.Advice("repair")} at {Site}: {seen?.Detail ?? "it may lack changes"}");
+                await group.ReportLapseAsync(ReadOf(replica) with { Origin = site }, new(0, "", reason), _context.Closing);
+                _context.Events.Publish(new ReplicaLapsed(key, reason));
+            }
+
+            return null;
         }
 
         var differing = others.FirstOrDefault(static other => other is { Condition: ReplicaCondition.Differs, IsReplica: true });

@@ -53,6 +53,9 @@ internal static class ReplicationLog
         SharesReturned e => $"{string.Join(" and ", e.Sites)} is back, and has its share of {e.Key} again: {Shares(e.Now)}",
         RebalancingDelayed e => $"replication: what is divided is not divided anew yet between the sites that it has now: {e.Reason}",
         MoveWaiting e => $"the move of {e.Key} to {Group(e.To)} waits: {e.Reason}",
+        ReplicantsCutOff e =>
+            $"{e.Reason}. These replicants ({e.Count}) stop following between the two, and no replica is deleted: {e.Named}"
+            + $"{(e.Count > Bounds.NarrowedNamesMax ? " and more" : "")}. 'cheops replicants' lists all with their sites",
         WitnessMissing e =>
             $"the group of {Group(e.Sites)} has no witness yet: no third site is there, or known to both; "
             + "until one is, nothing is changed at either while the other is not reached",

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Reads;
@@ -10,6 +11,7 @@ namespace Cheops.Agent.Replication.Status;
 /// <summary>Takes snapshots of replication at this site, for the API and the metrics. It asks no service and no other site.</summary>
 internal sealed class ReplicationStatus(
     string site,
+    IMesh mesh,
     GroupRegistry groups,
     IGroupAdministration administration,
     ResourceIndex index,
@@ -48,7 +50,13 @@ internal sealed class ReplicationStatus(
                 state = ReplicaState.KnownByNameOnly;
             var seemsIntact = pending == 0 && state is ReplicaState.Known or ReplicaState.KnownByNameOnly;
             var finding = seemsIntact && last is { IsWrong: true } ? last : null;
-            return new ReplicaView(member, record.LocalIds.GetValueOrDefault(member), pending, finding?.State ?? state, finding);
+            return new ReplicaView(member, record.LocalIds.GetValueOrDefault(member), pending, finding?.State ?? state, finding)
+            {
+                NotAllowed = member == site || !mesh.IsNarrowed() || !mesh.Sites.Any(known => known.Name == member)
+                    ? null
+                    : mesh.WhyNotWriter(record.Key.Service, member, group?.Sites ?? [site])
+                        ?? mesh.WhyNotWriter(record.Key.Service, site, [member]),
+            };
         });
         return new(record, [.. replicas], backlog?.MovingTo ?? [], conflicts.WritersOf(record.Key) ?? []);
     }

@@ -11,7 +11,11 @@ namespace Cheops.Agent.Replication.Status;
 /// <param name="PendingOperations">The number of operations that the site has left.</param>
 /// <param name="State">The replica's state.</param>
 /// <param name="Finding">The check that found the replica missing or different; null when the state comes from the index.</param>
-internal sealed record ReplicaView(string Site, string? LocalId, int PendingOperations, ReplicaState State, ReplicaCheck? Finding);
+internal sealed record ReplicaView(string Site, string? LocalId, int PendingOperations, ReplicaState State, ReplicaCheck? Finding)
+{
+    /// <summary>Why the replica and this site's do not follow each other; null when they do.</summary>
+    public string? NotAllowed { get; init; }
+}
 
 /// <summary>An immutable snapshot of a replicant.</summary>
 /// <param name="Record">The index's record.</param>

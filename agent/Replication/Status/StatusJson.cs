@@ -93,6 +93,7 @@ internal static class StatusJson
             if (address is { Kind: AddressKind.Elsewhere, Detail: var path }) json.WriteString("localPath", path);
             json.WriteNumber("pendingOperations", replica.PendingOperations);
             json.WriteString("state", WordFor(replica.State));
+            json.WriteUnlessEmpty("notAllowed", replica.NotAllowed);
             if (replica.Finding is not { } finding) return;
             json.WriteString("detail", finding.Detail);
             json.WriteString("foundAt", finding.At);

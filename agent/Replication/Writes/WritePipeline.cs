@@ -34,6 +34,7 @@ internal sealed class WritePipeline
         var own = new OwnResources(context, instance.Reader, parts.Reconciler);
         var repair = new ScopedRepair(parts.Reconciler, parts.Credentials);
         var moves = new MovesAndLocks(parts.Index);
+        var admit = new AdmitSites(context, parts.Groups, parts.Index);
         var awaitReplicas = new AwaitReplicas(context);
         var (openGroup, siteBound) = (new OpenGroup(context, parts.Groups), parts.SiteBound);
         (_responder, _bodies) = (responder, bodies);
@@ -41,9 +42,11 @@ internal sealed class WritePipeline
         _capture =
         [
             // Route: another site may have to decide. The body is still unread.
+            When(w => !w.Sites.Contains(site) && admit.MayApply(w), admit),
             When(Always, w => w.IsPlanned ? w.Policy.Route(w) : w.Refusal),
             When(w => !w.Sites.Contains(site), w => new WriteOutcome.Forward(context.Mesh.Sites.Nearest(w.Sites))),
             When(w => w.IsPlanned, new ClassifyRequest(site)),
+            When(w => w.IsPlanned && admit.MayApply(w), admit),
             When(w => w.IsPlanned, w => moves.WhyNotReplicated(w.Request, w.Replicant)),
             When(w => w.IsPlanned && w.Shape.Resource.Upload is not null, new Uploads(verbatim, openGroup)),
             When(w => w.IsPlanned && siteBound.MayHaveAny, w => siteBound.WhyNotWithToken(w)),
@@ -59,6 +62,7 @@ internal sealed class WritePipeline
             When(
                 w => w.Source == SiteSource.Unresolved,
                 new ResolveSites(site, parts.Index, parts.Groups, deletions, parts.Policies, capture)),
+            When(w => !w.IsPlanned && admit.MayApply(w), admit),
             When(w => w.Members.Any(member => member.Sites.Length > 1), new RefuseSiteToken()),
             When(
                 w => w.Source == SiteSource.Collection,

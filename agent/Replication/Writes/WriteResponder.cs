@@ -140,6 +140,7 @@ internal sealed class WriteResponder(ReplicationContext context, IdTranslation t
         return operation.Decision switch
         {
             null => ReplicationProblems.Undecided(id, $"it may have been executed at {operation.Decider}: {result?.Excerpt}", 502),
+            Decision.NotExecuted when isNowhere && result is { Status: 403 } => CallProblems.NotAllowed(result.Excerpt),
             Decision.NotExecuted when isNowhere => ReplicationProblems.NotExecuted(id, result ?? new ServiceResult(0, "", "")),
             Decision.Refused when !hasResponse && operation.Decider == _site && result is { Excerpt.Length: > 0 } =>
                 ReplicationProblems.Unconfirmed(id, result),

@@ -73,9 +73,28 @@ internal sealed class Site(string name, string address) : IAsyncDisposable
             await _agent.DisposeAsync();
         }
 
-        _agent = Daemon.Start([.. Program, "agent"], Environment().Concat(Surroundings).ToDictionary(), NetworkNamespace);
+        if (Reloads) WriteSettings();
+        _agent = Reloads
+            ? Daemon.Start([.. Program, "agent", "--env-file", SettingsFile], Surroundings, NetworkNamespace)
+            : Daemon.Start([.. Program, "agent"], Environment().Concat(Surroundings).ToDictionary(), NetworkNamespace);
         if (NetworkNamespace is null || NewSocket is not null) await ReadyAsync();
     }
+
+    /// <summary>Whether the agent reads its settings from a file, so that <see cref="Reload"/> can change them.</summary>
+    public bool Reloads { get; set; }
+
+    private string SettingsFile => Path.Combine(Directory, "cheops.env");
+
+    /// <summary>Changes a setting, or removes it with null, and has the agent take that over.</summary>
+    public void Reload(string variable, string? value)
+    {
+        if (value is null) Settings.Remove(variable);
+        else Settings[variable] = value;
+        WriteSettings();
+        Agent.Signal(Daemon.SigHup);
+    }
+
+    private void WriteSettings() => File.WriteAllLines(SettingsFile, Environment().Select(setting => $"{setting.Key}={setting.Value}"));
 
     public Task ReadyAsync() => Wait.UntilAsync(
         $"{Name} is ready",

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Collections.Immutable;
 using Cheops.Raft;
 using Cheops.Raft.Protocol;
 
@@ -22,6 +23,15 @@ public sealed class MemoryNetwork
 
     /// <summary>What is measured of the way to a site and back; nothing for one that is not named.</summary>
     public ConcurrentDictionary<string, TimeSpan> RoundTrips { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>Whether the first site allows the second to write nothing.</summary>
+    public Func<string, string, bool> Bars { get; set; } = static (_, _) => false;
+
+    /// <summary>Whether the first site honours the removals that the second asks for.</summary>
+    public Func<string, string, bool> Honours { get; set; } = static (_, _) => true;
+
+    /// <summary>A site that may not be a witness; null for none.</summary>
+    public string? UnfitWitness { get; set; }
 
     /// <summary>Told of each message that is sent: from where, to where, and its header.</summary>
     internal Action<string, string, GroupFrame>? Sent { get; set; }
@@ -74,7 +84,8 @@ public sealed class MemoryNetwork
     /// <summary>A site takes a message as if another had sent it.</summary>
     public void Inject(string from, string to, ReadOnlySpan<byte> message) => _transports[to].Handler?.Invoke(from, message);
 
-    private bool IsUp(string a, string b) => _transports.ContainsKey(b) && !_cut.GetValueOrDefault(Link(a, b));
+    private bool IsUp(string a, string b) =>
+        _transports.ContainsKey(b) && !_cut.GetValueOrDefault(Link(a, b)) && !Bars(a, b) && !Bars(b, a);
 
     private static (string, string) Link(string a, string b) => string.CompareOrdinal(a, b) < 0 ? (a, b) : (b, a);
 
@@ -109,8 +120,17 @@ public sealed class MemoryNetwork
             return new GroupPeer(isUp, network._transports.TryGetValue(peer, out var there) && isUp ? there.Incarnation : "", network.RoundTrips.TryGetValue(peer, out var roundTrip) ? roundTrip : null)
             {
                 IsAway = network.KnowsWhoIsAway && !isUp,
+                IsBarred = network.Bars(site, peer),
+                Bars = network.Bars(peer, site),
             };
         }
+
+        public bool IsNarrowed => network.UnfitWitness is not null
+            || network._transports.Keys.Any(other => network.Bars(site, other) || network.Bars(other, site));
+
+        public bool MayWitness(string witness, ImmutableArray<string> sites) => witness != network.UnfitWitness;
+
+        public bool Honours(string asker, string removed) => asker == site || network.Honours(site, asker);
 
         public ValueTask SendAsync(string to, ReadOnlyMemory<byte> message, TimeSpan timeToLive)
         {

@@ -30,8 +30,12 @@ internal sealed class EffectHandler(
                 dispatcher.Begin(next);
                 break;
             case Decided { Operation: var decided }:
-                if (_hasReplicas && decided.View is { Decision: Decision.Accepted, Kind: not OperationKind.Create, Shares.Length: > 0 })
+                if (_hasReplicas && decided.View is { Decision: Decision.Accepted, Kind: not OperationKind.Create, Shares.Length: > 0 }
+                    && IsTaken(decided.Key, decided, index))
+                {
                     parts.Index.Divide(founding.Id, decided.View);
+                }
+
                 parts.Events.Publish(new OperationDecided(decided.View, payloads.Find(decided.Id)));
                 Wake(decided);
                 break;
@@ -62,7 +66,7 @@ internal sealed class EffectHandler(
                     parts.Index.HandOver(founding.Id, to, move.Key);
                 break;
             default:
-                if (_hasReplicas) UpdateReplicant(effect, index);
+                if (_hasReplicas && IsTaken(effect, index)) UpdateReplicant(effect, index);
                 break;
         }
     }
@@ -72,6 +76,22 @@ internal sealed class EffectHandler(
         group.Wake();
         dispatcher.WakeBlocked();
     }
+
+    // What only ends a tie between resources is always taken.
+    private bool IsTaken(Effect effect, long index) => effect switch
+    {
+        ReplicantCreated { Operation: var operation } => IsTaken(operation.Key, operation, index),
+        ReplicaCreated { Operation: var operation } => IsTaken(operation.Key, operation, index),
+        ReplicaReplaced { Operation: var operation } => IsTaken(operation.Key, operation, index),
+        ReplicantOpened opened => IsTaken(opened.Record.Key, null, index),
+        ReplicantAdopted adopted => adopted.Record.LocalIds.IsEmpty || IsTaken(adopted.Record.Key, null, index),
+        _ => true,
+    };
+
+    // The table must keep what this site has executed itself, and regain after a crash what it had before the narrowing.
+    private bool IsTaken(ReplicantKey key, OperationState? operation, long index) =>
+        replicas.WhyNotTaken(key.Service) is null || !dispatcher.IsNew(index)
+        || (operation is not null && dispatcher.HasExecuted(operation.Id));
 
     // An entry that is applied again must not bring back a replicant that has left the group since.
     private void UpdateReplicant(Effect effect, long index)
@@ -84,6 +104,7 @@ internal sealed class EffectHandler(
                 break;
             case ReplicaCreated created:
                 var isOwnResult = created.Site == parts.Site && dispatcher.HasExecuted(created.Operation.Id);
+                if (isOwnResult && dispatcher.IsRetried(created.Operation.Id)) RecordIfNotTaken(created.Operation, index);
                 identity = dispatcher.IdentityOf(created.Operation.Id, created.Site, created.Identity);
                 long? reportedAt = isOwnResult ? null : index;
                 parts.Index.AddReplica(founding.Id, created.Operation.View, created.Site, created.LocalId, identity, reportedAt);
@@ -107,6 +128,18 @@ internal sealed class EffectHandler(
             case ReplicantLeft left:
                 parts.Index.Remove(founding.Id, left.Key);
                 break;
+        }
+    }
+
+    // A create that was not allowed here has left no record, and its retry needs one.
+    private void RecordIfNotTaken(OperationState create, long index)
+    {
+        if (create.Makes != create.Id || group.Now.LastMarkOf(create.Key) is not null || parts.Index.Find(create.Key) is not null) return;
+        foreach (var site in create.Sites.Where(site => site != parts.Site && create.StepAt(site) == SiteStep.Applied))
+        {
+            if (create.ResultAt(site) is not { } result) continue;
+            var localId = result.LocalId.Length > 0 ? result.LocalId : create.Key.MetaId;
+            UpdateReplicant(new ReplicantCreated(create, site, localId, result.Identity), index);
         }
     }
 

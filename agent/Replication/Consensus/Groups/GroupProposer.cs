@@ -29,6 +29,7 @@ internal sealed class GroupProposer(
         if (group.Read(state => state.OpenCount >= Bounds.OperationsPendingMax ? DescribeBacklog(state) : null) is { } backlog)
             throw new GroupException(GroupError.Busy, backlog);
 
+        RequireAllowed(operation.Replicant.Service);
         dispatcher.Await(operation.Id);
         try
         {
@@ -44,8 +45,12 @@ internal sealed class GroupProposer(
     }
 
     /// <summary>Proposes an entry that is not an operation.</summary>
-    public Task ProposeAsync(GroupEntry entry, CancellationToken cancellation) =>
-        member.ProposeAsync(entry, drawsLead: false, cancellation);
+    public Task ProposeAsync(GroupEntry entry, CancellationToken cancellation)
+    {
+        if (((entry as AdoptedEntry)?.Record ?? (entry as OpeningEntry)?.Record) is { LocalIds.IsEmpty: false } record)
+            RequireAllowed(record.Key.Service);
+        return member.ProposeAsync(entry, drawsLead: false, cancellation);
+    }
 
     /// <inheritdoc cref="ISiteGroup.ResolveAsync"/>
     public Task ResolveAsync(OperationResolution resolution, CancellationToken cancellation)
@@ -89,6 +94,11 @@ internal sealed class GroupProposer(
         {
             if (!group.Read(state => state.Removed.ContainsKey(site))) await ProposeAsync(new RemovedEntry(site), cancellation);
         }
+    }
+
+    private void RequireAllowed(string service)
+    {
+        if (replicas.WhyNotAllowed(service) is { } reason) throw new GroupException(GroupError.NotAllowed, reason);
     }
 
     // A leader may die with the proposal in its hands. The proposal is repeated only after a barrier has shown that it is not in the log:

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Consensus.State;
 using Cheops.Agent.Replication.Index;
@@ -7,7 +8,7 @@ using Cheops.Raft;
 
 namespace Cheops.Agent.Replication.Consensus.Groups;
 
-/// <summary>Relates a group's operations to the index's records, and its members to what their agents understand.</summary>
+/// <summary>Relates a group's operations to the index's records, and its members to what their agents understand and allow.</summary>
 internal sealed class GroupReplicas(GroupFounding founding, GroupRunnerParts parts, GuardedState group)
 {
     /// <summary>The newest version of entries that all members read. A site that was never heard may be an old one.</summary>
@@ -36,6 +37,23 @@ internal sealed class GroupReplicas(GroupFounding founding, GroupRunnerParts par
             member != parts.Site && !PeerFeatures.Includes(parts.Shared.EntryVersionOf(member), feature)
             && !IsRemoved(founding, parts, member)),
     ];
+
+    /// <summary>The sites that are in Raft's roster: they get the log, and any of them may lead.</summary>
+    public ImmutableArray<string> Members => founding.Sites.RemoveAll(site => IsRemoved(founding, parts, site));
+
+    /// <summary>Why nothing of a service may be written into the log, which all members read; null when it may.</summary>
+    public string? WhyNotAllowed(string service) => Mesh.IsNarrowed() ? Mesh.WhyNotTogether(service, Members) : null;
+
+    /// <summary>Why this site takes nothing of a service from the log now; null when it does.</summary>
+    /// <remarks>An entry does not prove its origin, since a leader can make up any. So every member must be allowed.</remarks>
+    public string? WhyNotTaken(string service) => Mesh.Policy.Narrows ? WhyNotFrom(service, Members) : null;
+
+    /// <summary>Why this site does not execute an operation; null when it does. The caller holds the group's lock.</summary>
+    /// <param name="operation">The operation.</param>
+    /// <param name="index">The entry that asks for it. A site that was removed after that may have written it.</param>
+    public string? WhyNotExecuted(OperationState operation, long index) => !Mesh.Policy.Narrows ? null : WhyNotFrom(
+        operation.Key.Service,
+        founding.Sites.RemoveAll(site => group.Now.Removed.TryGetValue(site, out var at) && at < index && site != operation.View.Origin));
 
     /// <summary>The record that an operation is about. If a later create has the name by now, it is the earlier replicant's.</summary>
     public ReplicantRecord? Of(OperationState operation)
@@ -89,6 +107,12 @@ internal sealed class GroupReplicas(GroupFounding founding, GroupRunnerParts par
         else parts.Index.Remove(founding.Id, deletion.Key);
         if (record is not null) parts.Events.Publish(new ReplicaDeleted(record, request, remains));
     }
+
+    private IMesh Mesh => parts.Shared.Context.Mesh;
+
+    private string? WhyNotFrom(string service, ImmutableArray<string> sites) => sites
+        .Select(site => Mesh.GrantTo(site).WhyNot(Access.Write, service, site, parts.Site))
+        .FirstOrDefault(static reason => reason is not null);
 
     private static bool IsRemoved(GroupFounding founding, GroupRunnerParts parts, string member) =>
         parts.Groups.Host.IsCompletedSuccessfully && parts.Groups.Host.Result.Find(founding.Id)?.Status.Removed.Contains(member) == true;

@@ -67,6 +67,8 @@ internal sealed class OperationDispatcher
 
     public bool IsRunning(OperationId id) => _running.Contains(id);
 
+    public bool IsRetried(OperationId id) => _retried.ContainsKey(id);
+
     /// <summary>Whether this site knows at first hand that it has executed an open operation, and not only from the log.</summary>
     public bool HasExecuted(OperationId id) => _outcomes.ContainsKey(id) || _parts.Journal.Find(id) is not null;
 
@@ -180,7 +182,7 @@ internal sealed class OperationDispatcher
             // Data from a backup lack the operation too, so even one that is new here waits for the rest of the log, once after a start.
             if (run.MayBeExecuted || !IsAwaited(state.Id)) await _member.CaughtUpAsync();
             if (run.MayBeExecuted) await _parts.EarlierRunOver;
-            await _parts.Index.Unverified.LookedAtAsync(state.Key).OrCancelled(_parts.Closing);
+            if (run.WhyNotAllowed is null) await _parts.Index.Unverified.LookedAtAsync(state.Key).OrCancelled(_parts.Closing);
 
             // A replica that the table could not take yet would pass for missing.
             await _group.TableCaughtUpAsync(_parts.Closing);
@@ -190,7 +192,7 @@ internal sealed class OperationDispatcher
             var claim = _group.Read(_ => state.Claim);
 
             // An operation that turns out to be forgotten is begun anew, as one that may have been executed.
-            if (run.IsDue && (!TurnsOutForgotten(state) || run.MayBeExecuted))
+            if (run.IsNext && (!TurnsOutForgotten(state) || run.MayBeExecuted))
             {
                 if (state.IsRefused) await ReportRefusedAsync(run);
                 else await RecordAsync(state, run.Decides, await ExecuteAsync(run), claim);
@@ -243,6 +245,7 @@ internal sealed class OperationDispatcher
     {
         var id = run.State.Id;
         if (_outcomes.TryGetValue(id, out var known) && known.Kind == OutcomeKind.Done) return known;
+        if (run.WhyNotAllowed is { } reason) return Refuse(run, reason);
         var outcome = await _parts.Shared.Executor.RunAsync(run);
         if (outcome.Response is not null && _awaited.ContainsKey(id)) _awaited[id] = outcome.Response;
         _waits.TryRemove(id, out _);
@@ -251,6 +254,17 @@ internal sealed class OperationDispatcher
         _outcomes[id] = outcome = outcome with { Response = null };
         if (run.State.Kind == OperationKind.Create) Created?.Invoke(run.State);
         return outcome;
+    }
+
+    // Of what may have been sent already, a deciding site must not say "nowhere", and a following one must not invite a retry.
+    private ExecutionOutcome Refuse(Run run, string reason)
+    {
+        _parts.Events.Publish(new OperationFailed(run.Operation, reason));
+        var isRepeatable = run.Operation.RetrySafety == RetrySafety.Idempotent
+            || (run.Operation.RetrySafety == RetrySafety.JournalFirst && !HasExecuted(run.State.Id));
+        return run.MayBeExecuted && (run.Decides || !isRepeatable)
+            ? ExecutionOutcome.InDoubt($"it may have been executed, and is not repeated: {reason}")
+            : ExecutionOutcome.Without(run.Decides ? OutcomeKind.NotExecuted : OutcomeKind.Refused, 403, reason);
     }
 
     // ---- recording ----
@@ -304,7 +318,13 @@ internal sealed class OperationDispatcher
 
         public bool MayBeExecuted => mayBeExecuted;
 
-        public bool IsDue => Group.Read(now =>
+        // A narrowing ends the attempts. The operation is then begun anew, and refused.
+        public bool IsDue => IsNext && WhyNotAllowed is null;
+
+        public string? WhyNotAllowed => !dispatcher._parts.Shared.Context.Mesh.Policy.Narrows ? null : Group.Read(_ =>
+            dispatcher._replicas.WhyNotExecuted(state, Math.Max(state.Index, dispatcher._retried.GetValueOrDefault(state.Id))));
+
+        public bool IsNext => Group.Read(now =>
             !dispatcher._member.WasRemoved && now.NextHere(state) is { } next && next.Operation.Id == state.Id && next.Decides == decides);
 
         public bool ArePredecessorsDone => dispatcher._earlier.AreDone(state.Index, decides);

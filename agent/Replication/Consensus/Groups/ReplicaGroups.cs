@@ -55,6 +55,17 @@ internal sealed class ReplicaGroups(string site, IMesh mesh, IReplicantTable tab
             ? $"{witness} is the witness, and the only site that links the two: without it nothing can be changed"
             : "";
 
+    /// <summary>Which of a group's sites does not allow another to write, for a person; empty when all do.</summary>
+    public string WhyNotAllowed(GroupRunner runner)
+    {
+        if (!mesh.IsNarrowed()) return "";
+        var sites = runner.Founding.Sites.RemoveAll(name => !IsInMesh(name));
+        if (!runner.Founding.Sites.Contains(site) && mesh.WhyNotAmong(null, site, sites) is { } ofWitness) return ofWitness;
+        return mesh.WhyNotTogether(null, sites) ?? mesh.Sites.First(static known => known.IsSelf).Services.Keys
+            .Select(service => mesh.WhyNotTogether(service, sites))
+            .FirstOrDefault(static reason => reason is not null) ?? "";
+    }
+
     public bool IsInMesh(string name) => mesh.Sites.Any(known => known.Name == name);
 
     // ---- founding ----
@@ -65,6 +76,7 @@ internal sealed class ReplicaGroups(string site, IMesh mesh, IReplicantTable tab
     {
         if (Find(GroupId.Of(sites.AsSpan())) is { Group: not null } runner) return runner;
         await mesh.ReachAllAsync(sites);
+        if (mesh.WhyNotTogether(null, sites) is { } reason) throw new GroupException(GroupError.NotAllowed, reason);
         try
         {
             var group = await Host.Result.FoundAsync(sites, await WitnessForAsync(sites, cancellation), cancellation);
@@ -82,7 +94,8 @@ internal sealed class ReplicaGroups(string site, IMesh mesh, IReplicantTable tab
     private async ValueTask<string?> WitnessForAsync(ImmutableArray<string> sites, CancellationToken cancellation)
     {
         if (sites.Length != 2) return null;
-        return await Host.Result.ChooseWitnessAsync(sites, [.. mesh.Sites.WitnessesFor(sites).Select(third => third.Name)], cancellation);
+        var candidates = mesh.Sites.WitnessesFor(sites).Select(third => third.Name).Where(third => mesh.MayWitness(third, sites));
+        return await Host.Result.ChooseWitnessAsync(sites, [.. candidates], cancellation);
     }
 
     // ---- checkpoints ----

@@ -107,8 +107,8 @@ internal sealed class MoveRpc(ReplicationContext context, ReplicaGroups groups, 
             return request switch
             {
                 { Body: null } => new(413),
-                { Target: WherePath, Body: { } body } => await HandleWhereAsync(body),
-                { Target: FoundPath, Body: { } body } => await HandleFoundAsync(body),
+                { Target: WherePath, Body: { } body } => await HandleWhereAsync(request.Site, body),
+                { Target: FoundPath, Body: { } body } => await HandleFoundAsync(request.Site, body),
                 _ => new(404),
             };
         }
@@ -198,6 +198,7 @@ internal sealed class MoveRpc(ReplicationContext context, ReplicaGroups groups, 
 
         string? WhyUnusable(string site, BufferedResponse response)
         {
+            if (response.Status == 403) return Encoding.UTF8.GetString(response.Body.Span);
             var reader = new EntryReader(response.Body);
             location = new(
                 (MoveStatus)reader.Byte(),
@@ -234,7 +235,7 @@ internal sealed class MoveRpc(ReplicationContext context, ReplicaGroups groups, 
         return string.Join("; ", reasons);
     }
 
-    private async Task<AgentResponse> HandleWhereAsync(ReadOnlyMemory<byte> request)
+    private async Task<AgentResponse> HandleWhereAsync(string from, ReadOnlyMemory<byte> request)
     {
         var reader = new EntryReader(request);
         var group = new GroupId(reader.Id().Value);
@@ -242,6 +243,7 @@ internal sealed class MoveRpc(ReplicationContext context, ReplicaGroups groups, 
         var key = new ReplicantKey(
             reader.Text(Bounds.ServiceNameLengthMax), reader.Text(Bounds.TargetSizeMax), reader.Text(Bounds.LocalIdSizeMax));
         if (!reader.IsWhole || hops < 0) return new(400);
+        if (context.Mesh.WhyNotWriter(key.Service, from, [_site]) is { } refusal) return AgentResponse.Text(403, refusal);
 
         var location = groups.Find(group) is { } runner && runner.Founding.Sites.Contains(_site)
             ? await LocateAsync(group, runner.Founding.Sites, key, [.. former], hops + 1, context.Closing)
@@ -249,11 +251,12 @@ internal sealed class MoveRpc(ReplicationContext context, ReplicaGroups groups, 
         return AgentResponse.Binary(new EntryWriter().Byte((byte)location.Status).Texts(location.Sites).Text(location.Detail).Written);
     }
 
-    private async Task<AgentResponse> HandleFoundAsync(ReadOnlyMemory<byte> request)
+    private async Task<AgentResponse> HandleFoundAsync(string from, ReadOnlyMemory<byte> request)
     {
         var reader = new EntryReader(request);
         ImmutableArray<string> sites = [.. reader.Texts(Bounds.GroupSitesMax, Bounds.SiteNameLengthMax)];
         if (!reader.IsWhole || !sites.Contains(_site)) return AgentResponse.Text(400, $"{_site} is none of them");
+        if (context.Mesh.WhyNotWriter(null, from, [_site]) is { } refusal) return AgentResponse.Text(403, refusal);
         try
         {
             var runner = await groups.FoundAsync(sites, context.Closing);

@@ -61,6 +61,7 @@ internal sealed class Mover
                 409, $"operation {doubtful.Id} on it is in doubt: resolve that first, with 'cheops operations retry' or 'skip'");
         }
 
+        if (WhyNotAllowed(from, key, to) is { } refusal) throw new GroupException(GroupError.NotAllowed, refusal);
         foreach (var added in to.Where(site => !from.Founding.Sites.Contains(site)))
             await WaitForFormerReplicaAsync(key, added, cancellation);
 
@@ -141,6 +142,11 @@ internal sealed class Mover
                 throw new CommandException(503, ReplicationProblems.StaysRemoved(site, to, reason));
         }
     }
+
+    // Any member may have asked for the move. One that is not allowed here must not get a resource copied to another site.
+    private string? WhyNotAllowed(GroupRunner from, ReplicantKey key, ImmutableArray<string> to) =>
+        _parts.Shared.Context.Mesh.WhyNotTogether(key.Service, to.RemoveRange(from.Founding.Sites.RemoveRange(from.Replicas.Members)))
+        ?? (to.All(from.Founding.Sites.Contains) ? null : from.Replicas.WhyNotTaken(key.Service));
 
     private static CommandException ConflictingMove(ImmutableArray<string> to) => new(
         409,
@@ -283,6 +289,7 @@ internal sealed class Mover
     {
         if (_cancelled.ContainsKey(move.Id)) return Cancellation("called off by decision of a person");
         if (_parts.Index.Find(from.Founding.Id, move.Key) is not { } record) return Cancellation("it was deleted before");
+        if (WhyNotAllowed(from, move.Key, move.To) is { } refusal) return Cancellation(refusal);
 
         string[] added = [.. move.To.Except(move.From)];
         var instance = _parts.Shared.Instance;

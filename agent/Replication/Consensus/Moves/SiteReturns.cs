@@ -10,7 +10,7 @@ namespace Cheops.Agent.Replication.Consensus.Moves;
 
 /// <summary>Takes a site back into a group from which it was removed, when a machine of its name is in the mesh again.</summary>
 /// <remarks>
-/// Only a scope or a command that names the site brings it back, so a site that was removed while it was up stays out by itself.
+/// A scope or a command that names the site brings it back, and so does the end of a bar. Otherwise it stays out, even if it is up.
 /// A member first adds the site to Raft's roster. The site then catches up, with every earlier operation marked as removed for it. Last it
 /// records its own return, since it alone knows whether it has its former data.
 /// </remarks>
@@ -48,6 +48,18 @@ internal sealed class SiteReturns
         return left.ToImmutable();
     }
 
+    /// <summary>Why a removed site may not come back; null when it may. It would read all of the log, whatever its service.</summary>
+    public string? WhyNotAllowed(GroupRunner runner, string site)
+    {
+        var (mesh, members) = (_parts.Shared.Context.Mesh, runner.Replicas.Members);
+        if (!mesh.IsNarrowed()) return null;
+        if (mesh.WhyNotAmong(null, site, members) is { } barred) return barred;
+        if (members.All(member => mesh.GrantAt(member, site).Levels.IsEmpty && mesh.GrantAt(site, member).Levels.IsEmpty)) return null;
+        return _parts.Index.Store.FindAll(record => record.Group == runner.Founding.Id)
+            .Select(record => mesh.WhyNotAmong(record.Key.Service, site, members))
+            .FirstOrDefault(static reason => reason is not null);
+    }
+
     private static bool IsOut(GroupRunner runner, string site) =>
         runner.Group?.Status.Removed.Contains(site) == true || runner.Read(state => state.Removed.ContainsKey(site));
 
@@ -60,6 +72,7 @@ internal sealed class SiteReturns
         if (context.Mesh.Sites.Any(known => known.Name == site && known.IsIdle)) await context.Mesh.ReachAllAsync([site]);
         var status = context.Mesh.Sites.FirstOrDefault(known => known.Name == site);
         if (status is not ({ IsSelf: true } or { State: SiteState.Up })) return "it is not reached";
+        if (runner.Group!.Status.Removed.Contains(site) && WhyNotAllowed(runner, site) is { } refusal) return refusal;
 
         // An old member would go on leaving the site out.
         string[] old = [.. runner.Replicas.MembersLacking(PeerFeature.Returns)];

@@ -81,7 +81,7 @@ internal sealed class WriteContext(PlannedRequest request, AllPlan plan, Operato
     public Func<string, (ImmutableArray<string> Sites, Problem? Problem)> DefaultSites { get; init; } = static _ => default;
 
     /// <summary>The replicants in the collection that the write deletes.</summary>
-    public ImmutableArray<Replicant> Members { get; init; } = [];
+    public ImmutableArray<Replicant> Members { get; set; } = [];
 
     // ---- found by the steps, in this order ----
 
@@ -153,6 +153,10 @@ internal sealed class WriteContext(PlannedRequest request, AllPlan plan, Operato
         Plan = new AllPlan(byPolicy.Operator, [.. sites.Select(site => new SitePlan(site, site == self))], Plan.Replicant);
         Operation = Operation with { Operator = (byte)byPolicy.Operator };
     }
+
+    /// <summary>Gives a write that is not captured yet the sites to which its replicant has moved.</summary>
+    public void Follow(Replicant moved, string self) =>
+        (Sites, Plan) = (moved.Sites, new AllPlan(Plan.Operator, [.. moved.Sites.Select(site => new SitePlan(site, site == self))], moved));
 
     /// <summary>A write of its own, with its own deadline, that deletes one replicant of this write's collection.</summary>
     public WriteContext ForMember(Replicant member, OperatorPolicy byPolicy, Operation deletion) =>

@@ -1,0 +1,139 @@
+using System.Collections.Immutable;
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Replication.Consensus.Groups;
+using Cheops.Agent.Replication.Consensus.Moves;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Support;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Consensus;
+
+/// <summary>Acts when the sites of a group stop allowing each other to write, and when they allow it again.</summary>
+/// <remarks>
+/// A pair stays as it is, since no third site has to go on. Of more sites, one that is barred leaves the roster, which Raft's host sees
+/// to. One that is refused a single service stays, and that service's replicants move to a group without it.
+/// </remarks>
+internal sealed class Narrowings
+{
+    private readonly GroupRunnerParts _parts;
+    private readonly Mover _mover;
+    private readonly SiteReturns _returns;
+    private readonly WorkQueue<GroupId> _moves;
+    private readonly WorkQueue<GroupId> _returning;
+
+    // The groups that have a removed site while it is barred. A restart forgets those whose site is allowed again by then.
+    private readonly HashSet<GroupId> _shortOfSite = [];
+    private HashSet<string> _seen = [];
+
+    public Narrowings(GroupRunnerParts parts, Mover mover, SiteReturns returns)
+    {
+        (_parts, _mover, _returns) = (parts, mover, returns);
+        var backoff = new Backoff(Bounds.HeartbeatMs, Bounds.FollowPauseMaxMs);
+        _moves = parts.Shared.Context.NewQueue<GroupId>(MoveAsync, backoff);
+        _returning = parts.Shared.Context.NewQueue<GroupId>(TakeBackAsync, backoff);
+    }
+
+    private IMesh Mesh => _parts.Shared.Context.Mesh;
+
+    public void Tick()
+    {
+        if (_seen.Count + _shortOfSite.Count > 0 || Mesh.IsNarrowed()) Look();
+        _moves.Tick();
+        _returning.Tick();
+    }
+
+    private void Look()
+    {
+        var (seen, isNew) = (new HashSet<string>(StringComparer.Ordinal), false);
+        var services = Mesh.Sites.First(static site => site.IsSelf).Services;
+        foreach (var runner in _parts.Groups.Where(runner => runner.Founding.Sites.Contains(_parts.Site)))
+        {
+            var (id, sites, members) = (runner.Founding.Id, runner.Founding.Sites, runner.Replicas.Members);
+            foreach (var service in services.Keys)
+            {
+                if (WhyNotTogether(runner, service) is not { } reason) continue;
+                isNew |= Note($"{id} {reason}");
+
+                // The other sites get a moment to tell their operators, since they forget what has moved away.
+                if (Note($"{id} {service} {string.Join(' ', SitesFor(runner, service))}")) _moves.Add(id, 3 * Bounds.HeartbeatMs / 2);
+            }
+
+            var isBarred = sites.Length > 2 && sites.Any(site =>
+                !members.Contains(site) && _parts.Groups.IsInMesh(site) && Mesh.WhyNotAmong(null, site, members) is not null);
+            if (isBarred) _shortOfSite.Add(id);
+            else if (_shortOfSite.Remove(id)) _returning.Add(id);
+        }
+
+        _seen = seen;
+        if (isNew) Report();
+
+        bool Note(string fact) => seen.Add(fact) && !_seen.Contains(fact);
+    }
+
+    // A site that has left the mesh matches no rule, and is nobody's concern.
+    private string? WhyNotTogether(GroupRunner runner, string service) =>
+        Mesh.WhyNotTogether(service, runner.Founding.Sites.RemoveAll(site => !_parts.Groups.IsInMesh(site)));
+
+    private void Report()
+    {
+        var affected = _parts.Index.Store.FindAll(record => record.LocalIds.ContainsKey(_parts.Site) && ReasonOf(record) is not null);
+        foreach (var same in affected.GroupBy(record => ReasonOf(record) ?? "").Where(static same => same.Key.Length > 0))
+        {
+            var named = string.Join(", ", same.Take(Bounds.NarrowedNamesMax).Select(static record => record.Key.DisplayPath()));
+            _parts.Events.Publish(new ReplicantsCutOff(same.Key, same.Count(), named));
+        }
+
+        string? ReasonOf(ReplicantRecord record) =>
+            _parts.Groups.Find(record.Group) is { } runner ? WhyNotTogether(runner, record.Key.Service) : null;
+    }
+
+    // The sites that this site's own setting leaves a service's replicants; empty when they are to stay. A site that allows none of the
+    // others leaves by itself, so that they go on together.
+    private ImmutableArray<string> SitesFor(GroupRunner runner, string service)
+    {
+        var members = runner.Replicas.Members;
+        if (members.Length < 3 || !members.Contains(_parts.Site) || Mesh.WhyNotTogether(null, members) is not null) return [];
+        var allowed = members.RemoveAll(site => Mesh.GrantTo(site).Of(service) < Access.Write);
+        return allowed.Length == members.Length ? [] : allowed.Length > 1 ? allowed : members.Remove(_parts.Site);
+    }
+
+    private async Task<WorkResult> MoveAsync(GroupId id)
+    {
+        var (runner, result) = (_parts.Groups.Find(id)!, WorkResult.Done);
+        foreach (var record in _parts.Index.Store.FindAll(record => record.Group == id && !SitesFor(runner, record.Key.Service).IsEmpty))
+        {
+            var to = SitesFor(runner, record.Key.Service);
+            if (to.IsEmpty || runner.Read(state => state.LastMarkOf(record.Key)) is { Kind: MoveMarkKind.Closed }) continue;
+            try
+            {
+                using var deadline = _parts.Shared.Context.DeadlineIn(Bounds.OperationWaitMaxMs, _parts.Closing);
+                await _mover.MoveAsync(record, to, deletesReplica: false, deadline.Token);
+            }
+            catch (Exception e) when (e is CommandException or GroupException)
+            {
+                // A group's error would be the same for all that follow.
+                if (result == WorkResult.Done) _parts.Events.Publish(new MoveWaiting(record.Key, to, e.Message));
+                result = WorkResult.Retry;
+                if (e is GroupException) break;
+            }
+        }
+
+        return result;
+    }
+
+    // One site is enough, and two would take the lead from each other.
+    private async Task<WorkResult> TakeBackAsync(GroupId id)
+    {
+        var runner = _parts.Groups.Find(id)!;
+        var first = runner.Replicas.Members.FirstOrDefault(site => !_parts.Shared.Silent.IsSilent(site));
+        if (first != _parts.Site || !runner.Replicas.Members.Contains(_parts.Site)) return WorkResult.Done;
+        foreach (var (site, _) in await _returns.ReadmitAsync(runner, _parts.Closing))
+        {
+            if (_parts.Groups.IsInMesh(site) && _returns.WhyNotAllowed(runner, site) is null) return WorkResult.Retry;
+        }
+
+        return WorkResult.Done;
+    }
+}

@@ -1,0 +1,133 @@
+using System.Collections.Immutable;
+using Cheops.Agent.Calls;
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+using Cheops.Proto.Problems;
+
+namespace Cheops.Agent.Replication.Writes.Steps;
+
+/// <summary>Refuses a write, before anything is done, whose sites do not allow each other to write, by what was heard last.</summary>
+/// <remarks>
+/// A site that allows none of a replicant's other sites goes on by itself: a write that names no sites changes its replica alone. The
+/// replica is noted, so that the others are shown as behind when they are allowed again.
+/// </remarks>
+internal sealed class AdmitSites(ReplicationContext context, GroupRegistry groups, ResourceIndex index) : IWriteStep
+{
+    private readonly string _site = context.Site;
+    private readonly IMesh _mesh = context.Mesh;
+
+    /// <summary>Whether the step can have anything to do. An idle site may have narrowed since it was heard.</summary>
+    public bool MayApply(WriteContext write) =>
+        _mesh.IsNarrowed() || (write.Replicant is null && _mesh.Sites.Any(site => site.IsIdle && write.Sites.Contains(site.Name)));
+
+    /// <inheritdoc/>
+    public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
+    {
+        await _mesh.ReachAllAsync(write.Sites);
+        for (var waitedMs = 0; ; waitedMs += Bounds.FollowPauseMinMs)
+        {
+            // The removal of a site, or the move away from it, takes a moment, which the client need not notice.
+            if (write.Replicant is { } record && index.Find(write.Request.Service, write.Request.Exchange.ResourcePath) is { } now
+                && now.Record?.Key == record.Key && now.Record.Group != record.Group && !write.NamesSites)
+            {
+                write.Follow(now, _site);
+            }
+
+            var outcome = write.Source == SiteSource.Collection ? AdmitMembers(write) : Admit(write);
+            if (outcome is not WriteOutcome.Reject { Problem.Status: 503 } || waitedMs >= Bounds.NarrowingWaitMaxMs) return outcome;
+            await Task.Delay(TimeSpan.FromMilliseconds(Bounds.FollowPauseMinMs), context.Time, context.Closing);
+        }
+    }
+
+    private WriteOutcome? Admit(WriteContext write)
+    {
+        var (service, record) = (write.Request.Service, write.Replicant);
+        var entry = write.Request.Exchange.Origin.Link?.FromSite ?? _site;
+        var namesSites = write.NamesSites || write.Source == SiteSource.DefaultScope || (write.IsPlanned && record is null);
+        if (namesSites || !write.Sites.Contains(_site) || groups.Find(record?.Group ?? GroupId.Of(write.Sites.AsSpan())) is not { } group)
+        {
+            var reason = _mesh.WhyNotWriter(service, entry, write.Sites) ?? _mesh.WhyNotTogether(service, write.Sites);
+            return reason is null ? null : CallProblems.NotAllowed($"{reason}. Nothing was done");
+        }
+
+        var sites = SitesOf(group);
+        if (_mesh.StandsApart(service, _site, sites))
+        {
+            write.Warn(_site, $"this change is made at {_site} alone: {_mesh.WhyNotTogether(service, sites)}");
+            if (!write.IsPlanned) return new WriteOutcome.RunLocally();
+            return new WriteOutcome.Forward(_site)
+            {
+                Then = () =>
+                {
+                    if (write.Request.Exchange.Status is < 400 or >= 500) NoteChangedAlone(record!);
+                },
+            };
+        }
+
+        if (WhyNot(write, group, record) is { } problem) return problem;
+
+        // A create tries to take removed sites back, and warns of those that stay out.
+        foreach (var removed in write.IsPlanned ? group.Sites.RemoveRange(sites) : [])
+        {
+            if (_mesh.Sites.Any(known => known.Name == removed) && _mesh.WhyNotAmong(service, removed, sites) is { } reason)
+                write.Warn($"{removed} is left out: {reason}");
+        }
+
+        return null;
+    }
+
+    private WriteOutcome? AdmitMembers(WriteContext write)
+    {
+        var apart = write.Members.RemoveAll(member =>
+            groups.Find(member.Record!.Group) is not { } group || !_mesh.StandsApart(write.Request.Service, _site, SitesOf(group)));
+        var shared = write.Members.RemoveRange(apart);
+        foreach (var member in shared)
+        {
+            if (groups.Find(member.Record!.Group) is { } group && WhyNot(write, group, member.Record) is { } problem) return problem;
+        }
+
+        if (apart.IsEmpty) return null;
+        var reason = _mesh.WhyNotTogether(write.Request.Service, apart[0].Sites);
+        write.Warn(_site, $"replicants such as {apart[0].Record!.Key.DisplayPath()} are deleted at {_site} alone: {reason}");
+        foreach (var member in apart) NoteChangedAlone(member.Record!);
+        write.Members = shared;
+        return shared.IsEmpty ? new WriteOutcome.RunLocally() : null;
+    }
+
+    private Problem? WhyNot(WriteContext write, ISiteGroup group, ReplicantRecord? record)
+    {
+        var (service, sites) = (write.Request.Service, SitesOf(group));
+        if (write.Request.Exchange.Origin.Link is { } link && _mesh.WhyNotWriter(service, link.FromSite, sites) is { } ofEntry)
+            return CallProblems.NotAllowed($"{ofEntry}. Nothing was done");
+
+        if (_mesh.WhyNotWriter(service, _site, sites) is { } ofThis)
+            return CallProblems.NotAllowed($"{ofThis}. Nothing was done. {Advice(_site)} at {_site} makes the replica that site's own");
+
+        if (_mesh.WhyNotTogether(service, sites) is not { } reason) return null;
+        var advice = $"{Advice("SITE")} takes a site from it";
+        if (group.Dispute is { Length: > 0 } dispute)
+            return CallProblems.NotAllowed($"{reason}, and {dispute}. Nothing was done: {advice}");
+        return CallProblems.NotAllowed($"{reason}. Nothing was done: the replicant's sites are being changed. If that lasts, {advice}") with
+        {
+            Status = 503,
+            RetryAfter = 1,
+        };
+
+        string Advice(string site) =>
+            record?.Key.Advice("remove-site", site, "--keep-replica") ?? $"'cheops replicants remove-site PATH {site} --keep-replica'";
+    }
+
+    // A removed site has no part in the group, and its replica is no more its own for that.
+    private ImmutableArray<string> SitesOf(ISiteGroup group) =>
+        group.RemainingSites is var sites && sites.Contains(_site) ? sites : sites.Add(_site);
+
+    private void NoteChangedAlone(ReplicantRecord record)
+    {
+        if (index.Unverified.Find(record.Key)?.Suspicion.HasFlag(Suspicion.ChangedAlone) != true)
+            index.Unverified.Add(new(record.Key, record.Group, record.Resource, "", Suspicion.ChangedAlone));
+    }
+}

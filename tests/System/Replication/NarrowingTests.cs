@@ -1,0 +1,255 @@
+using System.Text.Json;
+using Cheops.Tests.System.Harness;
+
+namespace Cheops.Tests.System.Replication;
+
+/// <summary>Sites that share replicants, and then stop allowing each other to write.</summary>
+public sealed class NarrowingTests : IAsyncDisposable
+{
+    private const string Allow = "CHEOPS_ALLOW";
+    private const string Letters = "letters";
+
+    private readonly List<NumbersService> _letters = [];
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (var service in _letters) await service.DisposeAsync();
+    }
+
+    [Theory]
+    [InlineData(2)]
+    [InlineData(3)]
+    public async Task OfAPairTheNarrowingSiteGoesOnAloneAndTheOtherIsBehindAfterwards(int count)
+    {
+        await using var sites = await NumbersSites.StartAsync(count, 2, SetUp);
+        var (id, own) = (await sites.CreatedAsync(1, "kept"), await sites.CreatedAsync(1, "own"));
+        await sites.QuietAsync();
+        await NarrowAsync(sites, 1, Allow, "Site2=read", 2);
+        await LogsAsync(sites, 1, $"/v1/things/{id}");
+
+        const string Reason = "CHEOPS_ALLOW at Site1 would need Site2=write";
+        AssertRefused(await sites.PutAsync(2, id, "kept", "from2"), Reason);
+        AssertRefused(await sites.CreateAsync(2, "new"), Reason);
+        AssertRefused(await sites.CreateAsync(1, "new"), Reason);
+        sites.AssertNowhere("new");
+        var added = await sites.Mesh[1].CheopsAsync("replicants", "repair", $"/v1/things/{id}");
+        Assert.True(added.ExitCode == 1 && added.Error.Contains(Reason, StringComparison.Ordinal), added.All);
+
+        var alone = await sites.PutAsync(1, id, "kept", "alone");
+        Assert.True(alone.Status == 200, alone.Body);
+        Assert.Contains("at Site1 alone", alone.Fields["Warning"], StringComparison.Ordinal);
+        Assert.Equal(["0"], sites.Of(2).ValuesOf("kept"));
+        Assert.Contains("Site2=not-allowed", (await sites.GetAsync(1, id)).Fields["Cheops-Replicas"], StringComparison.Ordinal);
+        Assert.Contains("(not allowed: ", (await sites.Mesh[1].CheopsAsync("replicants")).Output, StringComparison.Ordinal);
+        Assert.Contains(Reason, (await sites.Mesh[2].CheopsAsync("groups")).Output, StringComparison.Ordinal);
+
+        (await sites.Mesh[2].CheopsAsync("replicants", "remove-site", $"/v1/things/{own}", "Site2", "--keep-replica")).Succeeded();
+        Assert.Equal(200, (await sites.PutAsync(2, $"{sites.ThingAt(2, "own").Id}", "own", "mine")).Status);
+
+        sites.Mesh[1].Reload(Allow, null);
+        await ShowsAsync(sites, 2, id, "Site2=behind");
+        await ShowsAsync(sites, 1, own, "Site2=missing");
+        Assert.Equal(200, (await sites.PutAsync(1, own, "own", "ones")).Status);
+        (await sites.Mesh[1].CheopsAsync("replicants", "repair", $"/v1/things/{id}")).Succeeded();
+        Assert.Equal(200, (await sites.PutAsync(2, id, "kept", "both")).Status);
+        await sites.QuietAsync();
+        Assert.Equal(["0", "alone", "both"], sites.Of(2).ValuesOf("kept"));
+        Assert.Equal(["0", "mine"], sites.Of(2).ValuesOf("own"));
+    }
+
+    [Fact]
+    public async Task OfThreeTheBarredSiteIsLeftOutAndComesBackByItself()
+    {
+        await using var sites = await NumbersSites.StartAsync(3, 3, SetUp);
+        var id = await sites.CreatedAsync(2, "kept");
+        await sites.QuietAsync();
+        await sites.LeadAsync(2);
+        await NarrowAsync(sites, 1, Allow, "Site2=read,Site3=write", 2, 3);
+
+        const string Reason = "CHEOPS_ALLOW at Site1 would need Site2=write";
+        var changed = await sites.PutAsync(1, id, "kept", "a-secret");
+        Assert.True(changed.Status == 200, $"{changed.Body}\n{sites.Mesh.Logs()}");
+        Assert.Contains(Reason, changed.Fields["Warning"], StringComparison.Ordinal);
+        AssertRefused(await sites.CreateAsync(3, "new"), Reason);
+        AssertRefused(await sites.PutAsync(2, id, "kept", "from2"), Reason);
+        await sites.QuietAsync(1, 3);
+        await sites.AssertReplicatedAsync("kept", id, 1, 3);
+        Assert.Equal(["0"], sites.Of(2).ValuesOf("kept"));
+        Assert.False(await HoldsAsync(sites.Mesh[2], "a-secret"));
+
+        sites.Mesh[1].Reload(Allow, null);
+        await ShowsAsync(sites, 1, id, "Site2=behind");
+        (await sites.Mesh[1].CheopsAsync("replicants", "repair", $"/v1/things/{id}")).Succeeded();
+        Assert.Equal(["0", "a-secret"], sites.Of(2).ValuesOf("kept"));
+    }
+
+    [Theory]
+    [InlineData(Allow)]
+    [InlineData("CHEOPS_ALLOW_NUMBERS")]
+    public async Task TheOthersGoOnWithoutASiteThatAllowsNoneOfThem(string variable)
+    {
+        await using var sites = await NumbersSites.StartAsync(3, 3, SetUp);
+        var id = await sites.CreatedAsync(1, "kept");
+        await sites.QuietAsync();
+        await NarrowAsync(sites, 1, variable, "Site2=read", 2, 3);
+        Assert.Equal(200, (await sites.PutAsync(1, $"{sites.ThingAt(1, "kept").Id}", "kept", "alone")).Status);
+        await Wait.UntilAsync("Site2 goes on", async () => (await sites.PutAsync(2, id, "kept", "1")).Status == 200, more: sites.Mesh.Logs);
+        await sites.QuietAsync(2, 3);
+        Assert.Equal(["0", "1"], sites.Of(3).ValuesOf("kept"));
+        Assert.Equal(["0", "alone"], sites.Of(1).ValuesOf("kept"));
+    }
+
+    [Fact]
+    public async Task OneServiceMovesAwayFromASiteAndTheOtherStays()
+    {
+        await using var sites = await NumbersSites.StartAsync(3, 3, SetUp);
+        var id = await sites.CreatedAsync(1, "kept");
+        await sites.QuietAsync();
+        await NarrowAsync(sites, 1, "CHEOPS_ALLOW_NUMBERS", "Site2=read,Site3=write", 2, 3);
+        AssertRefused(await sites.CreateAsync(3, "new"), "CHEOPS_ALLOW_NUMBERS at Site1 would need Site2=write");
+        Assert.Equal(200, (await sites.PutAsync(1, id, "kept", "a-secret")).Status);
+        var letter = await Client.PostAsync(sites.Mesh[2].Of(Letters), "/v1/things", """{"key":"letter","value":"0"}""", sites.Scope);
+        Assert.Equal(201, letter.Status);
+        await sites.QuietAsync();
+
+        await sites.AssertReplicatedAsync("kept", id, 1, 3);
+        Assert.Equal(["0"], sites.Of(2).ValuesOf("kept"));
+        Assert.All(_letters, letters => Assert.Single(letters.Things, thing => thing.Key == "letter"));
+        Assert.False(await HoldsAsync(sites.Mesh[2], "a-secret"));
+        Assert.True(await HoldsAsync(sites.Mesh[3], "a-secret"));
+    }
+
+    [Fact]
+    public async Task AWitnessThatNoLongerQualifiesIsReplaced()
+    {
+        await using var sites = await NumbersSites.StartAsync(4, 2, SetUp, late: 1);
+        var id = await sites.CreatedAsync(1, "kept");
+        await WitnessIsAsync(sites, "Site3");
+        sites.Mesh[2].Reload("CHEOPS_ALLOW_LETTERS", "Site1=write,Site4=write");
+        await WitnessIsAsync(sites, null);
+        Assert.Equal(200, (await sites.PutAsync(1, id, "kept", "a-secret")).Status);
+
+        await sites.Mesh[4].StartAsync();
+        await WitnessIsAsync(sites, "Site4");
+        sites.Mesh[4].Reload(Allow, "Site1=write");
+        await WitnessIsAsync(sites, null);
+        Assert.Equal(200, (await sites.PutAsync(2, id, "kept", "2")).Status);
+        Assert.False(await HoldsAsync(sites.Mesh[3], "a-secret"));
+
+        sites.Mesh[2].Reload("CHEOPS_ALLOW_LETTERS", null);
+        await WitnessIsAsync(sites, "Site3");
+    }
+
+    [Fact]
+    public async Task ASiteThatOnlyReadsIsNoWitnessAndForwardsNoChange()
+    {
+        await using var sites = await NumbersSites.StartAsync(3, 2, site =>
+        {
+            if (site.Name == "Site2") site.Settings[Allow] = "Site1=write,Site3=read";
+        });
+        await sites.CreatedAsync(1, "kept");
+        await WitnessIsAsync(sites, null);
+        AssertRefused(await sites.CreateAsync(3, "new"), "CHEOPS_ALLOW at Site2 would need Site3=write");
+        sites.AssertNowhere("new");
+    }
+
+    [Fact]
+    public async Task WhatWaitedAtTheNarrowingFailsThereAndSaysWhy()
+    {
+        await using var sites = await NumbersSites.StartAsync(3, 2, SetUp);
+        var id = await sites.CreatedAsync(2, "kept");
+        await sites.QuietAsync();
+        await sites.Mesh[1].KillAsync();
+        await sites.Mesh[2].SeesAsync("Site1", "down");
+        await Wait.UntilAsync("Site2 goes on", async () => (await sites.PutAsync(2, id, "kept", "1")).Status == 200, more: sites.Mesh.Logs);
+        var late = await sites.CreatedAsync(2, "late");
+
+        sites.Mesh[1].Settings["CHEOPS_ALLOW_NUMBERS"] = "Site2=read";
+        await sites.Mesh[1].StartAsync();
+        await Wait.UntilAsync(
+            "both have failed at Site1",
+            async () => (await sites.OperationsAsync(2)).Count(one => IsRefusedAtSite1(one.GetProperty("sites"))) == 2,
+            more: sites.Mesh.Logs);
+        Assert.Equal(["0"], sites.Of(1).ValuesOf("kept"));
+        Assert.DoesNotContain(sites.Of(1).Things, thing => thing.Key == "late");
+        var listed = (await sites.Mesh[1].CheopsAsync("replicants", "--output", "json")).Succeeded().Output;
+        Assert.Equal(id, Assert.Single(JsonDocument.Parse(listed).RootElement.GetProperty("replicants").EnumerateArray())
+            .GetProperty("metaId").GetString());
+
+        sites.Mesh[1].Reload("CHEOPS_ALLOW_NUMBERS", null);
+        await ShowsAsync(sites, 1, id, "Site2=applied");
+        foreach (var failed in await sites.OperationsAsync(2))
+            await sites.Mesh[2].CheopsAsync("operations", "retry", failed.GetProperty("id").GetString()!, "--site", "Site1");
+        await sites.QuietAsync(1, 2);
+        await sites.AssertReplicatedAsync("kept", id, 1, 2);
+        await sites.AssertReplicatedAsync("late", late, 1, 2);
+
+        static bool IsRefusedAtSite1(JsonElement steps) =>
+            steps.GetProperty("Site1") is var step && step.GetProperty("step").GetString() == "failed"
+            && step.GetProperty("status").GetInt32() == 403;
+    }
+
+    [Fact]
+    public async Task ARemovalThatTheMajorityDoesNotHonourChangesNothing()
+    {
+        await using var sites = await NumbersSites.StartAsync(3, 3, site =>
+        {
+            site.Reloads = true;
+            if (site.Name != "Site3") site.Settings["CHEOPS_ADMINS"] = "Site1";
+        });
+        var id = await sites.CreatedAsync(3, "kept");
+        var refused = await sites.Mesh[3].CheopsAsync("sites", "remove", "Site2", "--force");
+        Assert.True(refused.ExitCode == 1 && refused.All.Contains("not honoured at Site1, Site2", StringComparison.Ordinal), refused.All);
+        Assert.Contains("CHEOPS_ADMINS", (await sites.Mesh[1].CheopsAsync("groups")).Output, StringComparison.Ordinal);
+        Assert.Equal(200, (await sites.PutAsync(3, id, "kept", "1")).Status);
+        await sites.QuietAsync();
+        await sites.AssertReplicatedAsync("kept", id, 1, 2, 3);
+
+        await NarrowAsync(sites, 3, Allow, "Site1=write", 1, 2);
+        AssertRefused(await sites.PutAsync(3, id, "kept", "2"), "CHEOPS_ADMINS there would need Site3");
+        sites.Mesh[3].Reload(Allow, null);
+        await Wait.UntilAsync("all go on", async () => (await sites.PutAsync(2, id, "kept", "3")).Status == 200, more: sites.Mesh.Logs);
+        (await sites.Mesh[1].CheopsAsync("sites", "remove", "Site3", "--force")).Succeeded();
+    }
+
+    private void SetUp(Site site)
+    {
+        var service = new NumbersService(site.Address, 19001);
+        _letters.Add(service);
+        site.Services.Add(new FrontedService(Letters, service.Url, 18001));
+        var profile = Path.Combine(site.Directory, "letters.json");
+        File.WriteAllText(profile, NumbersSites.Profile.Replace("numbers", Letters, StringComparison.Ordinal));
+        site.Settings["CHEOPS_PROFILES"] += $",{profile}";
+        site.Reloads = true;
+    }
+
+    private static async Task NarrowAsync(NumbersSites sites, int at, string variable, string value, params int[] told)
+    {
+        sites.Mesh[at].Reload(variable, value);
+        foreach (var site in told) await LogsAsync(sites, site, "stop following");
+    }
+
+    private static Task LogsAsync(NumbersSites sites, int site, string text) => Wait.UntilAsync(
+        $"Site{site} logs {text}", () => sites.Mesh[site].Log.Contains(text, StringComparison.Ordinal), more: sites.Mesh.Logs);
+
+    private static Task ShowsAsync(NumbersSites sites, int site, string id, string state) => Wait.UntilAsync(
+        $"Site{site} shows {state}",
+        async () => (await sites.GetAsync(site, id)).Fields["Cheops-Replicas"].Contains(state, StringComparison.Ordinal),
+        more: sites.Mesh.Logs);
+
+    private static Task WitnessIsAsync(NumbersSites sites, string? witness) => Wait.UntilAsync(
+        $"the witness is {witness ?? "nobody"}",
+        async () => (await sites.GroupAsync(1)).GetProperty("witness").GetString() == witness
+            && (await sites.GroupAsync(2)).GetProperty("witness").GetString() == witness,
+        more: sites.Mesh.Logs);
+
+    private static void AssertRefused(Answer answer, string reason)
+    {
+        Assert.True(answer.Status == 403, $"{answer.Status}: {answer.Body}");
+        Assert.EndsWith("not-allowed", answer.Json.GetProperty("type").GetString(), StringComparison.Ordinal);
+        Assert.Contains(reason, answer.Json.GetProperty("detail").GetString(), StringComparison.Ordinal);
+    }
+
+    private static async Task<bool> HoldsAsync(Site site, string text) =>
+        (await Commands.RunAsync(["grep", "-rqaF", text, Path.Combine(site.Directory, "data")])).ExitCode == 0;
+}
