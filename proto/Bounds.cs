@@ -966,6 +966,24 @@ public static class Bounds
     /// <summary>Most invited sites in a mesh.</summary>
     public const int MembersMax = 4096;
 
+    /// <summary>Most entries that a site passes on: those of members, of removed keys, and of sites that it does not honour.</summary>
+    public const int SitesHeardMax = 4 * MembersMax;
+
+    /// <summary>Most signed invitations and removals that a site passes on.</summary>
+    public const int DeedsMax = 65_536;
+
+    /// <summary>Most invitations and removals of a key that its end lists as still valid.</summary>
+    public const int DeedsListedMax = MembersMax;
+
+    /// <summary>Most signed invitations, or removals, of one key that a call carries beside gossip.</summary>
+    public const int DeedsToldMax = 4;
+
+    /// <summary>Bytes of a signed invitation or removal, with that list.</summary>
+    public const int DeedSizeMax = 160 * 1024;
+
+    /// <summary>Most admins that a site names in its entry, and most sites there whose invitation it does not honour.</summary>
+    public const int DisagreementsToldMax = 64;
+
     /// <summary>Bytes of what an entry says of its site's services; what is past it is not told there.</summary>
     public const int EntryServicesSizeMax = 2048;
 

@@ -14,6 +14,7 @@ internal static class SiteJson
         json.WriteString("state", AgentApi.StateOf(site, now, silentAfter));
         if (site.IsProven is { } isProven) json.WriteBoolean("proven", isProven);
         if (site.InvitedBy.Length > 0) json.WriteString("invitedBy", site.InvitedBy);
+        if (site.Dissents) json.WriteBoolean("honoursThisSite", false);
         if (site.Through.Length > 0) json.WriteString("through", site.Through);
         if (site.Reason.Length > 0) json.WriteString("reason", site.Reason);
         if (!site.IsSelf) WriteAge(json, "heardSecondsAgo", site.HeardAt, now);

@@ -29,6 +29,7 @@ internal static class MembershipCommands
             this one at TCP port 7422 (or that of CHEOPS_MESH_LISTEN). If others do not reach this site (NAT, a firewall), it has
             up to three others take the new one in, of which one must be up then. They are named, and 'cheops invites' there lists it.
             A site of CHEOPS_PEERS may be invited, too: it keeps all that it has, and proves its name from then on.
+            Sites whose CHEOPS_ADMINS leaves this one out will not link the new one; they are named.
             """,
         Positionals = [new("SITE", "the new site's name (its CHEOPS_SITE)")],
         Options = [For, Address, Again, CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
@@ -109,6 +110,13 @@ internal static class MembershipCommands
         await invocation.Out.WriteLineAsync(line);
         if (document.RootElement.GetProperty("takers").GetString() is { Length: > 0 } takers) await invocation.Error.WriteLineAsync($"others do not reach this site: {site} enters by {takers}, where 'cheops invites' lists it");
         if (document.RootElement.TryGetProperty("note", out var note)) await invocation.Error.WriteLineAsync(note.GetString());
+        if (document.RootElement.TryGetProperty("notHonouredBy", out var dissenting))
+        {
+            var names = string.Join(", ", dissenting.EnumerateArray().Select(one => one.GetString()));
+            await invocation.Error.WriteLineAsync(
+                $"{site} will not be linked with {names}, where this site's invitations do not count (CHEOPS_ADMINS there)");
+        }
+
         await invocation.Error.WriteLineAsync($"good once, for {site}, until {document.RootElement.GetProperty("until").GetDateTimeOffset():yyyy-MM-dd HH:mm} UTC; at that machine: cheops join 'THE LINE ABOVE'");
         return ExitCode.Ok;
     }

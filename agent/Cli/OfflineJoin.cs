@@ -28,7 +28,7 @@ internal static class OfflineJoin
             state ??= Joining.Found(settings.Site, SiteMesh.MembersListen(settings, null));
             state = state with { GivenAddresses = GivenIn(addresses, state) };
             data.Keep(KeptMembership.FileName, state.Write());
-            state = await Joining.EnterAsync(state, line, time, warn, CancellationToken.None);
+            state = (await Joining.EnterAsync(state, line, time, warn, CancellationToken.None))(state, settings.Policy);
             data.Keep(KeptMembership.FileName, state.Write());
             return state;
         }

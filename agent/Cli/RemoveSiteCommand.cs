@@ -21,7 +21,8 @@ internal static class RemoveSiteCommand
             nothing waits for it. Each group is told with what became of it.
             A site that joined by invitation is removed from the mesh at once, for good, whoever is away. Sites that hear of it later
             then take it out of their groups by themselves. For a site of CHEOPS_PEERS, say it again once all are up.
-            The exit code is 1 when a group could not decide it yet, or a site of CHEOPS_PEERS was not asked.
+            The exit code is 1 when a group could not decide it yet, a site of CHEOPS_PEERS was not asked, or an invited site does
+            not honour the removals of this one (CHEOPS_ADMINS).
             Only for a site that is gone: one that comes back has no part in the groups it was removed from. For one that is
             up it takes --force.
             """,
@@ -43,12 +44,29 @@ internal static class RemoveSiteCommand
             using var document = JsonDocument.Parse(reply.Body);
             var (text, isDone) = Tell(document.RootElement);
             await invocation.Out.WriteAsync(invocation.WantsJson ? reply.Body : text);
+            if (document.RootElement.TryGetProperty("forGood", out var forGood) && forGood.GetBoolean()
+                && Dissenting(await client.GetAsync(AgentApi.SitesPath)) is { Length: > 0 } names)
+            {
+                await invocation.Error.WriteLineAsync(
+                    $"{invocation.Positionals[0]} stays a member at {names}, where this site's removals do not count "
+                    + "(CHEOPS_ADMINS there): run the command there, or at one of their admin sites");
+                isDone = false;
+            }
+
             return isDone ? ExitCode.Ok : ExitCode.Failed;
         }
         catch (Exception e) when (e is JsonException or KeyNotFoundException or InvalidOperationException)
         {
             throw new ApiUnreachableException("what answers is no agent that replicates", e);
         }
+    }
+
+    private static string Dissenting(ApiReply sites)
+    {
+        if (sites.Status != 200) return "";
+        using var document = JsonDocument.Parse(sites.Body);
+        return string.Join(", ", document.RootElement.GetProperty("sites").EnumerateArray()
+            .Where(one => one.TryGetProperty("honoursThisSite", out _)).Select(one => one.GetProperty("name").GetString()));
     }
 
     /// <summary>What is said for people, and whether all was done.</summary>

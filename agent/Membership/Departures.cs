@@ -20,29 +20,53 @@ internal sealed class Departures(MembersParts parts, KeptMembership kept, Member
     public async Task<bool> RemoveAsync(string name, string key)
     {
         if (kept.State is not { } state) return false;
-        var gone = state.Others.Where(other => SiteNames.AreSame(other.Site, name) && other.Key.StartsWith(key, StringComparison.Ordinal))
-            .ToArray();
-        if (gone.Length == 0) return key.Length == 0 && Gone.Contains(name);
-        if (key.Length > 0 && gone.Length > 1) return false;
+        var gone = KeysOf(state, name, key);
+        if (gone.Length == 0 || (key.Length > 0 && gone.Length > 1)) return false;
         if (key.Length == 0) await parts.Mesh.ReachAllAsync([name]);
-        var up = gone.Where(other => parts.Mesh.Sites.Any(one => one.Name == other.Site && one.IsOccasional && one.Through.Length > 0))
+        var site = (state.Catalog.Of(gone[0]) ?? state.Heard.Of(gone[0]))?.Site ?? name;
+
+        // A removal makes its name a proven one. A machine that only claims the name of a site of CHEOPS_PEERS must not shut that one out.
+        if (state.Catalog.Of(gone[0]) is null && parts.Named().Contains(site, StringComparer.OrdinalIgnoreCase))
+            site = $"key-{gone[0][..8]}";
+        await EndAsync(state, [.. gone.Select(one => kept.Sign(state, DeedKind.Removed, one, site))]);
+        parts.Tell(
+            key.Length == 0
+                ? $"{name} was removed"
+                : $"the machine with the key {gone[0][..8]} was removed, which had joined as {name}");
+        return true;
+    }
+
+    // A key that is removed already is signed for again: other sites may honour this one, and not the one that removed it.
+    private static string[] KeysOf(MemberState state, string name, string key)
+    {
+        var entries = key.Length > 0 ? state.Others.Concat(state.Heard.Members.Where(state.IsStranger)) : state.Others;
+        string[] keys = [.. entries.Where(one => IsMeant(one.Site, one.Key)).Select(one => one.Key)];
+        return keys.Length > 0 ? keys :
+        [
+            .. state.Catalog.Removed.Where(one => one.By != one.Site && IsMeant(one.Site, one.Key) && Deed.IsKey(one.Key))
+                .Select(one => one.Key),
+        ];
+
+        bool IsMeant(string site, string whole) => SiteNames.AreSame(site, name) && whole.StartsWith(key, StringComparison.Ordinal);
+    }
+
+    private async Task EndAsync(MemberState state, Deed[] deeds)
+    {
+        var up = state.Others.Where(other => deeds.Any(deed => deed.Key == other.Key)
+                && parts.Mesh.Sites.Any(one => one.Name == other.Site && one.IsOccasional && one.Through.Length > 0))
             .Concat(kept.UpNow(state)).ToArray();
-        var news = gone.Aggregate(Catalog.Empty, (all, one) => all.Without(new RemovedKey(one.Key, one.Site, parts.Site, kept.NowMs)));
-        kept.Change(now => now.Learn(news));
+        var news = Catalog.Unjudged.With(deeds);
+        var members = kept.Learn(news).Catalog;
+        foreach (var deed in deeds) news = members.RemovalOf(deed.Key) is { } mark ? news.Without(mark) : news;
 
         // Also the site itself, while its link is still there.
         await Task.WhenAll(up.Select(other => talk.News.TellAsync(other.Site, news, compares: false)));
         await links.StepAsync();
-        parts.Tell(
-            key.Length == 0
-                ? $"{name} was removed"
-                : $"the machine with the key {gone[0].Key[..8]} was removed, which had joined as {name}");
-        return true;
     }
 
     /// <summary>
-    /// Leaves the mesh. First this site's groups let it go, so that the others have what only it had; then another site marks it as
-    /// removed, which all others hear in time; then all is forgotten here.
+    /// Leaves the mesh. First this site's groups let it go, so that the others have what only it had; then it tells its neighbours
+    /// with a signature, which all others hear in time; then all is forgotten here.
     /// </summary>
     /// <param name="leaveGroups">Takes this site out of its groups; returns the obstacle, or nothing.</param>
     /// <param name="evenIfAlone">Whether it is forgotten here also when no other site can be notified, or a group cannot decide.</param>
@@ -55,22 +79,12 @@ internal sealed class Departures(MembersParts parts, KeptMembership kept, Member
         if (why.Length > 0 && !evenIfAlone)
             throw new JoinException(
                 $"groups of replicas still need this site ({why}): say it again later; --force leaves all the same", isFinal: false);
-        var isTold = !state.Others.Any();
-        why = "none of them is up";
-        foreach (var other in kept.UpNow(state))
-        {
-            try
-            {
-                var response = await parts.CallAsync(other.Site, MemberCalls.LeavePath, default);
-                if (isTold = response.Status == 200 && response.Body.IsEmpty) break;
-                why = $"{other.Site} answered {response.Status}";
-            }
-            catch (IOException e)
-            {
-                why = $"{other.Site}: {e.Message}";
-            }
-        }
 
+        // All are told, since a released agent would pass the removal on without the signature.
+        byte[] farewell = [.. kept.Sign(kept.State ?? state, DeedKind.Left, state.Own.Key, parts.Site).Written];
+        var failures = await Task.WhenAll(kept.UpNow(state).Select(other => TellLeftAsync(other.Site, farewell)));
+        var isTold = !state.Others.Any() || failures.Contains("");
+        why = failures.LastOrDefault("none of them is up");
         if (!isTold && !evenIfAlone)
             throw new JoinException(
                 $"no other site can be told ({why}): say it again later; or say --force here, "
@@ -92,9 +106,29 @@ internal sealed class Departures(MembersParts parts, KeptMembership kept, Member
         }
     }
 
-    /// <summary>Lets another site leave. The response is sent before the link ends.</summary>
-    public ReadOnlyMemory<byte>? HandleLeave(string from)
+    private async Task<string> TellLeftAsync(string other, byte[] farewell)
     {
+        try
+        {
+            var response = await parts.CallAsync(other, MemberCalls.LeavePath, farewell);
+            return response.Status == 200 && response.Body.IsEmpty ? "" : $"{other} answered {response.Status}";
+        }
+        catch (IOException e)
+        {
+            return $"{other}: {e.Message}";
+        }
+    }
+
+    /// <summary>
+    /// Lets another site leave. A released agent signs nothing: its link proves its wish, and this site removes it. The response is sent
+    /// before the link ends.
+    /// </summary>
+    public ReadOnlyMemory<byte>? HandleLeave(string from, ReadOnlyMemory<byte> request)
+    {
+        if (kept.State?.Other(from) is not { } leaver) return null;
+        var farewell = Deed.Read(request);
+        if (!request.IsEmpty && (farewell is not { Kind: DeedKind.Left } || farewell.Key != leaver.Key || !farewell.IsSignedBy(leaver)))
+            return null;
         _ = RemoveSoonAsync();
         return ReadOnlyMemory<byte>.Empty;
 
@@ -103,7 +137,9 @@ internal sealed class Departures(MembersParts parts, KeptMembership kept, Member
             await Task.Delay(TimeSpan.FromMilliseconds(Bounds.MemberTickMs), parts.Time);
             try
             {
-                await RemoveAsync(from, "");
+                if (kept.State is not { } state) return;
+                await EndAsync(state, [farewell ?? kept.Sign(state, DeedKind.Removed, leaver.Key, from)]);
+                parts.Tell($"{from} has left");
             }
             catch (IOException e)
             {

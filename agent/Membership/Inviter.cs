@@ -27,6 +27,9 @@ internal sealed class Inviter(MembersParts parts, KeptMembership kept, MemberLin
     public async Task<JoinLine> InviteAsync(string name, TimeSpan life, ImmutableArray<string> addresses, bool again, string? by)
     {
         if (SiteNames.WhyUnlinkable(parts.Site) is { } reason) throw new JoinException($"CHEOPS_SITE: {reason}", isFinal: true);
+        if (by is not null && !kept.Honours(by))
+            throw new JoinException(
+                $"{parts.Site} does not honour the invitations of {by} ({Disagreements.SettingOf(parts.Mesh.Policy)})", isFinal: true);
         var known = again ? kept.State?.Other(name) : null;
         if (again && known is null) throw new JoinException($"no invited site is called {name}: leave out --again", isFinal: true);
         if (!again
@@ -44,6 +47,7 @@ internal sealed class Inviter(MembersParts parts, KeptMembership kept, MemberLin
             Site = name,
             Until = now.Add(life).ToUnixTimeMilliseconds(),
             UsedBy = known?.Key ?? "",
+            AskedBy = by ?? "",
         };
 
         // A line that was lost is replaced by another one for the same site.
@@ -96,6 +100,13 @@ internal sealed class Inviter(MembersParts parts, KeptMembership kept, MemberLin
         var up = kept.UpNow(state).Where(other => other.IsReached).Select(other => other.Site).ToHashSet();
         var why = new List<string>();
         JoinLine? all = null;
+
+        // Who does not honour this site's invitations refuses, and is asked only to say so.
+        var dissenting = kept.NotHonouredBy(state).ToHashSet();
+        if (!up.IsSubsetOf(dissenting)) up.ExceptWith(dissenting);
+
+        // Who is asked chooses the key for which this site will sign.
+        if (up.Any(kept.Honours)) up.RemoveWhere(other => !kept.Honours(other));
         var nearest = parts.Mesh.Sites.NearestFirst().Select(site => site.Name).Where(up.Contains).Take(Bounds.InvitersAskedMax);
         foreach (var other in nearest.Reverse().ToArray())
         {
@@ -113,12 +124,21 @@ internal sealed class Inviter(MembersParts parts, KeptMembership kept, MemberLin
             }
         }
 
+        if (all is not null) kept.Change(now => now with { Asked = AskedWith(now, all, life) });
         var reason = why.Count == 0 ? "no site is up that they reach" : string.Join("; ", why);
         return all
             ?? throw new JoinException(
                 $"others do not reach this machine (NAT, a firewall), and no other site takes {name} in its place ({reason}): "
                     + "say it again later, or name an address that leads here, with --address HOST:PORT",
                 isFinal: false);
+    }
+
+    // The newcomer's key is not known yet. This site signs for it when a member that it asked tells who came.
+    private ImmutableArray<Invitation> AskedWith(MemberState state, JoinLine line, TimeSpan life)
+    {
+        var until = kept.NowMs + (long)life.TotalMilliseconds;
+        var asked = line.All.Select(one => new Invitation { Id = one.Id, Site = line.Site, Until = until, UsedBy = one.InviterKey });
+        return [.. asked.Concat(state.Asked).Take(Bounds.InvitationsMax)];
     }
 
     /// <summary>Invites a site for a member that others do not reach; null for a malformed request.</summary>

@@ -3,6 +3,7 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Cheops.Agent.Membership.State;
+using Cheops.Agent.Mesh;
 using Cheops.Agent.Mesh.Nats;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
@@ -42,7 +43,8 @@ internal static class Joining
             LinkKey = SiteAuthority.PublicKeyOf(linkKey),
         };
         var own = SiteEntry.Make(facts, authority.Sign);
-        return new MemberState { AuthorityKey = authority.PrivateKey, LinkKey = linkKey, Own = own, Listen = listen.ToString(), Catalog = Catalog.Empty.With(own) };
+        return new MemberState { AuthorityKey = authority.PrivateKey, LinkKey = linkKey, Own = own, Listen = listen.ToString() }
+            .WithOwn(own);
     }
 
     /// <summary>What speaks against joining with a line at a site as it is now; null for nothing.</summary>
@@ -69,9 +71,10 @@ internal static class Joining
     /// <param name="time">The clock.</param>
     /// <param name="warn">Told what a person should know of, though it works.</param>
     /// <param name="cancellation">Ends the waiting.</param>
-    /// <returns>The membership with all that is known there, to be kept.</returns>
+    /// <returns>Gives a membership all that is known there, by a policy. The result is to be kept.</returns>
     /// <exception cref="JoinException">It was not let in.</exception>
-    public static async Task<MemberState> EnterAsync(MemberState state, JoinLine line, TimeProvider time, Action<string> warn, CancellationToken cancellation)
+    public static async Task<Func<MemberState, SitePolicy, MemberState>> EnterAsync(
+        MemberState state, JoinLine line, TimeProvider time, Action<string> warn, CancellationToken cancellation)
     {
         try
         {
@@ -84,7 +87,8 @@ internal static class Joining
         }
     }
 
-    private static async Task<MemberState> EnterAtAsync(MemberState state, JoinLine line, TimeProvider time, Action<string> warn, CancellationToken cancellation)
+    private static async Task<Func<MemberState, SitePolicy, MemberState>> EnterAtAsync(
+        MemberState state, JoinLine line, TimeProvider time, Action<string> warn, CancellationToken cancellation)
     {
         using var certificate = Certificate(line);
 
@@ -108,7 +112,7 @@ internal static class Joining
         }
     }
 
-    private static async Task<MemberState> TalkAsync(
+    private static async Task<Func<MemberState, SitePolicy, MemberState>> TalkAsync(
         MemberState state, JoinLine line, X509Certificate2 certificate, TimeProvider time, Action<string> warn, CancellationToken cancellation)
     {
         await using var call = await ConnectAsync(line, certificate, time, cancellation);
@@ -119,7 +123,7 @@ internal static class Joining
             state.Own.Facts with { Number = state.Own.Facts.Number + 1, Joined = greeting.Joined, Since = state.EnteredBy.Length > 0 ? state.Own.Facts.Since : greeting.Time, AdmittedBy = line.Inviter, InvitedBy = line.AskedBy, Addresses = OwnAddresses.Of(IPEndPoint.Parse(state.Listen), state.GivenAddresses) },
             authority.Sign);
         var welcome = JoinTalk.ReadWelcome(await call.AskAsync(JoinTalk.Enter, own.Written, cancellation), out refusal) ?? throw Refused(refusal, line);
-        return state.WithOwn(own).Learn(welcome.Catalog) with
+        return (now, policy) => now.WithOwn(own).Enter(welcome, policy) with
         {
             EnteredBy = line.Id,
             Certificates = welcome.Certificates.ToImmutableDictionary(one => one.By),

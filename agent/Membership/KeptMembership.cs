@@ -18,6 +18,8 @@ internal sealed class KeptMembership(MembersParts parts) : IDisposable
     private readonly Lock _gate = new();
     private readonly SemaphoreSlim _wake = new(0, 1);
     private readonly ConcurrentDictionary<string, SiteEntry> _welcomedBy = new();
+    private readonly ConcurrentDictionary<string, string> _removedAt = new();
+    private SitePolicy? _reviewed;
     private volatile SiteAuthority? _authority;
     private long _keptAt;
     private bool _isBehind;
@@ -55,6 +57,59 @@ internal sealed class KeptMembership(MembersParts parts) : IDisposable
     /// <summary>Has <see cref="Authority"/> from now on.</summary>
     public void Open(MemberState state) => _authority ??= SiteAuthority.Open(state);
 
+    /// <summary>Signs a deed about a key. One that ends the key lists what that key has done so far.</summary>
+    public Deed Sign(MemberState state, DeedKind kind, string key, string site, string? invitation = null)
+    {
+        using var authority = SiteAuthority.Open(state);
+        var details = kind == DeedKind.Invited ? [] : invitation is null ? state.InEffectOf(key) : [invitation];
+        return Deed.Make(kind, key, site, NowMs, details, authority.Key, authority.Sign);
+    }
+
+    /// <summary>Whether a member's invitations and removals count here.</summary>
+    public bool Honours(string site) => site == parts.Site || parts.Mesh.Policy.Honours(site, isProven: true);
+
+    /// <summary>Takes a new policy over, and signs the invitations that other members gave for this site and that were used.</summary>
+    /// <returns>Whether the policy is a new one.</returns>
+    /// <exception cref="IOException">It cannot be kept.</exception>
+    public bool Review()
+    {
+        lock (_gate)
+        {
+            var policy = parts.Mesh.Policy;
+            var isNew = !ReferenceEquals(policy, _reviewed);
+            if (_state is not { } before || (!isNew && before.Asked.IsEmpty)) return false;
+            Disagreements.Report(before, Change(state => SignAsked(isNew ? state.Review(policy) : state)), policy, parts.Warn, parts.Tell);
+            _reviewed = policy;
+            return isNew;
+        }
+    }
+
+    private MemberState SignAsked(MemberState state)
+    {
+        foreach (var asked in state.Asked)
+        {
+            var taker = state.Catalog.Of(asked.UsedBy);
+            var used = state.Heard.Deeds.FirstOrDefault(one =>
+                one.Kind == DeedKind.Admitted && one.Site == asked.Site && one.Details.Contains(asked.Id) && one.IsSignedBy(taker));
+
+            // An invitation that was not needed must not let the member that holds it bring in a second machine of that name.
+            var isRival = used is not null && !state.Renewals.ContainsKey(used.Key)
+                && state.Catalog.Called(asked.Site).Any(one => one.Key != used.Key);
+            if (isRival || !asked.IsTold(NowMs))
+            {
+                state = state with { Asked = state.Asked.Remove(asked) };
+            }
+            else if (used is not null)
+            {
+                // One key for all the members that were asked. Invitations for other names have their turn at the next step.
+                var signed = Catalog.Unjudged.With([Sign(state, DeedKind.Invited, used.Key, used.Site)]);
+                return state.Learn(signed, parts.Mesh.Policy) with { Asked = state.Asked.RemoveAll(one => one.Site == asked.Site) };
+            }
+        }
+
+        return state;
+    }
+
     /// <summary>Begins anew with other keys.</summary>
     public void Reopen(Func<MemberState, MemberState> change) => _authority = SiteAuthority.Open(Change(change));
 
@@ -67,6 +122,7 @@ internal sealed class KeptMembership(MembersParts parts) : IDisposable
             parts.Data.Keep(FileName, "");
             _state = null;
             Near = null;
+            _removedAt.Clear();
         }
 
         // Not disposed of: what is under way may be signing with it.
@@ -82,20 +138,30 @@ internal sealed class KeptMembership(MembersParts parts) : IDisposable
     {
         lock (_gate)
         {
-            if (_state is not { } before || news.Removed.Any() || news.Members.Any(one => one.IsSuccessor || parts.IsUnproven(one.Site)) || IsDue) return Change(state => state.Learn(news));
-            var after = before.Learn(news);
-            _isBehind |= !ReferenceEquals(after, before);
-            return _state = after;
+            var (before, policy) = (_state ?? throw new IOException($"{parts.Site} is in no mesh any more"), parts.Mesh.Policy);
+            var after = before.Learn(news, policy);
+            if (ReferenceEquals(after, before)) return before;
+
+            // A member that is forgotten in a crash would be judged anew, perhaps by a narrower policy. A large mesh has too many for that.
+            var isUrgent = news.Removed.Any() || news.Deeds.Any(one => one.Kind != DeedKind.Invited)
+                || news.Members.Any(one => one.IsSuccessor || parts.IsUnproven(one.Site))
+                || (after.Catalog.Members.Count is var count && count != before.Catalog.Members.Count && count <= Bounds.SitesAllLinkedMax);
+            if (isUrgent || IsDue) Keep(after);
+            else _isBehind = true;
+            _state = after;
+            Disagreements.Report(before, after, policy, parts.Warn, parts.Tell);
+            return after;
         }
     }
 
     /// <summary>Keeps what was learned, when it is time.</summary>
+    /// <param name="isEnding">Whether the agent ends, so that it is time in any case.</param>
     /// <exception cref="IOException">It cannot be kept.</exception>
-    public void Keep()
+    public void Keep(bool isEnding)
     {
         lock (_gate)
         {
-            if (_isBehind && IsDue && _state is { } state) Keep(state);
+            if (_isBehind && (isEnding || IsDue) && _state is { } state) Keep(state);
         }
     }
 
@@ -145,12 +211,33 @@ internal sealed class KeptMembership(MembersParts parts) : IDisposable
     public Neighbourhood NeighbourhoodOf(MemberState state) => _neighbourhood = _neighbourhood.Of(state.Catalog);
 
     /// <summary>What bars a site that was invited from being linked, and what to do, for a person; null for nothing.</summary>
-    public string? Bar(MemberState state, SiteEntry other) => BarHere(state, other)
-        ?? (IsShutOut(state, other) ? $"it links with listed sites only: to be linked, CHEOPS_ADMIT at {other.Site} must list {state.Own.Site}" : null);
+    public string? Bar(MemberState state, SiteEntry other) => BarHere(state, other) ?? _removedAt.GetValueOrDefault(other.Key) ?? (
+        !IsShutOut(state, other) ? null
+        : other.Refuses(state.Own) ? Disagreements.OfRefusal(state.Own.Site, other.Site)
+        : $"it links with listed sites only: to be linked, CHEOPS_ADMIT at {other.Site} must list {state.Own.Site}");
 
     /// <summary>Whether another site does not link with this one, as far as is known.</summary>
     public bool IsShutOut(MemberState state, SiteEntry other) =>
-        !ReferenceEquals(_welcomedBy.GetValueOrDefault(other.Key), other) && !other.Admits(state.Own.Site);
+        !ReferenceEquals(_welcomedBy.GetValueOrDefault(other.Key), other) && (!other.Admits(state.Own.Site) || other.Refuses(state.Own));
+
+    /// <summary>Another site says itself that it has removed this one, which stays a member: it is not dialed any more.</summary>
+    public void NoteRemoval(SiteEntry other)
+    {
+        _removedAt[other.Key] = $"it has honoured a removal of {parts.Site} that is not honoured here (CHEOPS_ADMINS). "
+            + $"To be linked with it again, {parts.Site} must leave and get a new invitation";
+        Wake();
+    }
+
+    /// <summary>The members that do not honour this site's invitations and removals, by what they have told.</summary>
+    public IEnumerable<string> NotHonouredBy(MemberState state)
+    {
+        var narrowed = parts.Mesh.Sites.Where(site => site.Grant.Least != Access.Write).Select(site => site.Name).ToHashSet();
+        return state.OthersByName()
+            .Where(other => other.Facts.Admins is { IsEmpty: false } admins
+                ? !Admission.Takes(admins.Span, parts.Site)
+                : narrowed.Contains(other.Site))
+            .Select(other => other.Site).Order(StringComparer.Ordinal);
+    }
 
     /// <summary>Another site takes this one, whatever is known of it.</summary>
     public void NoteWelcome(SiteEntry other)

@@ -49,7 +49,10 @@ internal sealed class KeyRenewal(MembersParts parts, KeptMembership kept, Member
                 throw new JoinException("no other site is up, and none would know the new keys: say it again when one is", isFinal: false);
 
             // Kept before anybody gives up the former ones: a full disk or a crash must not leave this site with keys that are removed.
-            kept.Reopen(now => now.Learn(Catalog.Empty.With(own)) with
+            var former = state.Own.Key;
+            Deed Renewed(MemberState now) =>
+                Deed.Make(DeedKind.Renewed, former, own.Site, facts.At, now.InEffectOf(former), own.Key, authority.Sign);
+            kept.Reopen(now => now.Learn(Catalog.Unjudged.With(own).With([Renewed(now)]), parts.Mesh.Policy) with
             {
                 AuthorityKey = authority.PrivateKey,
                 LinkKey = linkKey,

@@ -33,7 +33,7 @@ internal sealed class MemberAnswers(
                 MemberCalls.SuccessionPath => renewal.HandleSuccession(from, request),
                 MemberCalls.SucceededPath => renewal.HandleSucceeded(from, request),
                 MemberCalls.InvitePath => await inviter.HandleInviteAsync(from, request),
-                MemberCalls.LeavePath => departures.HandleLeave(from),
+                MemberCalls.LeavePath => departures.HandleLeave(from, request),
                 MemberCalls.ReachPath => await talk.Reach.AnswerReachAsync(from, request),
                 _ => null,
             };
@@ -52,8 +52,8 @@ internal sealed class MemberAnswers(
         if (SiteEntry.Read(reader.Bytes(2 * Bounds.SiteEntrySizeMax).ToArray()) is not { } entry) return null;
 
         // The caller may have heard of a newcomer first.
-        talk.News.Learn(Catalog.Empty.With(entry));
-        if (kept.State is not { } state || state.Catalog.Of(entry.Key) is null) return null;
+        talk.News.Learn(Catalog.Unjudged.With(entry).ReadDeeds(ref reader));
+        if (kept.State is not { } state || state.Catalog.Of(entry.Key)?.Site != entry.Site) return null;
         if (by == state.Own.Key && !kept.MayLink(state, entry)) return null;
         if (by == state.Own.Key) return kept.Authority.IssueFor(entry, parts.Time.GetUtcNow()).Write(new EntryWriter()).Written;
 

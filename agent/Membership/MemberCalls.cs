@@ -22,7 +22,7 @@ internal static class MemberCalls
     /// <summary>Has the other site invite one, for a site that others do not reach.</summary>
     public const string InvitePath = "/invite";
 
-    /// <summary>Has the other site take this one out of the mesh.</summary>
+    /// <summary>Has the other site take this one out of the mesh, by a deed that released agents neither send nor read.</summary>
     public const string LeavePath = "/leave";
 
     /// <summary>Asks at which addresses the other site reaches this one.</summary>

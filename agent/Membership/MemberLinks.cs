@@ -44,6 +44,7 @@ internal sealed class MemberLinks(MembersParts parts, KeptMembership kept) : IDi
         await Turn.WaitAsync();
         try
         {
+            if (kept.Review()) _done = null;
             if (kept.State is not { IsUsed: true } state) return;
             if (state.Removal is { } removal)
             {
@@ -107,7 +108,7 @@ internal sealed class MemberLinks(MembersParts parts, KeptMembership kept) : IDi
 
     private Task TellAsync(MemberState state, IEnumerable<SiteEntry> others)
     {
-        var told = new Telling { Digest = state.Catalog.Digest, Compares = false, News = Catalog.Empty.With(state.Own) }.Write(kept.NowMs);
+        var told = Telling.Of(state.Heard, Catalog.Empty.With(state.Own), compares: false).Write(kept.NowMs);
         return Task.WhenAll(others.Select(async other =>
         {
             try
@@ -158,7 +159,10 @@ internal sealed class MemberLinks(MembersParts parts, KeptMembership kept) : IDi
         var admits = Admission.Of(parts.Listed());
         var place = start == _start.Number ? kept.NeighbourhoodOf(state).PlaceOf(own) : facts.Place;
         var near = kept.Near?.AsMemory() ?? facts.Near;
+        var admins = Admission.Of(parts.Mesh.Policy.Admins is { Count: <= Bounds.DisagreementsToldMax } listed ? listed : null);
+        byte[] strangers = [.. state.Strangers.SelectMany(SiteEntry.MarkOf)];
         if (!isBehind && start == facts.Start && listen.ToString() == state.Listen && addresses.SequenceEqual(told) && admits.Span.SequenceEqual(facts.Admits.Span)
+            && admins.Span.SequenceEqual(facts.Admins.Span) && facts.Strangers.Span.SequenceEqual(strangers)
             && services == facts.Services && place == facts.Place && near.Span.SequenceEqual(facts.Near.Span)) return state;
         if (start == _start.Number)
         {
@@ -169,6 +173,7 @@ internal sealed class MemberLinks(MembersParts parts, KeptMembership kept) : IDi
         }
 
         facts = facts with { Number = newest.Number + 1, Addresses = addresses, Start = start, Admits = admits, Services = services, At = kept.NowMs, Place = place, Near = near };
+        facts = facts with { Admins = admins, Strangers = strangers };
 
         // Those who dialed it look at the old address, and cannot be told without a link. So it dials them from now on, as a newcomer does.
         if (isKnown && state.HasMoved(all))

@@ -37,8 +37,8 @@ internal sealed class MemberNews(MembersParts parts, KeptMembership kept)
         var names = up.Select(other => other.Site).ToHashSet();
         foreach (var gone in _older.Keys.Where(site => !names.Contains(site))) _older.TryRemove(gone, out _);
         var near = names.Where(site => !_telling.ContainsKey(site)).ToArray();
-        foreach (var site in near.Where(site => _older.TryGetValue(site, out var has) && has != state.Catalog.Digest)) _telling[site] = TellAsync(site, Catalog.Empty, compares: true);
-        foreach (var one in _spreading.Next(state.Catalog, [.. near.Where(site => !_older.ContainsKey(site))], names, kept.NowMs)) _telling[one.Site] = TellAsync(one.Site, one.News, one.Compares);
+        foreach (var site in near.Where(site => _older.TryGetValue(site, out var has) && has != state.Heard.Plain.Digest)) _telling[site] = TellAsync(site, Catalog.Empty, compares: true);
+        foreach (var one in _spreading.Next(state.Heard, [.. near.Where(site => !_older.ContainsKey(site))], names, kept.NowMs)) _telling[one.Site] = TellAsync(one.Site, one.News, one.Compares);
     }
 
     /// <summary>Tells a member, and learns from it.</summary>
@@ -51,7 +51,7 @@ internal sealed class MemberNews(MembersParts parts, KeptMembership kept)
         var hasCompared = false;
         try
         {
-            var question = kept.State is { } state ? new Telling { Digest = state.Catalog.Digest, Compares = compares, News = news } : null;
+            var question = kept.State is { } state ? Telling.Of(state.Heard, news, compares) : null;
             for (var left = Bounds.NewsStepsMax; question is not null && left > 0; left--)
             {
                 var answer = await parts.CallAsync(other, MemberCalls.NewsPath, question.Write(kept.NowMs));
@@ -59,11 +59,12 @@ internal sealed class MemberNews(MembersParts parts, KeptMembership kept)
                 if (answer.Status != 200) return false;
                 _older.TryRemove(other, out _);
                 await Scheduling.Yield();
-                if (kept.State is null || Telling.Read(answer.Body, kept.State.Catalog) is not { } told) return false;
+                if (kept.State is null || Telling.Read(answer.Body, kept.State.Heard) is not { } told) return false;
                 kept.Clocks.Note(other, told.Time, kept.NowMs);
                 Learn(told.News);
-                hasCompared |= compares && (told.OfParts.Length > 0 || told.Digest == kept.State.Catalog.Digest);
-                question = question.Next(told, kept.State.Catalog);
+                if (kept.State?.Heard is not { } heard) return false;
+                hasCompared |= compares && (told.OfParts.Length > 0 || told.IsSameAs(heard));
+                question = question.Next(told, heard);
             }
 
             kept.HasHeard |= hasCompared;
@@ -82,11 +83,11 @@ internal sealed class MemberNews(MembersParts parts, KeptMembership kept)
         try
         {
             if (kept.State is not { } state) return false;
-            var answer = await parts.CallAsync(other, MemberCalls.CatalogPath, state.Catalog.Write(new EntryWriter()).Written);
+            var answer = await parts.CallAsync(other, MemberCalls.CatalogPath, state.Heard.Plain.Write(new EntryWriter()).Written);
             if (answer.Status != 200) return false;
             await Scheduling.Yield();
             var reader = new EntryReader(answer.Body);
-            var theirs = Catalog.Read(ref reader, state.Catalog);
+            var theirs = Catalog.Read(ref reader, state.Heard);
             if (reader.Failed) return false;
             Learn(theirs);
             kept.HasHeard = true;
@@ -103,9 +104,9 @@ internal sealed class MemberNews(MembersParts parts, KeptMembership kept)
     public void Learn(Catalog news)
     {
         if (kept.State is not { } state) return;
-        var before = state.Catalog;
-        var after = kept.Learn(news).Catalog;
-        if (ReferenceEquals(after, before)) return;
+        var now = kept.Learn(news);
+        if (ReferenceEquals(now, state)) return;
+        var (before, after) = (state.Catalog, now.Catalog);
         foreach (var other in news.Members.Where(other => before.Of(other.Key) is null && after.ContestFor(other.Site) is not null)) parts.Warn(after.ContestFor(other.Site)!);
         kept.Wake();
     }
@@ -113,23 +114,24 @@ internal sealed class MemberNews(MembersParts parts, KeptMembership kept)
     /// <summary>Answers a member that tells what is new; null for what is no question.</summary>
     public ReadOnlyMemory<byte>? Answer(string from, ReadOnlyMemory<byte> written)
     {
-        if (kept.State is not { } state || Telling.Read(written, state.Catalog) is not { } question) return null;
+        if (kept.State is not { } state || Telling.Read(written, state.Heard) is not { } question) return null;
         kept.Clocks.Note(from, question.Time, kept.NowMs);
         Learn(question.News);
         if (kept.State is not { } now) return null;
-        kept.HasHeard |= question.Digest == now.Catalog.Digest;
-        return question.Answer(now.Catalog, question.Digest != now.Catalog.Digest && question.Compares && _spreading.TakesPart(from, kept.NowMs)).Write(kept.NowMs);
+        var isSame = question.IsSameAs(now.Heard);
+        kept.HasHeard |= isSame;
+        return question.Answer(now.Heard, !isSame && question.Compares && _spreading.TakesPart(from, kept.NowMs)).Write(kept.NowMs);
     }
 
     /// <summary>Answers a member of the version before, which gives all that it knows for all that is known here; null for what is no question.</summary>
     public ReadOnlyMemory<byte>? AnswerWhole(string from, ReadOnlyMemory<byte> written)
     {
         var reader = new EntryReader(written);
-        var theirs = Catalog.Read(ref reader, kept.State?.Catalog);
+        var theirs = Catalog.Read(ref reader, kept.State?.Heard);
         if (reader.Failed) return null;
         Learn(theirs);
         kept.HasHeard = true;
-        var both = kept.State?.Catalog ?? Catalog.Empty;
+        var both = kept.State?.Heard.Plain ?? Catalog.Empty;
         _older[from] = both.Digest;
         return both.Write(new EntryWriter()).Written;
     }

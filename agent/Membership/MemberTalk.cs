@@ -84,7 +84,9 @@ internal sealed class MemberTalk(MembersParts parts, KeptMembership kept, Cancel
             using var certificate = SiteAuthority.Pair(given.Control, state.LinkKey);
             await using var call = await LeafCall.ConnectAsync(at.Host, at.Port, certificate, authority => SiteEntry.KeyOf(authority) == other.Key, both.Token);
             var answer = await call.AskAsync(JoinTalk.Sites, default, both.Token);
-            if (JoinTalk.ReadWelcome(answer, out _) is { } told) News.Learn(told.Catalog);
+            if (JoinTalk.ReadWelcome(answer, out _) is not { } told) return true;
+            News.Learn(told.Catalog);
+            if (told.Catalog.RemovalOf(state.Own.Key) is not null && kept.State is { Removal: null }) kept.NoteRemoval(other);
         }
         catch (LeafException e) when (e.Failure == LeafFailure.NoAgent && kept.IsShutOut(state, other))
         {
@@ -187,8 +189,14 @@ internal sealed class MemberTalk(MembersParts parts, KeptMembership kept, Cancel
     /// <param name="asked">Who is asked.</param>
     /// <param name="entry">Who is to have them.</param>
     /// <param name="by">The key of the site that is to give them; null for the one that is asked.</param>
-    public Task<GivenCertificates?> CertificatesAsync(SiteEntry asked, SiteEntry entry, string? by = null) =>
-        CertificatesAsync(asked, MemberCalls.CertificatesPath, new EntryWriter().Text(by ?? asked.Key).Bytes(entry.Written.Span).Written, by ?? asked.Key);
+    public Task<GivenCertificates?> CertificatesAsync(SiteEntry asked, SiteEntry entry, string? by = null)
+    {
+        // The other site may hear of a newcomer by this question first, and then needs its invitation.
+        var invited = Catalog.Unjudged.With(kept.State?.DeedsAbout(entry.Key, DeedKind.Invited) ?? []);
+        var question = new EntryWriter().Text(by ?? asked.Key).Bytes(entry.Written.Span);
+        if (!invited.IsEmpty) invited.WriteDeeds(question);
+        return CertificatesAsync(asked, MemberCalls.CertificatesPath, question.Written, by ?? asked.Key);
+    }
 
     /// <summary>Asks another site for certificates for the keys that this one is going to have; null when it gives none now.</summary>
     public Task<GivenCertificates?> SucceedAsync(SiteEntry other, SiteEntry own) => CertificatesAsync(other, MemberCalls.SuccessionPath, own.Written, other.Key);

@@ -65,28 +65,42 @@ internal sealed class Members : IAsyncDisposable
     public string? BarOf(string site) =>
         _kept.State is { } state && state.Other(site) is { } other ? _kept.Bar(state, other) : null;
 
+    /// <summary>The members that do not honour this site's invitations and removals, by what they have told.</summary>
+    public IEnumerable<string> NotHonouredBy => _kept.State is { } state ? _kept.NotHonouredBy(state) : [];
+
     /// <summary>
-    /// What is known of sites, with what only the membership knows: who proves its name, why an invited site is not linked, and of a copy
-    /// of this one.
+    /// What is known of sites, with what only the membership knows: who proves its name, why an invited site is not linked, of a copy
+    /// of this one, and where sites disagree on who is a member. Sites that are no members here stand at the end.
     /// </summary>
     public ImmutableArray<SiteStatus> Explained(ImmutableArray<SiteStatus> sites)
     {
         var state = _kept.State;
         var invited = state?.Others.OrderBy(state.Catalog.IsContested).DistinctBy(other => other.Site).ToDictionary(other => other.Site)
             ?? [];
-        return [.. sites.Select(Explain)];
+        var doubting = NotHonouredBy.ToHashSet();
+        var all = sites.Select(Explain).ToList();
+        foreach (var stranger in state?.Strangers ?? [])
+        {
+            var reason = Disagreements.OfStranger(state!, stranger, _parts.Mesh.Policy);
+            var at = all.FindIndex(site => SiteNames.AreSame(site.Name, stranger.Site));
+            if (at < 0) all.Add(new SiteStatus { Name = stranger.Site, State = SiteState.Unknown, IsOccasional = true, Reason = reason });
+            else if (all[at].Reason.Length == 0) all[at] = all[at] with { Reason = reason };
+        }
+
+        return [.. all];
 
         SiteStatus Explain(SiteStatus site)
         {
             if (site.IsSelf)
             {
-                var contest = _links.Twin ?? state?.Catalog.ContestFor(site.Name);
+                var contest = _links.Twin
+                    ?? (state is null ? null : state.Catalog.ContestFor(site.Name) ?? Disagreements.OfRemoval(state, state.Own));
                 return site with { InvitedBy = InviterOf(state?.Own), Reason = contest ?? site.Reason };
             }
 
             if (!invited.TryGetValue(site.Name, out var other) || _parts.IsUnproven(site.Name)) return site with { IsProven = false };
-            var reason = BarOf(site.Name) ?? _kept.Clocks.Of(site.Name) ?? site.Reason;
-            return site with { IsProven = true, InvitedBy = InviterOf(other), Reason = reason };
+            var reason = BarOf(site.Name) ?? Disagreements.OfRemoval(state!, other) ?? _kept.Clocks.Of(site.Name) ?? site.Reason;
+            return site with { IsProven = true, InvitedBy = InviterOf(other), Reason = reason, Dissents = doubting.Contains(site.Name) };
         }
     }
 
@@ -158,12 +172,8 @@ internal sealed class Members : IAsyncDisposable
         await _links.Turn.WaitAsync(cancellation);
         try
         {
-            var entered = await Joining.EnterAsync(_kept.State ?? state, line, _parts.Time, _parts.Warn, cancellation);
-            _kept.Change(now => now.WithOwn(entered.Own).Learn(entered.Catalog) with
-            {
-                EnteredBy = entered.EnteredBy,
-                Certificates = entered.Certificates,
-            });
+            var enter = await Joining.EnterAsync(_kept.State ?? state, line, _parts.Time, _parts.Warn, cancellation);
+            _kept.Change(now => enter(now, _parts.Mesh.Policy));
         }
         finally
         {
@@ -188,7 +198,7 @@ internal sealed class Members : IAsyncDisposable
             {
                 await _links.StepAsync();
                 await _talk.TellAsync();
-                _kept.Keep();
+                _kept.Keep(isEnding: false);
                 hasFailed = false;
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException)
@@ -214,6 +224,15 @@ internal sealed class Members : IAsyncDisposable
         _closing.Cancel();
         if (_running is not null) await _running;
         await _talk.Asking;
+        try
+        {
+            _kept.Keep(isEnding: true);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            _parts.Warn($"the last news of invited sites are not kept, and will be told again: {e.Message}");
+        }
+
         _closing.Dispose();
         _links.Dispose();
         _kept.Dispose();

@@ -81,6 +81,7 @@ internal sealed class MembersApi(string site, Members members, bool hasOwnServer
             if (hasOwnServer && line.Inviter == site)
                 json.WriteString("note", $"the server of CHEOPS_NATS_URL needs no change: the agent runs another one for invited sites. Let TCP through to it, at {string.Join(", ", line.Addresses)}");
             WriteAll(json, "addresses", line.Addresses);
+            if (members.NotHonouredBy.ToArray() is { Length: > 0 } dissenting) WriteAll(json, "notHonouredBy", dissenting);
         });
     }
 

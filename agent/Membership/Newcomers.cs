@@ -25,7 +25,7 @@ internal sealed class Newcomers(MembersParts parts, KeptMembership kept, MemberL
             state = kept.Change(now =>
             {
                 why = Obstacle(now, id, entry) ?? "";
-                return why.Length > 0 ? now : now.Learn(Catalog.Empty.With(entry)) with
+                return why.Length > 0 ? now : Admit(now, invitation, entry) with
                 {
                     Invitations =
                     [
@@ -40,10 +40,7 @@ internal sealed class Newcomers(MembersParts parts, KeptMembership kept, MemberL
             var certificates = (await talk.CertificatesForAsync(state, entry)).OfType<GivenCertificates>().ToArray();
             kept.Wake();
 
-            // Of thousands it gets the rest by gossip when it is linked.
-            var part = state.Catalog.Part(static _ => true, Bounds.ToldSizeMax, out _).With(state.Own);
-            var told = certificates.Aggregate(part, (all, one) => all.With(state.Catalog.Of(one.By)!));
-            return JoinTalk.Answer(new Welcome(told, [kept.Authority.IssueFor(entry, parts.Time.GetUtcNow()), .. certificates]));
+            return JoinTalk.Answer(WelcomeOf(state, entry, [kept.Authority.IssueFor(entry, parts.Time.GetUtcNow()), .. certificates]));
         }
         catch (IOException e)
         {
@@ -52,13 +49,43 @@ internal sealed class Newcomers(MembersParts parts, KeptMembership kept, MemberL
         }
     }
 
+    // What a site behind NAT has asked for is not this site's invitation: the signature only tells that site who came.
+    private MemberState Admit(MemberState state, Invitation invitation, SiteEntry entry)
+    {
+        var isOwn = invitation.AskedBy.Length == 0;
+        var deed = kept.Sign(state, isOwn ? DeedKind.Invited : DeedKind.Admitted, entry.Key, entry.Site, invitation.Id);
+
+        // Who asks again, as its answer was lost, needs no second signature.
+        return state.Learn(Catalog.Unjudged.With(entry).With(invitation.EndedAt == 0 ? [deed] : []), parts.Mesh.Policy);
+    }
+
+    // Of thousands it gets the rest by gossip when it is linked.
+    private static Welcome WelcomeOf(MemberState state, SiteEntry entry, GivenCertificates[] certificates)
+    {
+        var members = state.Catalog;
+        var told = Catalog.Unjudged.Merge(members.Part(static _ => true, Bounds.ToldSizeMax, out _));
+        foreach (var one in certificates) told = told.With(members.Of(one.By)!);
+        var removals = state.Heard.Deeds.Where(one => one.Kind == DeedKind.Removed && members.Of(one.Key) is not null).ToArray();
+        var signers = removals.Select(one => one.Signer).ToHashSet();
+        var declined = Catalog.Unjudged.With(removals).Merge(state.Heard.Only(one => signers.Contains(one.Key)));
+        foreach (var mark in state.Heard.Removed.Where(one => members.Of(one.Key) is not null)) declined = declined.Without(mark);
+        return new Welcome(told.With(state.DeedsAbout(entry.Key, DeedKind.Invited)), [.. certificates])
+        {
+            Declined = declined.Part(static _ => true, Bounds.ToldSizeMax, out _),
+            Further = [.. members.Members.Where(one => told.Of(one.Key) is null).Select(one => Honouring.ExemptionOf(one.Key, one.Site))],
+        };
+    }
+
     // A site may have new keys that nobody has heard of.
     private static string KnownKeyOf(MemberState state, SiteEntry entry) => (state.Catalog.FormerOf(entry) ?? entry).Key;
 
     private string? Obstacle(MemberState state, string id, SiteEntry entry)
     {
-        if (state.Invitations.First(one => one.Id == id).Refusal(KnownKeyOf(state, entry), kept.NowMs, parts.Site) is { } refusal)
-            return refusal;
+        var invitation = state.Invitations.First(one => one.Id == id);
+        if (invitation.Refusal(KnownKeyOf(state, entry), kept.NowMs, parts.Site) is { } refusal) return refusal;
+        if (invitation is { EndedAt: 0, AskedBy: { Length: > 0 } asker } && !Honouring.IsOpen(parts.Mesh.Policy)
+            && (state.Other(asker) is null || !kept.Honours(asker)))
+            return $"the invitation is {asker}'s, which {parts.Site} does not honour any more (CHEOPS_ADMINS); ask another site for one";
         if (state.Catalog.RemovalOf(entry.Key) is { } removal)
             return $"this machine was removed from the mesh as {removal.Site} by {removal.By}; say cheops leave at it, "
                 + "so that it begins anew, then join with a new invitation";

@@ -175,6 +175,9 @@ public sealed record SiteStatus
     /// <summary>The site that invited it; empty for none. Known only in what is shown to people.</summary>
     public string InvitedBy { get; init; } = "";
 
+    /// <summary>Whether it does not honour this site's invitations and removals. Known only in what is shown to people.</summary>
+    public bool Dissents { get; init; }
+
     /// <summary>The version of the agent there.</summary>
     public string AgentVersion { get; init; } = "";
 

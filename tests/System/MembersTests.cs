@@ -194,11 +194,6 @@ public sealed class MembersTests() : HostsTest(4)
         await SeesAsync(3, "Site1 up");
     }
 
-    private async Task SaysOfAsync(int host, string site, string reason) => await Wait.UntilAsync(
-        $"Site{host} says of {site}: {reason}",
-        async () => (await CheopsAsync(host, "sites")).Output.Split('\n').Any(line => line.StartsWith(site + " ", StringComparison.Ordinal) && line.Contains(reason, StringComparison.Ordinal)),
-        more: () => _agents[host]!.Log);
-
     [Fact]
     public async Task A_site_links_only_with_those_that_its_operator_has_listed_and_both_sides_say_why()
     {

@@ -20,6 +20,9 @@ internal sealed record Invitation
     /// <summary>When it was used or withdrawn, in milliseconds since 1970; 0 while it is open.</summary>
     public long EndedAt { get; init; }
 
+    /// <summary>The site behind NAT that asked for it; empty when it is this site's own.</summary>
+    public string AskedBy { get; init; } = "";
+
     /// <summary>Whether it was withdrawn.</summary>
     public bool IsWithdrawn => EndedAt != 0 && UsedBy.Length == 0;
 

@@ -12,7 +12,14 @@ internal sealed record Greeting(long Time, long Joined);
 /// <summary>What a newcomer is given when it is let in.</summary>
 /// <param name="Catalog">All sites, or as many as fit into a message, those whose certificates it has among them.</param>
 /// <param name="Certificates">For dialing those that were up.</param>
-internal sealed record Welcome(Catalog Catalog, ImmutableArray<GivenCertificates> Certificates);
+internal sealed record Welcome(Catalog Catalog, ImmutableArray<GivenCertificates> Certificates)
+{
+    /// <summary>The removals that the inviting site has not honoured, with their signers. A newcomer does not judge them again.</summary>
+    public Catalog Declined { get; init; } = Catalog.Empty;
+
+    /// <summary>The members that did not fit (<see cref="Honouring.ExemptionOf"/>).</summary>
+    public string[] Further { get; init; } = [];
+}
 
 /// <summary>
 /// The talk between a newcomer and the site that takes it: <c>greet</c>, then <c>enter</c> with the newcomer's entry. An answer is 0 and
@@ -34,7 +41,8 @@ internal static class JoinTalk
     {
         var writer = welcome.Catalog.Write(new EntryWriter().Byte(1)).Small(welcome.Certificates.Length);
         foreach (var one in welcome.Certificates) one.Write(writer);
-        return writer.Written;
+        welcome.Catalog.WriteDeeds(writer);
+        return welcome.Declined.WriteDeeds(welcome.Declined.Write(writer)).Texts(welcome.Further).Written;
     }
 
     /// <summary>Reads an answer to <see cref="Greet"/>; null when it is none.</summary>
@@ -53,7 +61,10 @@ internal static class JoinTalk
         var catalog = Catalog.Read(ref reader);
         var certificates = ImmutableArray.CreateBuilder<GivenCertificates>();
         for (var left = reader.Count(Bounds.MembersMax); left > 0; left--) certificates.Add(GivenCertificates.Read(ref reader));
-        return reader.Failed ? null : new Welcome(catalog, certificates.ToImmutable());
+        var welcome = new Welcome(catalog.ReadDeeds(ref reader), certificates.ToImmutable());
+        if (reader.IsWhole) return welcome;
+        welcome = welcome with { Declined = Catalog.Read(ref reader).ReadDeeds(ref reader), Further = reader.Texts(Bounds.MembersMax, 32) };
+        return reader.Failed ? null : welcome;
     }
 
     private static EntryReader Begin(ReadOnlyMemory<byte> answer, out string refusal)

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Cheops.Agent.Mesh;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
@@ -44,8 +45,26 @@ internal sealed record MemberState
     /// <summary>Addresses of the machine at which others do not reach it.</summary>
     public ImmutableArray<string> Unreached { get; init; } = [];
 
-    /// <summary>What is known of all sites; this one is among them.</summary>
+    /// <summary>The members and the removed keys, as far as this site has honoured them; it is among them.</summary>
     public Catalog Catalog { get; init; } = Catalog.Empty;
+
+    /// <summary>All that this site has heard, honoured or not. It is passed on, and nothing else is done by it.</summary>
+    public Catalog Heard { get; init; } = Catalog.Unjudged;
+
+    /// <summary>
+    /// What needs no member's signature (<see cref="Honouring.ExemptionOf"/>): the deeds that a key had signed before its end, and the
+    /// members that were there when this site joined. The values are empty.
+    /// </summary>
+    public ImmutableDictionary<string, string> Exempt { get; init; } = ImmutableDictionary<string, string>.Empty;
+
+    /// <summary>The successor of each key that was renewed.</summary>
+    public ImmutableDictionary<string, string> Renewals { get; init; } = ImmutableDictionary<string, string>.Empty;
+
+    /// <summary>
+    /// The invitations that other members gave for this site, which it signs when it hears who came. <see cref="Invitation.UsedBy"/> is the
+    /// key of the member that gave it.
+    /// </summary>
+    public ImmutableArray<Invitation> Asked { get; init; } = [];
 
     /// <summary>Certificates of sites that this one dials, by their key.</summary>
     public ImmutableDictionary<string, GivenCertificates> Certificates { get; init; } = ImmutableDictionary<string, GivenCertificates>.Empty;
@@ -58,6 +77,26 @@ internal sealed record MemberState
 
     /// <summary>The members beside this one.</summary>
     public IEnumerable<SiteEntry> Others => Catalog.Members.Where(one => one.Key != Own.Key);
+
+    /// <summary>The sites that have joined elsewhere and are no members here; as many as are told and shown.</summary>
+    public IEnumerable<SiteEntry> Strangers => Heard.Members.Where(IsStranger).Take(Bounds.DisagreementsToldMax);
+
+    /// <summary>Whether a site is no member here, and nobody has removed it.</summary>
+    public bool IsStranger(SiteEntry entry) => !Catalog.Knows(entry.Key) && Heard.RemovalOf(entry.Key) is null;
+
+    /// <summary>Some deeds of one kind about a key, with valid signatures.</summary>
+    public IEnumerable<Deed> DeedsAbout(string key, DeedKind kind) =>
+        Heard.Deeds.Where(one => one.Kind == kind && one.Key == key && one.IsSignedBy(Heard.Of(one.Signer))).Take(Bounds.DeedsToldMax);
+
+    /// <summary>The ids of the invitations and removals of a key that are in effect here: the end of that key does not undo them.</summary>
+    public string[] InEffectOf(string signer) =>
+    [
+        .. Heard.Deeds.Where(one => one.Signer == signer && IsInEffect(one)).Select(one => one.Id).Take(Bounds.DeedsListedMax),
+    ];
+
+    private bool IsInEffect(Deed deed) => deed.Kind == DeedKind.Invited
+        ? Catalog.Knows(deed.Key)
+        : deed.Kind == DeedKind.Removed && Catalog.RemovalOf(deed.Key) is not null;
 
     /// <summary>One member for each name but this site's own: of several the one that is linked.</summary>
     public IEnumerable<SiteEntry> OthersByName() =>
@@ -76,7 +115,8 @@ internal sealed record MemberState
     /// What a key that is refused has to know: that it was removed; or whom this site links with, and who else has its name. Null for a key
     /// that is not known.
     /// </summary>
-    public Catalog? WhyRefused(string key) => Catalog.RemovalOf(key) is { } removal ? Catalog.Empty.Without(removal)
+    public Catalog? WhyRefused(string key) => Catalog.RemovalOf(key) is { } removal
+        ? Catalog.Unjudged.Without(removal).With(DeedsAbout(key, DeedKind.Removed))
         : Catalog.Of(key) is not { } entry ? null
         : Catalog.Members.Where(one => SiteNames.AreSame(one.Site, entry.Site)).Aggregate(Catalog.Empty.With(Own), (all, one) => all.With(one));
 
@@ -90,28 +130,39 @@ internal sealed record MemberState
         && Others.Any(other => other.IsReached && other.Dials(Own));
 
     /// <summary>With another entry of the site's own.</summary>
-    public MemberState WithOwn(SiteEntry own) => this with { Own = own, Catalog = Catalog.With(own) };
+    public MemberState WithOwn(SiteEntry own) => this with { Own = own, Catalog = Catalog.With(own), Heard = Heard.With(own) };
 
-    /// <summary>With what another site knows. A key that has a successor is removed, and what was given by keys that are removed is forgotten.</summary>
-    public MemberState Learn(Catalog other)
+    /// <summary>With what another site knows, as far as a policy honours it.</summary>
+    public MemberState Learn(Catalog news, SitePolicy policy) => news.Since(Heard) is { IsEmpty: false } fresh ? Judged(fresh, policy) : this;
+
+    /// <summary>With the sites whose invitations a policy honours now.</summary>
+    public MemberState Review(SitePolicy policy) => Judged(Catalog.Empty, policy);
+
+    /// <summary>After this site was let in. A newcomer takes the inviting site's members as they are; a member judges them as any news.</summary>
+    public MemberState Enter(Welcome welcome, SitePolicy policy)
     {
-        var merged = Catalog.Merge(other);
-        foreach (var entry in other.Members)
-        {
-            if (merged.FormerOf(entry) is { } former) merged = merged.Without(new RemovedKey(former.Key, former.Site, former.Site, entry.Facts.At));
-        }
+        if (Others.Any()) return Learn(welcome.Catalog, policy);
+        var exempt = Exempt;
+        foreach (var one in welcome.Further) exempt = exempt.SetItem(one, "");
+        var entered = Learn(welcome.Catalog, SitePolicy.Open);
+        return entered with { Heard = entered.Heard.Merge(welcome.Declined), Exempt = exempt };
+    }
 
-        return ReferenceEquals(merged, Catalog) ? this : this with
+    // What was given by keys that are removed is forgotten.
+    private MemberState Judged(Catalog fresh, SitePolicy policy)
+    {
+        var judged = Honouring.Judge(this, fresh, policy);
+        var merged = judged.Catalog;
+        return ReferenceEquals(merged, Catalog) ? judged : judged with
         {
-            Catalog = merged,
             Certificates = Certificates.RemoveRange(Certificates.Keys.Where(key => merged.Of(key) is null)),
-            Invitations = Invitations.Any(static one => one.EndedAt == 0) ? [.. Invitations.Select(one => one.EndedAt == 0 ? EndedBy(other, merged, one) : one)] : Invitations,
+            Invitations = [.. Invitations.Select(one => one.EndedAt == 0 ? EndedBy(merged, one) : one)],
         };
     }
 
     // Who has come by another site's invitation needs no other one, and nobody else is to use it. Who is known already may be invited again.
-    private Invitation EndedBy(Catalog news, Catalog merged, Invitation open) =>
-        !open.IsForKnown && news.Members.FirstOrDefault(one => one.Site == open.Site && Catalog.Of(one.Key) is null && merged.Of(one.Key) is not null) is { } entered
+    private Invitation EndedBy(Catalog merged, Invitation open) =>
+        !open.IsForKnown && merged.Members.FirstOrDefault(one => one.Site == open.Site && Catalog.Of(one.Key) is null) is { } entered
             ? open with { UsedBy = entered.Key, EndedAt = Math.Max(1, entered.Facts.Since) }
             : open;
 
@@ -119,12 +170,57 @@ internal sealed record MemberState
     public string Write()
     {
         var writer = new EntryWriter().Bytes(AuthorityKey.Span).Bytes(LinkKey.Span).Bytes(Own.Written.Span).Text(Listen).Texts(GivenAddresses).Texts(Unreached).Text(EnteredBy);
-        Catalog.Write(writer);
+        Catalog.Write(writer, WriteJudged().Span);
         writer.Small(Certificates.Count);
         foreach (var one in Certificates.Values.OrderBy(one => one.By, StringComparer.Ordinal)) one.Write(writer);
-        writer.Small(Invitations.Length);
-        foreach (var one in Invitations) writer.Text(one.Id).Text(one.Site).Number(one.Until).Text(one.UsedBy).Number(one.EndedAt);
-        return Head + Convert.ToBase64String(writer.Written.Span) + "\n";
+        return Head + Convert.ToBase64String(Write(writer, Invitations).Written.Span) + "\n";
+    }
+
+    private static EntryWriter Write(EntryWriter writer, ImmutableArray<Invitation> invitations)
+    {
+        writer.Small(invitations.Length);
+        foreach (var one in invitations) writer.Text(one.Id).Text(one.Site).Number(one.Until).Text(one.UsedBy).Number(one.EndedAt);
+        return writer;
+    }
+
+    private static ImmutableArray<Invitation> ReadInvitations(ref EntryReader reader)
+    {
+        var invitations = ImmutableArray.CreateBuilder<Invitation>();
+        for (var left = reader.Count(Bounds.InvitationsMax); left > 0; left--)
+            invitations.Add(new Invitation { Id = reader.Text(32), Site = reader.Text(Bounds.SiteNameLengthMax), Until = reader.Number(), UsedBy = reader.Text(64), EndedAt = reader.Number() });
+        return invitations.ToImmutable();
+    }
+
+    // What released agents do not know; nothing when there is none of it.
+    private ReadOnlyMemory<byte> WriteJudged()
+    {
+        var beyond = Heard.Since(Catalog.Unjudged.Merge(Catalog));
+        if (beyond.IsEmpty && Exempt.IsEmpty && Renewals.IsEmpty && Asked.IsEmpty && Invitations.All(one => one.AskedBy.Length == 0))
+            return default;
+        var writer = beyond.WriteDeeds(beyond.Write(new EntryWriter())).Texts([.. Exempt.Keys.Order(StringComparer.Ordinal)]);
+        writer.Texts([.. Renewals.Keys.Order(StringComparer.Ordinal).Select(former => former + Renewals[former])]);
+        return Write(writer.Texts([.. Invitations.Select(one => one.AskedBy)]), Asked).Written;
+    }
+
+    private MemberState? ReadJudged(ReadOnlyMemory<byte> written)
+    {
+        if (written.IsEmpty) return this;
+        var reader = new EntryReader(written);
+        var heard = Heard.Merge(Catalog.Read(ref reader).ReadDeeds(ref reader));
+        var (exempt, renewals) = (Exempt, Renewals);
+        foreach (var one in reader.Texts(Bounds.DeedsMax + Bounds.MembersMax, 32)) exempt = exempt.SetItem(one, "");
+        foreach (var both in reader.Texts(Bounds.SitesRemovedMax, 128))
+            renewals = renewals.SetItem(both[..(both.Length / 2)], both[(both.Length / 2)..]);
+        var askers = reader.Texts(Bounds.InvitationsMax, Bounds.SiteNameLengthMax);
+        var asked = ReadInvitations(ref reader);
+        return reader.Failed || askers.Length != Invitations.Length ? null : this with
+        {
+            Heard = heard,
+            Exempt = exempt,
+            Renewals = renewals,
+            Asked = asked,
+            Invitations = [.. Invitations.Select((one, at) => one with { AskedBy = askers[at] })],
+        };
     }
 
     /// <summary>Reads it; null when the text is damaged, or of another version.</summary>
@@ -138,7 +234,8 @@ internal sealed record MemberState
         var own = SiteEntry.Read(reader.Bytes(2 * Bounds.SiteEntrySizeMax));
         var (listen, given) = (reader.Text(SiteEntry.AddressLengthMax), reader.Texts(Bounds.SiteAddressesMax, SiteEntry.AddressLengthMax));
         var (unreached, enteredBy) = (reader.Texts(Bounds.SiteAddressesMax, SiteEntry.AddressLengthMax), reader.Text(32));
-        var catalog = Catalog.Read(ref reader);
+        var judged = new EntryWriter();
+        var catalog = Catalog.Read(ref reader, more: judged);
         var certificates = ImmutableDictionary.CreateBuilder<string, GivenCertificates>();
         for (var left = reader.Count(Bounds.MembersMax); left > 0; left--)
         {
@@ -146,9 +243,7 @@ internal sealed record MemberState
             certificates[one.By] = one;
         }
 
-        var invitations = ImmutableArray.CreateBuilder<Invitation>();
-        for (var left = reader.Count(Bounds.InvitationsMax); left > 0; left--)
-            invitations.Add(new Invitation { Id = reader.Text(32), Site = reader.Text(Bounds.SiteNameLengthMax), Until = reader.Number(), UsedBy = reader.Text(64), EndedAt = reader.Number() });
+        var invitations = ReadInvitations(ref reader);
         return !reader.IsWhole || own is null ? null : new MemberState
         {
             AuthorityKey = authorityKey,
@@ -158,9 +253,10 @@ internal sealed record MemberState
             GivenAddresses = [.. given],
             Unreached = [.. unreached],
             EnteredBy = enteredBy,
-            Catalog = catalog,
+            Catalog = catalog.Plain,
+            Heard = catalog,
             Certificates = certificates.ToImmutable(),
-            Invitations = invitations.ToImmutable(),
-        };
+            Invitations = invitations,
+        }.ReadJudged(judged.Written);
     }
 }

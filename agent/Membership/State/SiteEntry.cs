@@ -59,6 +59,12 @@ internal sealed record SiteFacts
 
     /// <summary>What its former key has signed (<see cref="State.Succession"/>); empty while it has its first one.</summary>
     public ReadOnlyMemory<byte> Succession { get; init; }
+
+    /// <summary>Its <c>CHEOPS_ADMINS</c> (<see cref="Admission"/>); empty for the default.</summary>
+    public ReadOnlyMemory<byte> Admins { get; init; }
+
+    /// <summary>The sites whose invitation it does not honour: the first bytes of each key (<see cref="SiteEntry.MarkOf"/>).</summary>
+    public ReadOnlyMemory<byte> Strangers { get; init; }
 }
 
 /// <summary>Who has signed what a site tells: the key of the authority (<see cref="SiteEntry.Key"/>), null when it was not that authority.</summary>
@@ -76,12 +82,13 @@ internal sealed class SiteEntry
     public const int AddressLengthMax = 300;
 
     private readonly bool _admitsAll;
+    private readonly bool _hasStrangers;
 
     private SiteEntry(SiteFacts facts, string key, ReadOnlyMemory<byte> written)
     {
         (Site, Key, Written, Number, Joined, IsReached, _admitsAll) = (facts.Site, key, written, facts.Number, facts.Joined, !facts.Addresses.IsEmpty, facts.Admits.IsEmpty);
         (Place, HasNear, IsSuccessor) = (facts.Place, !facts.Near.IsEmpty, !facts.Succession.IsEmpty);
-        Digest = DigestOf(written.Span);
+        (Digest, _hasStrangers) = (DigestOf(written.Span), !facts.Strangers.IsEmpty);
     }
 
     /// <summary>What it tells; read anew each time.</summary>
@@ -120,6 +127,12 @@ internal sealed class SiteEntry
     /// <summary>Whether it links with an invited site.</summary>
     public bool Admits(string site) => _admitsAll || Admission.Takes(Facts.Admits.Span, site);
 
+    /// <summary>Whether it says that it does not honour a site's invitation.</summary>
+    public bool Refuses(SiteEntry other) => _hasStrangers && Facts.Strangers.Span.IndexOf(MarkOf(other)) >= 0;
+
+    /// <summary>What stands for a site in <see cref="SiteFacts.Strangers"/>.</summary>
+    public static byte[] MarkOf(SiteEntry site) => Convert.FromHexString(site.Key.AsSpan(0, 16));
+
     /// <summary>Makes an entry.</summary>
     /// <param name="facts">What it tells.</param>
     /// <param name="sign">Signs with the key of the authority.</param>
@@ -129,7 +142,9 @@ internal sealed class SiteEntry
         var writer = new EntryWriter().Byte(Version).Text(facts.Site).Number(facts.Number).Number(facts.Joined).Text(facts.AdmittedBy)
             .Texts(facts.Addresses).Bytes(facts.Authority.Span).Bytes(facts.LinkKey.Span).Text(facts.Start).Bytes(facts.Admits.Span).Small(facts.Services.Count);
         foreach (var (name, version) in facts.Services.OrderBy(one => one.Key, StringComparer.Ordinal)) writer.Text(name).Text(version);
-        var content = writer.Number(facts.At).Number(facts.Since).Text(facts.InvitedBy).Small(facts.Place).Bytes(facts.Near.Span).Bytes(facts.Succession.Span).Written.ToArray();
+        writer.Number(facts.At).Number(facts.Since).Text(facts.InvitedBy).Small(facts.Place).Bytes(facts.Near.Span).Bytes(facts.Succession.Span);
+        if (!facts.Admins.IsEmpty || !facts.Strangers.IsEmpty) writer.Bytes(facts.Admins.Span).Bytes(facts.Strangers.Span);
+        var content = writer.Written.ToArray();
         return Read(new EntryWriter().Bytes(content).Bytes(sign(content)).Written.ToArray(), proof) ?? throw new ArgumentException("a site's entry that none would take", nameof(facts));
     }
 
@@ -160,6 +175,8 @@ internal sealed class SiteEntry
         var (invitedBy, place, near, succession) = reader.IsWhole
             ? ("", 0, default, default)
             : (reader.Text(Bounds.SiteNameLengthMax), reader.Small(), reader.Bytes(Bounds.SiteEntrySizeMax), reader.Bytes(Bounds.SiteEntrySizeMax));
+        var admins = reader.IsWhole ? default : reader.Bytes(Bounds.SiteEntrySizeMax);
+        var strangers = reader.IsWhole ? default : reader.Bytes(Bounds.SiteEntrySizeMax);
         if (reader.Failed || version == 0 || !ScopeParser.IsName(site) || addresses.Any(address => HostPort.TryParse(address, out _) is not null)) return null;
         return new SiteFacts
         {
@@ -179,6 +196,8 @@ internal sealed class SiteEntry
             Place = place,
             Near = near,
             Succession = succession,
+            Admins = admins,
+            Strangers = strangers,
         };
     }
 

@@ -17,6 +17,9 @@ internal sealed record Telling
     /// <summary>The digest of all that its site knows (<see cref="Catalog.Digest"/>).</summary>
     public required long Digest { get; init; }
 
+    /// <summary>The digest of <see cref="Catalog.Plain"/>; null in a talk with a released agent, which compares nothing else.</summary>
+    public long? PlainDigest { get; init; }
+
     /// <summary>Whether the other is to tell what differs, and not only to learn.</summary>
     public bool Compares { get; init; }
 
@@ -41,12 +44,25 @@ internal sealed record Telling
     /// <summary>What the other may not know.</summary>
     public Catalog News { get; init; } = Catalog.Empty;
 
+    /// <summary>A first question, which agents of any version understand.</summary>
+    public static Telling Of(Catalog heard, Catalog news, bool compares) =>
+        new() { Digest = heard.Digest, PlainDigest = heard.Plain.Digest, News = news, Compares = compares };
+
+    /// <summary>Whether its site knows the same, as far as it can.</summary>
+    public bool IsSameAs(Catalog heard) => Digest == Compared(heard).Digest;
+
+    private Catalog Compared(Catalog heard) => PlainDigest is null ? heard.Plain : heard;
+
+    private Telling Reply(Catalog compared) =>
+        new() { Digest = compared.Digest, PlainDigest = PlainDigest is null ? null : compared.Plain.Digest };
+
     /// <summary>The answer to this question.</summary>
     /// <param name="catalog">What is known at the site that answers, <see cref="News"/> included.</param>
     /// <param name="compares">Whether that site compares now.</param>
     public Telling Answer(Catalog catalog, bool compares)
     {
-        var answer = new Telling { Digest = catalog.Digest };
+        catalog = Compared(catalog);
+        var answer = Reply(catalog);
         if (Digest == catalog.Digest || !Compares || !compares) return answer;
         if (Which.Length == 0) return answer with { OfParts = PartsOf(catalog) };
         var which = new bool[Parts];
@@ -61,7 +77,8 @@ internal sealed record Telling
     /// <param name="catalog">What is known at the site that asks, the answer's <see cref="News"/> included.</param>
     public Telling? Next(Telling answer, Catalog catalog)
     {
-        var next = new Telling { Digest = catalog.Digest, Compares = true };
+        catalog = answer.Compared(catalog);
+        var next = answer.Reply(catalog) with { Compares = true };
         if (!Compares || answer.Digest == catalog.Digest) return null;
         if (answer.OfParts.Length == Parts)
         {
@@ -113,8 +130,14 @@ internal sealed record Telling
 
     /// <summary>Writes it.</summary>
     /// <param name="now">The time, in milliseconds since 1970.</param>
-    public ReadOnlyMemory<byte> Write(long now) => News.Write(new EntryWriter().Byte(Version).Number(Digest).Byte((byte)((Compares ? 1 : 0) + (IsCut ? 2 : 0)))
-        .Bytes(MemoryMarshal.AsBytes<long>(OfParts)).Bytes(Which).Bytes(MemoryMarshal.AsBytes<long>(Known)).Bytes(MemoryMarshal.AsBytes<long>(Lacks))).Number(now).Written;
+    public ReadOnlyMemory<byte> Write(long now)
+    {
+        var writer = new EntryWriter().Byte(Version).Number(PlainDigest ?? Digest).Byte((byte)((Compares ? 1 : 0) + (IsCut ? 2 : 0)))
+            .Bytes(MemoryMarshal.AsBytes<long>(OfParts)).Bytes(Which).Bytes(MemoryMarshal.AsBytes<long>(Known))
+            .Bytes(MemoryMarshal.AsBytes<long>(Lacks));
+        News.Write(writer).Number(now);
+        return (PlainDigest is null ? writer : News.WriteDeeds(writer.Number(Digest))).Written;
+    }
 
     /// <summary>Reads it; null when it is none.</summary>
     /// <param name="written">What was written.</param>
@@ -129,9 +152,22 @@ internal sealed record Telling
         var (parts, which, all, lacks) = (Numbers(reader.Bytes(Bounds.CatalogSizeMax)), reader.Bytes(Parts).ToArray(), Numbers(reader.Bytes(Bounds.CatalogSizeMax)), Numbers(reader.Bytes(Bounds.CatalogSizeMax)));
         var news = Catalog.Read(ref reader, known, proof);
         var time = reader.IsWhole ? 0 : reader.Number();
-        return reader.Failed || version == 0
-            ? null
-            : new Telling { Digest = digest, Compares = (flags & 1) != 0, IsCut = (flags & 2) != 0, OfParts = parts, Which = which, Known = all, Lacks = lacks, Time = time, News = news };
+        long? plain = reader.IsWhole ? null : digest;
+        if (plain is not null) digest = reader.Number();
+        news = news.ReadDeeds(ref reader);
+        return reader.Failed || version == 0 ? null : new Telling
+        {
+            Digest = digest,
+            PlainDigest = plain,
+            Compares = (flags & 1) != 0,
+            IsCut = (flags & 2) != 0,
+            OfParts = parts,
+            Which = which,
+            Known = all,
+            Lacks = lacks,
+            Time = time,
+            News = news,
+        };
     }
 
     private static long[] Numbers(ReadOnlyMemory<byte> bytes) => MemoryMarshal.Cast<byte, long>(bytes.Span).ToArray();

@@ -94,6 +94,12 @@ public abstract class HostsTest(int hosts) : IAsyncLifetime
             more: () => $"{last}\n{AllLogs}");
     }
 
+    private protected Task SaysOfAsync(int host, string site, string reason) => Wait.UntilAsync(
+        $"Site{host} says of {site}: {reason}",
+        async () => (await CheopsAsync(host, "sites")).Output.Split('\n')
+            .Any(line => line.StartsWith(site + " ", StringComparison.Ordinal) && line.Contains(reason, StringComparison.Ordinal)),
+        more: () => _agents[host]!.Log);
+
     private string AllLogs => $"{string.Join('\n', _logs)}\n{string.Join('\n', _agents.Select((agent, number) => $"==== Site{number}\n{agent?.Log}"))}";
 
     /// <summary>

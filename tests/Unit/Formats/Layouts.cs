@@ -62,6 +62,8 @@ internal sealed class Layouts
     public Layouts Texts(string name) =>
         Put(name, $"[{string.Join(", ", Enumerable.Range(0, Count()).Select(_ => Quoted(Take(Count()))))}]");
 
+    public Layouts IfMore(Func<Layouts, Layouts> more) => _rest.IsEmpty ? this : more(this);
+
     public Layouts Many(string name, Func<Layouts, Layouts> each)
     {
         var count = Count();

@@ -104,7 +104,8 @@ internal sealed class LinkTap(params string[] services)
             .Line().Long("changed").Long("heard").Byte("isEnding").Text("readers").Text("text"),
         ("cheops.members", "/news") => News,
         ("cheops.members", "/catalog") => Catalog,
-        ("cheops.members", "/certificates") => body => body.Opaque("by").Opaque("siteEntry"),
+        ("cheops.members", "/certificates") => body => body.Opaque("by").Opaque("siteEntry").IfMore(Deeds),
+        ("cheops.members", "/leave") => body => body.OpaqueRest("deed"),
         ("cheops.members", "/invite") => body => body.Text("site").Long("lifeMs").Byte("again"),
         ("cheops.members", "/reach") => body => Certificates(body).Texts("addresses"),
         ("cheops.members", "/succession" or "/succeeded") => body => body.OpaqueRest("siteEntry"),
@@ -128,7 +129,9 @@ internal sealed class LinkTap(params string[] services)
 
     private static Layouts News(Layouts body) => Catalog(
         body.Byte("version").Varying("digest").Byte("flags").Opaque("parts").Opaque("which").Opaque("known").Opaque("lacks").Line())
-        .Varying("time");
+        .Varying("time").IfMore(more => Deeds(more.Varying("wholeDigest")));
+
+    private static Layouts Deeds(Layouts body) => body.Many("deeds", one => one.Opaque("deed"));
 
     private static Layouts Catalog(Layouts body) => body
         .Many("removed", one => one.Opaque("key").Text("site").Text("by").Varying("at")).Many("entries", one => one.Opaque("siteEntry"));

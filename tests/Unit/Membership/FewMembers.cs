@@ -19,8 +19,8 @@ internal sealed class FewMembers : IAsyncDisposable
     private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(20);
 
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("cheops-unit-");
-    private readonly Dictionary<string, Member> _members = [];
     private readonly int _allLinked;
+    private Dictionary<string, Member> _members = [];
 
     /// <summary>Members that know each other.</summary>
     public FewMembers(params string[] names)
@@ -52,6 +52,26 @@ internal sealed class FewMembers : IAsyncDisposable
 
     /// <summary>From now on they tell each other what is new.</summary>
     public Task StartAsync() => Task.WhenAll(_members.Values.Select(one => one.Members.StartAsync()));
+
+    /// <summary>A new machine enters with a line, as <see cref="Joining"/> does over the network, and starts.</summary>
+    public async Task JoinAsync(JoinLine line, SitePolicy? policy = null)
+    {
+        var state = Joining.Found(line.Site, new IPEndPoint(IPAddress.Loopback, 7000 + _members.Count));
+        using var authority = SiteAuthority.Open(state);
+        var facts = state.Own.Facts with { Number = 2, Joined = _members.Count + 1, AdmittedBy = line.Inviter, InvitedBy = line.AskedBy };
+        var own = SiteEntry.Make(facts, authority.Sign);
+        var answer = await this[line.Inviter].AnswerNewcomerAsync(line.Id, JoinTalk.Enter, own.Written);
+        var welcome = JoinTalk.ReadWelcome(answer, out var refusal) ?? throw new JoinException(refusal, isFinal: true);
+        state = state.WithOwn(own).Enter(welcome, policy ??= SitePolicy.Open) with
+        {
+            EnteredBy = line.Id,
+            Certificates = welcome.Certificates.ToImmutableDictionary(one => one.By),
+        };
+        var member = new Member(this, state, _directory.CreateSubdirectory(line.Site).FullName) { Policy = policy };
+        member.Time.SetUtcNow(Of(line.Inviter).Time.GetUtcNow());
+        _members = new(_members) { [line.Site] = member };
+        await member.Members.StartAsync();
+    }
 
     /// <summary>Lets time pass for all, but only when nothing else can run.</summary>
     public async Task PassAsync(TimeSpan time)
@@ -134,6 +154,20 @@ internal sealed class FewMembers : IAsyncDisposable
         }
 
         public Members Members { get; private set; }
+
+        public SitePolicy Policy { get; set; } = SitePolicy.Open;
+
+        /// <summary>Ends its agent, and starts one with the same data.</summary>
+        public async Task RestartAsync()
+        {
+            await Members.DisposeAsync();
+            Members = new Members(_parts);
+            await Members.StartAsync();
+        }
+
+        /// <summary>Calls another member.</summary>
+        public Task<BufferedResponse> CallAsync(string other, string path, ReadOnlyMemory<byte> body) =>
+            _parts.CallAsync(other, path, body);
 
         public FakeTimeProvider Time { get; } = SimulatedTime.NewClock();
 

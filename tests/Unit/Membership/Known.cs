@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using System.Security.Cryptography;
 using Cheops.Agent.Membership;
 using Cheops.Agent.Membership.State;
+using Cheops.Agent.Mesh;
 
 namespace Cheops.Tests.Unit.Membership;
 
@@ -15,6 +16,9 @@ internal static class Known
     public static SiteAuthority[] Authorities { get; } = [.. Enumerable.Range(0, 5).Select(_ => SiteAuthority.Make())];
 
     private static readonly byte[] LinkKey = SiteAuthority.PublicKeyOf(SiteAuthority.NewKey());
+
+    /// <summary>Learns as a site with the default settings does.</summary>
+    public static MemberState Learn(this MemberState state, Catalog news) => state.Learn(news, SitePolicy.Open);
 
     public static SiteEntry Entry(int authority, string site, long number = 1, long joined = 1, params ImmutableArray<string> addresses) => Since(authority, site, 0, number, joined, addresses);
 

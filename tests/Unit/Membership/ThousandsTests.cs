@@ -118,5 +118,12 @@ public sealed class ThousandsTests(Xunit.Abstractions.ITestOutputHelper output)
         output.WriteLine($"{each} bytes for each, {written.Length / Count} of them as written");
         Assert.Equal(Count, read.Members.Count);
         Assert.InRange(each, 500, 1023);
+
+        // Beside that its signed invitation, and its places in the lists of what is honoured and of what released agents compare.
+        var heard = read.With(
+            read.Members.Select(one => Deed.Make(DeedKind.Invited, one.Key, one.Site, 1, [], one.Key, _ => new byte[64])));
+        var whole = (RetainedSize.Of(new[] { heard, heard.Plain, Catalog.Empty.Merge(heard) }) - RetainedSize.Of(Catalog.Empty)) / Count;
+        output.WriteLine($"{whole} bytes with its invitation");
+        Assert.InRange(whole - each, 150, 260);
     }
 }

@@ -1,0 +1,59 @@
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Translation.Text;
+
+namespace Cheops.Agent.Membership.State;
+
+/// <summary>Explains to a person where sites disagree on who is a member, and what to do.</summary>
+internal static class Disagreements
+{
+    /// <summary>The setting that decides whose invitations and removals count here.</summary>
+    public static string SettingOf(SitePolicy policy) =>
+        policy is { Admins: null, Narrows: true } ? "CHEOPS_ADMINS is unset, so only sites that may write count" : "CHEOPS_ADMINS";
+
+    /// <summary>Why a site of which this one has heard is no member here.</summary>
+    public static string OfStranger(MemberState state, SiteEntry stranger, SitePolicy policy)
+    {
+        var (name, key) = (stranger.Site, stranger.Key[..8]);
+        var deed = state.DeedsAbout(stranger.Key, DeedKind.Invited).FirstOrDefault();
+        var why = deed is null ? "no site has signed its invitation, which an older agent does not do"
+            : state.Catalog.Of(deed.Signer) is { } inviter ? $"{inviter.Site} has invited it, whose invitations do not count"
+            : $"a key that is no member's has invited it, under the name {state.Heard.Of(deed.Signer)!.Site}";
+        return state.Catalog.Called(name).Any()
+            ? $"another machine ({key}) has joined elsewhere as {name}, and is not linked here ({SettingOf(policy)}). "
+                + $"To remove it: cheops sites remove {name} --key {key}"
+            : $"not linked here: {why} ({SettingOf(policy)}). To link it, add its inviter to CHEOPS_ADMINS and reload, or invite it at "
+                + $"an admin site. To remove it: cheops sites remove {name} --key {key}";
+    }
+
+    /// <summary>Why another site does not link with this one, which it has heard of.</summary>
+    public static string OfRefusal(string site, string other) =>
+        $"it does not honour the invitation of {site}: add the inviter to CHEOPS_ADMINS at {other}, "
+            + $"or run cheops invite {site} at one of its admin sites and join with that line";
+
+    /// <summary>That a member counts as removed elsewhere; null when it does not.</summary>
+    public static string? OfRemoval(MemberState state, SiteEntry member) => state.Heard.RemovalOf(member.Key) is not { } mark
+        ? null
+        : $"its removal by {Shown.Of(mark.By)} was not honoured here (CHEOPS_ADMINS); sites that honoured it do not link it. To agree: "
+            + (member.Key == state.Own.Key ? "cheops leave" : $"cheops sites remove {member.Site}");
+
+    /// <summary>The lines for the log after a change of the membership.</summary>
+    public static void Report(MemberState before, MemberState after, SitePolicy policy, Action<string> warn, Action<string> tell)
+    {
+        foreach (var entry in after.Heard.Members)
+        {
+            if (after.Catalog.Of(entry.Key) is not { } member)
+            {
+                if (before.Heard.Of(entry.Key) is null && after.IsStranger(entry))
+                    warn($"{entry.Site}: {OfStranger(after, entry, policy)}");
+            }
+            else if (before.Catalog.Of(entry.Key) is null && before.Heard.Of(entry.Key) is not null)
+            {
+                tell($"the invitation of {member.Site} is honoured now");
+            }
+            else if (OfRemoval(after, member) is { } removal && before.Heard.RemovalOf(entry.Key) is null)
+            {
+                warn($"{member.Site}: {removal}");
+            }
+        }
+    }
+}

@@ -1,0 +1,195 @@
+using System.Collections.Immutable;
+using System.Text;
+using Cheops.Agent.Mesh;
+using Cheops.Proto;
+
+namespace Cheops.Agent.Membership.State;
+
+/// <summary>Decides what news change in the members of this site (<c>CHEOPS_ADMINS</c>). One instance judges one message.</summary>
+/// <remarks>
+/// What was honoured stays. A removal is judged once, when it is first heard, so no later setting makes an old one take effect. An
+/// invitation is judged again and again, but an old one gives nobody a name that a member has. Unsigned entries and removals count only
+/// while nothing is narrowed.
+/// </remarks>
+internal sealed class Honouring
+{
+    /// <summary>What stands as <see cref="RemovedKey.By"/> for a site that has left. No site can be called so.</summary>
+    public const string OwnWish = "its own wish";
+
+    private readonly MemberState _before;
+    private readonly SitePolicy _policy;
+    private readonly Catalog _fresh;
+    private readonly List<SiteEntry> _successors;
+    private readonly List<Deed> _removals;
+    private readonly List<Deed> _farewells;
+    private Catalog _heard;
+    private Catalog _members;
+    private ImmutableDictionary<string, string> _exempt;
+    private ImmutableDictionary<string, string> _renewals;
+
+    private Honouring(MemberState state, Catalog fresh, SitePolicy policy)
+    {
+        (_before, _policy, _fresh, _exempt, _renewals) = (state, policy, fresh, state.Exempt, state.Renewals);
+        _heard = state.Heard.Merge(fresh);
+
+        // A key keeps its name: else a member could take another one's.
+        _members = state.Catalog.Merge(fresh.Only(one => state.Catalog.Of(one.Key)?.Site == one.Site));
+        _successors = [.. _heard.Members.Where(one => one.IsSuccessor && (IsNew(one.Key) || !_members.Knows(one.Key)))];
+        _farewells = [.. Deeds.Where(one => one.Kind == DeedKind.Left && one.Key == one.Signer)];
+
+        // A removal may overtake the entry of its signer.
+        _removals = [.. Deeds.Where(one => one.Kind == DeedKind.Removed && (IsNew(one.Signer) || IsFresh(one)))];
+    }
+
+    // Also those for which the catalog has no room: a flood must not keep a removal from taking effect.
+    private IEnumerable<Deed> Deeds => _heard.Deeds.Concat(_fresh.Deeds.Where(one => !_heard.Has(one)));
+
+    /// <summary>Whether a site takes every entry and every removal, as agents without <c>CHEOPS_ADMINS</c> do.</summary>
+    public static bool IsOpen(SitePolicy policy) => policy is { Admins: null, Narrows: false };
+
+    /// <summary>The key in <see cref="MemberState.Exempt"/> of a key with its name, or with the id of one of its deeds.</summary>
+    public static string ExemptionOf(string key, string what) => Deed.IdOf(Encoding.UTF8.GetBytes(key + what));
+
+    /// <summary>The membership after what was not heard before; with nothing, after a change of the policy.</summary>
+    public static MemberState Judge(MemberState state, Catalog fresh, SitePolicy policy) => new Honouring(state, fresh, policy).Judge();
+
+    private MemberState Judge()
+    {
+        if (IsOpen(_policy))
+        {
+            foreach (var mark in _fresh.Removed.Where(one => _before.Heard.RemovalOf(one.Key) is null)) _members = _members.Without(mark);
+            Admit(one => _heard.RemovalOf(one.Key) is null && (IsNew(one.Key) || !_members.Called(one.Site).Any()));
+        }
+
+        if (!_exempt.IsEmpty) Admit(one => _exempt.ContainsKey(ExemptionOf(one.Key, one.Site)));
+        ExemptRenewed(_fresh.Deeds);
+
+        // The order matters to a site that was away: the end of a key comes before whatever else that key has signed.
+        while (Remove(one => !IsEnding(one.Signer) && !Counting().Any(other => TargetOf(other) == one.Signer))
+            || Remove(one => !IsEnding(one.Signer) && Counting().Any(other => AreMutual(one, other)))
+            || Leave() || Succeed() || Remove(static _ => true) || AdmitInvited())
+        {
+            // Each step may let further deeds count.
+        }
+
+        return ReferenceEquals(_heard, _before.Heard) && ReferenceEquals(_members, _before.Catalog) && _exempt == _before.Exempt
+            ? _before
+            : _before with { Heard = _heard, Catalog = _members, Exempt = _exempt, Renewals = _renewals };
+    }
+
+    private bool IsNew(string key) => _before.Heard.Of(key) is null;
+
+    private SiteEntry? EntryOf(string key) => _heard.Of(key) ?? _members.Of(key) ?? _fresh.Of(key);
+
+    // A deed that was heard before is no news with another signature.
+    private bool IsFresh(Deed deed) => _fresh.Has(deed)
+        && !_before.Heard.Deeds.Any(other => other.Content.SequenceEqual(deed.Content) && other.IsSignedBy(EntryOf(deed.Signer)));
+
+    // The name of the admin that has signed; null when the deed does not count.
+    private string? AdminOf(Deed deed)
+    {
+        var key = deed.Signer;
+        var name = _members.Of(key) is { } member
+            ? key == _before.Own.Key || !_members.IsContested(member) ? member.Site : null
+            : _exempt.ContainsKey(ExemptionOf(key, deed.Id)) ? _members.RemovalOf(key)?.Site : null;
+        var isAdmin = name is not null && (name == _before.Own.Site || _policy.Honours(name, isProven: true));
+        return isAdmin && deed.IsSignedBy(EntryOf(key)) ? name : null;
+    }
+
+    private IEnumerable<Deed> Counting() => _removals.Where(one => AdminOf(one) is not null);
+
+    private bool AreMutual(Deed one, Deed other) => TargetOf(one) == other.Signer && TargetOf(other) == one.Signer;
+
+    // New keys are no way out of a removal.
+    private string TargetOf(Deed removal)
+    {
+        var key = removal.Key;
+        while (_renewals.TryGetValue(key, out var next)) key = next;
+        return key;
+    }
+
+    private bool IsEnding(string key) => _members.Of(key) is { } member
+        && (_farewells.Exists(one => one.IsSignedBy(member)) || _successors.Exists(one => _members.FormerOf(one) == member));
+
+    private bool Remove(Func<Deed, bool> isDue)
+    {
+        // The signers are named first: of two that remove each other, both go.
+        var due = Counting().Where(isDue).ToArray();
+        var marks = Array.ConvertAll(
+            due, one => new RemovedKey(TargetOf(one), _members.Of(TargetOf(one))?.Site ?? one.Site, AdminOf(one)!, one.At));
+        foreach (var mark in marks) End(mark);
+        foreach (var deed in due)
+        {
+            Exempt(deed);
+            _removals.Remove(deed);
+        }
+
+        return due.Length > 0;
+    }
+
+    private bool Leave()
+    {
+        if (_farewells.Find(one => one.IsSignedBy(_members.Of(one.Key))) is not { } farewell) return false;
+        End(new RemovedKey(farewell.Key, _members.Of(farewell.Key)!.Site, OwnWish, farewell.At));
+        Exempt(farewell);
+        return true;
+    }
+
+    private bool Succeed()
+    {
+        if (_successors.Find(one => _members.FormerOf(one) is not null) is not { } successor) return false;
+        var former = _members.FormerOf(successor)!;
+        End(new RemovedKey(former.Key, former.Site, former.Site, successor.Facts.At));
+        _members = _members.With(successor);
+        if (!_renewals.ContainsKey(successor.Key)) _renewals = _renewals.SetItem(former.Key, successor.Key);
+        ExemptRenewed(Deeds);
+        return true;
+    }
+
+    // The mark is passed on, too: it is all that released agents understand.
+    private void End(RemovedKey mark)
+    {
+        if (_members.RemovalOf(mark.Key) is null) (_members, _heard) = (_members.Without(mark), _heard.Without(mark));
+    }
+
+    private void ExemptRenewed(IEnumerable<Deed> deeds)
+    {
+        foreach (var deed in deeds.Where(one => one.Kind == DeedKind.Renewed && _renewals.GetValueOrDefault(one.Key) == one.Signer))
+        {
+            if (deed.IsSignedBy(_members.Of(deed.Signer))) Exempt(deed);
+        }
+    }
+
+    private void Exempt(Deed ending)
+    {
+        foreach (var id in ending.Details)
+        {
+            if (_exempt.Count < Bounds.DeedsMax) _exempt = _exempt.SetItem(ExemptionOf(ending.Key, id), "");
+        }
+    }
+
+    private bool AdmitInvited()
+    {
+        if (_heard.Members.Concat(_fresh.Members).All(one => _members.Knows(one.Key))) return false;
+        var invited = new HashSet<string>();
+        foreach (var deed in Deeds)
+        {
+            if (deed.Kind != DeedKind.Invited && (deed.Kind != DeedKind.Admitted || deed.Signer != _before.Own.Key)) continue;
+            if (_members.Knows(deed.Key) || EntryOf(deed.Key) is not { } entry || entry.Site != deed.Site) continue;
+            if (AdminOf(deed) is null) continue;
+            var isGone = _heard.RemovalOf(entry.Key) is { } mark && mark.By != mark.Site;
+            if (IsNew(entry.Key) || IsFresh(deed) || (!isGone && !_members.Called(entry.Site).Any())) invited.Add(entry.Key);
+        }
+
+        return Admit(one => invited.Contains(one.Key) && one == EntryOf(one.Key));
+    }
+
+    private bool Admit(Func<SiteEntry, bool> isTaken)
+    {
+        var before = _members;
+        _members = before.Merge(_heard.Only(IsTaken)).Merge(_fresh.Only(one => _heard.Of(one.Key) is null && IsTaken(one)));
+        return _members.Members.Count > before.Members.Count;
+
+        bool IsTaken(SiteEntry one) => !before.Knows(one.Key) && isTaken(one);
+    }
+}
