@@ -49,7 +49,7 @@ internal static class RemoveSiteCommand
             {
                 await invocation.Error.WriteLineAsync(
                     $"{invocation.Positionals[0]} stays a member at {names}, where this site's removals do not count "
-                    + "(CHEOPS_ADMINS there): run the command there, or at one of their admin sites");
+                    + "(CHEOPS_ADMINS there), unless the command is also run there or at one of their admin sites");
                 isDone = false;
             }
 

@@ -46,8 +46,8 @@ internal sealed class MemberFiles(string directory)
             Doors =
             [
                 .. state.Invitations.Where(one => one.IsTold(now)).Select(one => MeshDoor.OfInvitation(one.Id)),
-                .. state.Catalog.Removed.Where(one => one.At > now - CertificateLifeMs).OrderByDescending(one => one.At).Take(Bounds.RemovedToldMax)
-                    .SelectMany(one => MeshDoor.OfRefused(one.Key)),
+                .. state.Catalog.Removed.Where(one => one.At > now - CertificateLifeMs && Deed.IsKey(one.Key))
+                    .OrderByDescending(one => one.At).Take(Bounds.RemovedToldMax).SelectMany(one => MeshDoor.OfRefused(one.Key)),
                 .. state.Others.Where(isBarred).Take(Bounds.RemovedToldMax).SelectMany(one => MeshDoor.OfRefused(one.Key)),
             ],
         };

@@ -131,7 +131,7 @@ internal sealed class MemberLinks(MembersParts parts, KeptMembership kept) : IDi
             State = kept.Bar(state, other) is null ? SiteState.Up : SiteState.Unknown,
             IsOccasional = true,
             Services = facts.Services,
-            HeardAt = facts.At == 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds(Math.Min(facts.At, kept.NowMs)),
+            HeardAt = facts.At <= 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds(Math.Min(facts.At, kept.NowMs)),
         });
     }
 

@@ -99,7 +99,8 @@ internal sealed class Members : IAsyncDisposable
             }
 
             if (!invited.TryGetValue(site.Name, out var other) || _parts.IsUnproven(site.Name)) return site with { IsProven = false };
-            var reason = BarOf(site.Name) ?? Disagreements.OfRemoval(state!, other) ?? _kept.Clocks.Of(site.Name) ?? site.Reason;
+            var reason = BarOf(site.Name) ?? _kept.Clocks.Of(site.Name) ?? site.Reason;
+            if (Disagreements.OfRemoval(state!, other) is { } removal) reason = reason.Length > 0 ? $"{reason}; {removal}" : removal;
             return site with { IsProven = true, InvitedBy = InviterOf(other), Reason = reason, Dissents = doubting.Contains(site.Name) };
         }
     }

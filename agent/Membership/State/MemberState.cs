@@ -133,10 +133,11 @@ internal sealed record MemberState
     public MemberState WithOwn(SiteEntry own) => this with { Own = own, Catalog = Catalog.With(own), Heard = Heard.With(own) };
 
     /// <summary>With what another site knows, as far as a policy honours it.</summary>
-    public MemberState Learn(Catalog news, SitePolicy policy) => news.Since(Heard) is { IsEmpty: false } fresh ? Judged(fresh, policy) : this;
+    public MemberState Learn(Catalog news, SitePolicy policy) =>
+        news.Since(Heard) is { IsEmpty: false } fresh ? Tidied(Honouring.Judge(this, fresh, policy)) : this;
 
     /// <summary>With the sites whose invitations a policy honours now.</summary>
-    public MemberState Review(SitePolicy policy) => Judged(Catalog.Empty, policy);
+    public MemberState Review(SitePolicy policy) => Tidied(Honouring.Judge(this, Catalog.Empty, policy));
 
     /// <summary>After this site was let in. A newcomer takes the inviting site's members as they are; a member judges them as any news.</summary>
     public MemberState Enter(Welcome welcome, SitePolicy policy)
@@ -144,14 +145,13 @@ internal sealed record MemberState
         if (Others.Any()) return Learn(welcome.Catalog, policy);
         var exempt = Exempt;
         foreach (var one in welcome.Further) exempt = exempt.SetItem(one, "");
-        var entered = Learn(welcome.Catalog, SitePolicy.Open);
-        return entered with { Heard = entered.Heard.Merge(welcome.Declined), Exempt = exempt };
+        var heard = Heard.Merge(welcome.Catalog).Merge(welcome.Declined);
+        return Tidied(this with { Catalog = Catalog.Merge(welcome.Catalog), Heard = heard, Exempt = exempt });
     }
 
     // What was given by keys that are removed is forgotten.
-    private MemberState Judged(Catalog fresh, SitePolicy policy)
+    private MemberState Tidied(MemberState judged)
     {
-        var judged = Honouring.Judge(this, fresh, policy);
         var merged = judged.Catalog;
         return ReferenceEquals(merged, Catalog) ? judged : judged with
         {

@@ -45,6 +45,7 @@ public sealed class AdminsTests : IAsyncLifetime
         await _sites.PassAsync(Gossip);
         var (first, newcomer) = (_sites["Site1"].State!.Own, _sites["Site4"].State!);
         Assert.Equal("Site2 Site3", _sites.Of("Site1").Peers);
+        Assert.DoesNotContain(_sites.Of("Site1").Occasional, site => site.Name == "Site4");
         Assert.DoesNotContain(first.Key, newcomer.Certificates.Keys);
         Assert.Contains("Site3 has invited it, whose invitations do not count", ReasonAt("Site1", "Site4"), StringComparison.Ordinal);
         Assert.Contains("add the inviter to CHEOPS_ADMINS at Site1", ReasonAt("Site4", "Site1"), StringComparison.Ordinal);
@@ -126,6 +127,21 @@ public sealed class AdminsTests : IAsyncLifetime
         _sites.Away.Clear();
         await _sites.UntilAsync("Site1 hears of it", () => _sites["Site1"].Gone.Contains("Site3"));
         Assert.Equal("Site2", NamesAt("Site1"));
+    }
+
+    [Fact]
+    public async Task Absurd_news_do_not_keep_their_site_from_being_removed()
+    {
+        await StartAsync();
+        var absurd = _sites["Site3"].State!.Saying(facts =>
+            facts with { Number = long.MaxValue, At = long.MinValue, Since = long.MinValue, Joined = long.MaxValue, Place = int.MaxValue });
+        await _sites.Of("Site3").TellAsync("Site1", absurd.Own);
+        var noKey = Catalog.Empty.Without(new RemovedKey("x", "Site9", "Site3", long.MaxValue));
+        await _sites.Of("Site3").CallAsync("Site2", MemberCalls.NewsPath, Telling.Of(noKey, noKey, compares: false).Write(0));
+        _sites.Away.Add("Site3");
+        await _sites.PassAsync(TimeSpan.FromSeconds(2));
+        await _sites["Site2"].RemoveAsync("Site3", "");
+        await _sites.UntilAsync("its link ends", () => _sites.Of("Site1").Peers == "Site2");
     }
 
     [Fact]

@@ -134,7 +134,7 @@ internal sealed class FewMembers : IAsyncDisposable
                 AllLinked = all._allLinked,
                 Apply = options => Task.FromResult(Applied = options),
                 Measure = (address, _) => Measure(address),
-                Know = static _ => { },
+                Know = sites => Occasional = [.. sites.Select(site => site.Told)],
                 Missing = () => null,
                 Port = () => "",
                 Deadlines = _deadlines,
@@ -173,6 +173,9 @@ internal sealed class FewMembers : IAsyncDisposable
 
         /// <summary>What its links were last told to be.</summary>
         public MeshOptions? Applied { get; private set; }
+
+        /// <summary>The sites with which it may link on demand.</summary>
+        public SiteStatus[] Occasional { get; private set; } = [];
 
         public string Peers => string.Join(' ', Applied!.Peers.Select(peer => peer.Site).Order(StringComparer.Ordinal));
 
