@@ -10,11 +10,11 @@ public static class Printable
     /// <param name="c">The character.</param>
     public static bool IsControl(char c) => char.IsControl(c) || c is (>= '\u2028' and <= '\u202E') or (>= '\u2066' and <= '\u2069');
 
-    /// <summary>The text in one line, with each control character as JSON escapes it.</summary>
+    /// <summary>The text in one line: line breaks and tabs become spaces, and other control characters are escaped as in JSON.</summary>
     /// <param name="text">The text.</param>
     public static string Line(string text) => Escaped(text, keepsLines: false);
 
-    /// <summary>Like <see cref="Line"/>, but line feeds and tabs stay. JSON keeps its meaning.</summary>
+    /// <summary>Like <see cref="Line"/>, but line breaks and tabs stay. JSON keeps its meaning.</summary>
     /// <param name="text">The text.</param>
     public static string Lines(string text) => Escaped(text, keepsLines: true);
 
@@ -24,14 +24,16 @@ public static class Printable
         for (var i = 0; i < text.Length; i++)
         {
             var c = text[i];
-            if (!IsControl(c) || (keepsLines && c is '\n' or '\t'))
+            var isLayout = c is '\n' or '\t' || text.AsSpan(i).StartsWith("\r\n");
+            if (!IsControl(c) || (keepsLines && isLayout))
             {
                 escaped?.Append(c);
                 continue;
             }
 
             escaped ??= new StringBuilder().Append(text, 0, i);
-            escaped.Append("\\u").Append(((int)c).ToString("x4", CultureInfo.InvariantCulture));
+            if (isLayout) escaped.Append(' ');
+            else escaped.Append("\\u").Append(((int)c).ToString("x4", CultureInfo.InvariantCulture));
         }
 
         return escaped?.ToString() ?? text;

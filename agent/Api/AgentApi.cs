@@ -35,6 +35,9 @@ public sealed class AgentApi(IAgentStatus status, TimeProvider time, TimeSpan si
 
     private string[] Paths => [.. OwnPaths, .. sections.SelectMany(section => section.Paths)];
 
+    /// <summary>Whether a path is one of those that tell nothing <see cref="Confidential"/>, and need not know who asks.</summary>
+    public static bool IsSameForAll(ReadOnlySpan<byte> path) => OwnPaths.Contains(Encoding.ASCII.GetString(path));
+
     /// <summary>Answers one request, also one that a section answers.</summary>
     /// <param name="method">The method.</param>
     /// <param name="target">The target in origin form.</param>

@@ -40,6 +40,9 @@ public sealed record ApiAnswer(int Status, string MediaType, ReadOnlyMemory<byte
     /// <summary>What stands for the API where a service is named.</summary>
     public const string Service = "api";
 
+    /// <summary>This failure, marked as one whose detail may have a service's text.</summary>
+    public ApiAnswer QuotingService() => this with { Problem = Problem! with { QuotesService = true } };
+
     /// <summary>A failure.</summary>
     public static ApiAnswer Failure(string site, int status, string kind, string title, string detail, FieldLines? fields = null)
     {

@@ -7,23 +7,24 @@ namespace Cheops.Agent.Api;
 
 /// <summary>Serves the API behind a listener.</summary>
 /// <param name="api">What it answers.</param>
-/// <param name="changes">Decides who may change something.</param>
+/// <param name="changes">Decides who may change something, and see what is <see cref="Confidential"/>.</param>
 internal sealed class ApiHandler(AgentApi api, ChangeGuard changes) : IExchangeHandler
 {
     /// <inheritdoc/>
-    public ValueTask HandleAsync(Exchange exchange)
-    {
-        if (exchange.Request.Method is not (HttpMethod.Get or HttpMethod.Head)) return ChangeAsync(exchange);
-        var answering = api.AnswerAsync(exchange.Request.Method, exchange.Target, mayChange: false);
-        return answering.IsCompletedSuccessfully ? RespondAsync(exchange, answering.Result) : WaitAsync(exchange, answering);
-    }
+    public ValueTask HandleAsync(Exchange exchange) => IsRead(exchange) && AgentApi.IsSameForAll(exchange.Path)
+        ? RespondAsync(exchange, api.Answer(exchange.Request.Method, exchange.Target))
+        : HandleForUserAsync(exchange);
+
+    private static bool IsRead(Exchange exchange) => exchange.Request.Method is HttpMethod.Get or HttpMethod.Head;
 
     // Who asks is looked up in files and databases of the system, for which no other connection should wait.
-    private async ValueTask ChangeAsync(Exchange exchange)
+    private async ValueTask HandleForUserAsync(Exchange exchange)
     {
         var refusal = await Task.Run(() => changes.Refuse(exchange.Request, exchange.Origin));
         var body = refusal is null ? await BodyAsync(exchange) : default;
-        await RespondAsync(exchange, refusal ?? await api.AnswerAsync(exchange.Request.Method, exchange.Target, mayChange: true, body));
+        await RespondAsync(exchange, refusal is null || IsRead(exchange)
+            ? await api.AnswerAsync(exchange.Request.Method, exchange.Target, mayChange: refusal is null, body)
+            : refusal);
     }
 
     // Of a body that is longer than any has to be the rest is not looked at.
@@ -36,8 +37,6 @@ internal sealed class ApiHandler(AgentApi api, ChangeGuard changes) : IExchangeH
         exchange.Disarm();
         return body.WrittenMemory;
     }
-
-    private static async ValueTask WaitAsync(Exchange exchange, ValueTask<ApiAnswer> answering) => await RespondAsync(exchange, await answering);
 
     // What the agent itself could not do has a line in the log, as for a service's requests.
     private static ValueTask RespondAsync(Exchange exchange, ApiAnswer answer) => answer.Problem is { Status: >= 500 } problem

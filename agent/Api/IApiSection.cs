@@ -17,7 +17,7 @@ public interface IApiSection
 /// <param name="Method">The method.</param>
 /// <param name="Path">The path.</param>
 /// <param name="Query">The query's values, decoded.</param>
-/// <param name="MayChange">Whether the client may change something.</param>
+/// <param name="MayChange">Whether the client may change something, and so may see what is <see cref="Confidential"/>.</param>
 public sealed record ApiRequest(HttpMethod Method, string Path, ImmutableDictionary<string, string> Query, bool MayChange)
 {
     /// <summary>The body, where there is one: it gets into no log, as a target may.</summary>

@@ -29,12 +29,14 @@ internal static class WarningHeader
         return $"299 {agent} \"{quoted}\"";
     }
 
+    // Other spaces than those around a control character stay, since a name in an advised command may have several.
     private static string OneLine(string text)
     {
-        var line = new StringBuilder(text.Length);
+        var (line, isInGap) = (new StringBuilder(text.Length), true);
         foreach (var c in text)
         {
-            if (!char.IsControl(c) && !char.IsWhiteSpace(c)) line.Append(c);
+            isInGap = Printable.IsControl(c) || (isInGap && c == ' ');
+            if (!isInGap) line.Append(c);
             else if (line.Length > 0 && line[^1] != ' ') line.Append(' ');
         }
 

@@ -5,6 +5,7 @@ using Cheops.Agent.Hosting;
 using Cheops.Agent.Mesh.Nats;
 using Cheops.Agent.Settings;
 using Cheops.Agent.Support;
+using Cheops.Proto;
 using Microsoft.Extensions.Logging;
 
 namespace Cheops.Agent.Cli;
@@ -181,7 +182,7 @@ internal static partial class AgentCommands
             using var document = JsonDocument.Parse(reply.Body);
             foreach (var name in new[] { "reason", "detail", "error" })
             {
-                if (document.RootElement.TryGetProperty(name, out var text)) return text.ToString();
+                if (document.RootElement.TryGetProperty(name, out var text)) return Printable.Line(text.ToString());
             }
         }
         catch (JsonException)

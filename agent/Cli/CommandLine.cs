@@ -8,6 +8,9 @@ internal static class CommandLine
     /// <summary>Runs what the arguments say.</summary>
     public static async Task<int> RunAsync(string[] arguments, CliContext context)
     {
+        using var output = new PrintableWriter(context.Out);
+        using var error = new PrintableWriter(context.Error);
+        context = context with { Out = output, Error = error };
         var parsed = new ArgumentParser(CommandTable.All, context).Parse(arguments);
         if (parsed.Mistake is not null)
         {

@@ -334,7 +334,7 @@ internal static class ReplicationCommands
     private static IEnumerable<string> SitesOf(JsonElement group) => group.GetProperty("sites").EnumerateArray().Select(site => site.GetString()!);
 
     private static string Text(JsonElement of, string name) =>
-        of.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String ? value.GetString()! : "-";
+        of.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String ? Printable.Line(value.GetString()!) : "-";
 
     private static string Number(JsonElement of, string name) => of.GetProperty(name).GetInt64().ToString(CultureInfo.InvariantCulture);
 
@@ -411,7 +411,7 @@ internal static class ReplicationCommands
         var word = $"{site}={Text(step, "step")}";
         if (step.TryGetProperty("waits", out var waits)) return $"{word} ({waits.GetString()})";
         if (!step.TryGetProperty("answer", out var answer) || answer.GetString() is not { Length: > 0 } text) return word;
-        var said = string.Concat(ResponseText.MessageIn(text).Select(c => char.IsControl(c) || c == '\uFFFD' ? ' ' : c));
+        var said = string.Concat(ResponseText.MessageIn(text).Select(c => Printable.IsControl(c) || c == '\uFFFD' ? ' ' : c));
         return $"{word} ({Number(step, "status")}: {(said.Length > AnswerLengthMax ? said[..AnswerLengthMax] + "…" : said)})";
     }
 }

@@ -97,6 +97,7 @@ internal static class RequestComposition
             Spread = spread,
             Deletions = deletions,
             Guard = parts.Replication?.Guard,
+            Refusals = parts.Replication?.GateOver(places) is { } gate ? (request, problem) => gate.RespondAsync(request, problem) : null,
         };
         var scopes = new ScopeCache();
         IAgentService[] receivers = parts.Known is null ? [] : [parts.Known.Receiver];

@@ -41,6 +41,7 @@ public sealed class Exchange : ITimed, IInputOwner
     private readonly ServerContext _context;
     private readonly IErrorFormat _errors;
     private byte[] _rootedTarget = [];
+    private FieldLines? _forAdmitted;
     private int _targetStart;
     private bool _closeAfter;
 
@@ -71,6 +72,12 @@ public sealed class Exchange : ITimed, IInputOwner
 
     /// <summary>What the answer's head becomes on its way to the client.</summary>
     public HeadEdits ResponseEdits { get; } = new();
+
+    /// <summary>
+    /// Headers that tell what the agent knows of a resource. They are sent only with a success, or after <see cref="Admit"/>: any other
+    /// response may be one to a user whom the service refuses.
+    /// </summary>
+    internal FieldLines ForAdmitted => _forAdmitted ??= new();
 
     /// <summary>Puts the request's prefix into the links of its answer; null for a request without a prefix.</summary>
     internal IResponseLinks? Links { get; set; }
@@ -145,6 +152,7 @@ public sealed class Exchange : ITimed, IInputOwner
         _phase = Phase.Serve;
         Disarm();
         ResponseEdits.Clear();
+        _forAdmitted?.Clear();
         _rootedTarget = [];
         _targetStart = 0;
         (About, AsksForJson) = (null, false);
@@ -210,6 +218,23 @@ public sealed class Exchange : ITimed, IInputOwner
 
     // ---- answering --------------------------------------------------------------------------------------------
 
+    /// <summary>The service lets the user read or change the resource, so <see cref="ForAdmitted"/> goes with any response.</summary>
+    internal void Admit()
+    {
+        if (_forAdmitted is not { Written.IsEmpty: false } lines) return;
+        ResponseEdits.Added.AddEncoded(lines.Written);
+        lines.Clear();
+    }
+
+    // Services answer OPTIONS for anybody, and may redirect a read to their login page.
+    private void AdmitIfSuccess()
+    {
+        var method = Request.Method;
+        var isRead = method is Proto.Http.HttpMethod.Get or Proto.Http.HttpMethod.Head;
+        if (method != Proto.Http.HttpMethod.Options && (Status is < 300 or 304 || (Status is 302 or 303 && !isRead))) Admit();
+        _forAdmitted?.Clear();
+    }
+
     /// <summary>Relays an interim answer (1xx) to a client that understands it.</summary>
     internal ValueTask<FlushResult> RelayInterimAsync(ResponseHead head)
     {
@@ -263,6 +288,7 @@ public sealed class Exchange : ITimed, IInputOwner
     {
         AnswerStarted = true;
         Status = ResponseEdits.Status ?? head.Status;
+        AdmitIfSuccess();
         Links?.EditHead(head.Status, head, ResponseEdits);
         if (framing == BodyFraming.UntilClose) framing = BodyFraming.Chunked;
         if (framing == BodyFraming.Chunked && Request.MinorVersion == 0) framing = BodyFraming.UntilClose;
@@ -418,6 +444,7 @@ public sealed class Exchange : ITimed, IInputOwner
     {
         AnswerStarted = true;
         Status = status;
+        AdmitIfSuccess();
         if (!BodyIsRead || IsDraining()) _closeAfter = true;
         var added = ResponseEdits.Added;
         if (fields is not null) added.AddEncoded(fields.Written);

@@ -99,8 +99,7 @@ public sealed class LineFormat(bool forJournal)
                 case '"' or '\\': line.Append('\\').Append(c); break;
                 case '\n': line.Append("\\n"); break;
                 case '\t': line.Append("\\t"); break;
-                // C1 controls and the separators that terminals and readers take for line ends.
-                case < ' ' or (>= '\x7F' and <= '\x9F') or '\u2028' or '\u2029':
+                case var _ when Printable.IsControl(c):
                     line.Append(CultureInfo.InvariantCulture, $"\\u{(int)c:x4}");
                     break;
                 default: line.Append(c); break;

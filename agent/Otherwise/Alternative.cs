@@ -24,7 +24,7 @@ internal sealed class Alternative(PlannedRequest request, Plan alternative, Requ
         var planned = planner.PlanAlternative(exchange, request.Service, request.Profile, alternative);
         if (planned.Plan is not { } plan)
         {
-            await exchange.RespondAsync(planned.Problem!);
+            await collaborations.RefuseAsync(request with { Exchange = exchange }, planned);
             return;
         }
 

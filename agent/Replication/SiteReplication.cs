@@ -190,6 +190,9 @@ internal sealed class SiteReplication : IAsyncDisposable
     public ICollaboration RemoteReplicantRequests(ICollaboration oneSite, Places places, UserFinder users, IBodyStore bodies) =>
         new RemoteReplicantRequests(places, oneSite, _locator, bodies, users);
 
+    /// <summary>What responds with the errors that tell of replicants.</summary>
+    public RefusalGate GateOver(Places places) => new(_context.Site, Index, places);
+
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
@@ -210,7 +213,7 @@ internal sealed class SiteReplication : IAsyncDisposable
     }
 
     private WritePipeline PipelineOver(ICollaboration oneSite, Places places, IBodyStore bodies) =>
-        new(_writes, VerbatimOver(places), new WriteResponder(_context, Ids, _writes.Sender, oneSite), bodies);
+        new(_writes, VerbatimOver(places), new WriteResponder(_context, Ids, _writes.Sender, oneSite, GateOver(places)), bodies);
 
     private VerbatimParts VerbatimOver(Places places) =>
         new(_context, _writes.Groups, Index, _writes.Instance, _writes.Credentials, _writes.Blobs, places);

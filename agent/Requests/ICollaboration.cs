@@ -1,6 +1,7 @@
 using Cheops.Agent.Calls;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
+using Cheops.Proto.Problems;
 
 namespace Cheops.Agent.Requests;
 
@@ -42,6 +43,16 @@ internal sealed record Collaborations
     /// <summary>Examines writes before any collaboration gets them. Null at an agent that does not replicate.</summary>
     public IWriteGuard? Guard { get; init; }
 
+    /// <summary><c>Replication/Probing/RefusalGate</c>. Null at an agent that does not replicate.</summary>
+    public Func<PlannedRequest, Problem, ValueTask>? Refusals { get; init; }
+
+    /// <summary>Responds to a request without a plan. What the index knows is not for users whom the service refuses.</summary>
+    public ValueTask RefuseAsync(PlannedRequest request, in Planned planned) =>
+        planned.TellsOfReplicant ? RefuseAsync(request, planned.Problem!) : request.Exchange.RespondAsync(planned.Problem!);
+
+    private ValueTask RefuseAsync(PlannedRequest request, Problem problem) =>
+        Refusals?.Invoke(request, problem) ?? request.Exchange.RespondAsync(problem);
+
     /// <summary>Carries a request out as its plan says.</summary>
     public ValueTask RunAsync(in PlannedRequest request, Plan plan) =>
         Guard?.MayApply(request, plan) == true ? RunGuardedAsync(request, plan) : For(request, plan).RunAsync(request, plan);
@@ -50,7 +61,7 @@ internal sealed record Collaborations
     {
         var (admitted, refusal) = await Guard!.CheckAsync(request, plan);
         if (refusal is null) await For(request, admitted).RunAsync(request, admitted);
-        else await request.Exchange.RespondAsync(refusal);
+        else await RefuseAsync(request, refusal);
     }
 
     private ICollaboration For(in PlannedRequest request, Plan plan) => plan switch

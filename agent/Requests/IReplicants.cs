@@ -39,7 +39,7 @@ internal static class ReplicantsOfRequests
     /// <summary>Tells the client of a read how far the replicas are.</summary>
     public static void Tell(this IReplicants replicants, Exchange exchange, Replicant replicant)
     {
-        if (replicants.Describe(replicant) is { Length: > 0 } replicas) exchange.ResponseEdits.Added.Add("Cheops-Replicas"u8, replicas);
+        if (replicants.Describe(replicant) is { Length: > 0 } replicas) exchange.ForAdmitted.Add("Cheops-Replicas"u8, replicas);
     }
 }
 

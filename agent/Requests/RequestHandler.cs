@@ -89,8 +89,6 @@ internal sealed class RequestHandler(RequestSteps steps) : IExchangeHandler
         var planned = steps.Planner.Plan(exchange, profile, found, mayNameReplicant);
         var (plan, replicant, problem) = planned;
         found = found with { Scope = planned.Scope ?? found.Scope };
-        if (plan is null)
-            return exchange.RespondAsync(found.IsOfListener ? RequestProblems.OfListener(problem!, exchange.Origin) : problem!);
         var isHere = plan is SitePlan { IsLocal: true };
         if (replicant is not null && isHere) steps.Replicants.Tell(exchange, replicant);
         var request = new PlannedRequest
@@ -105,6 +103,12 @@ internal sealed class RequestHandler(RequestSteps steps) : IExchangeHandler
             ReadAmong = planned.Asked is AllPlan all && replicant is null && found.Workflow is null && plan is SitePlan
                 && exchange.Request.Method == HttpMethod.Get && profile.KindOf(exchange.Path) == ReadKind.One ? all : null,
         };
+        if (plan is null)
+        {
+            if (found.IsOfListener) planned = planned with { Problem = RequestProblems.OfListener(problem!, exchange.Origin) };
+            return steps.Collaborations.RefuseAsync(request, planned);
+        }
+
         var isLent = isHere && replicant is null && !steps.Lending.OfChanged(exchange, request.Service, profile).IsEmpty;
         return found.Scope is not null || isLent ? CarryOutInWorkflowAsync(request, found, plan)
             : isHere ? steps.Collaborations.RunAsync(request, plan)

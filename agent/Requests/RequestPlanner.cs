@@ -28,6 +28,9 @@ internal readonly record struct Planned(Plan? Plan, Replicant? Replicant, Proble
 
     /// <inheritdoc cref="Calls.PlannedRequest.Chosen"/>
     public Plan? Chosen { get; init; }
+
+    /// <summary>Whether the problem tells what the index knows.</summary>
+    public bool TellsOfReplicant { get; init; }
 }
 
 /// <summary>Plans requests by what the sites are now, and refuses what cannot be carried out, or is not built.</summary>
@@ -203,7 +206,10 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
         var sites = mesh.Sites.Select(site => site.Name).ToArray();
         var refused = RequestProblems.Refused(result.Refusal, sites, result.Refusal.Kind == PlanRefusalKind.UnknownSite ? Serving(request.Service, sites) : null);
         var mayBePath = isInPath && result.Refusal.Kind is (PlanRefusalKind.UnknownSite or PlanRefusalKind.UnknownService);
-        return new Planned(null, null, mayBePath ? PathScopes.Explain(refused, request.Service) : refused);
+        return new Planned(null, null, mayBePath ? PathScopes.Explain(refused, request.Service) : refused)
+        {
+            TellsOfReplicant = result.Refusal.Kind == PlanRefusalKind.OtherSites,
+        };
     }
 
     // The sites that the service's scopes may name; 'cheops contexts' and 'cheops regions' learn them from here.

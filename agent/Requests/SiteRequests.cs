@@ -121,7 +121,7 @@ internal sealed class SiteRequests(
         await Scheduling.Yield();
         if (replicants.Index.Find(service, exchange.ResourcePath) is not { } replicant) return;
         if (isRead) replicants.Tell(exchange, replicant);
-        else if (replicant.Sites.Length > 1) exchange.ResponseEdits.Added.Add("Warning"u8, WarningHeader.Of(site, $"{replicant.MetaId} is at {string.Join(" & ", replicant.Sites)}, and this request is for {site} alone: name all of them in the scope, or the sites differ"));
+        else if (replicant.Sites.Length > 1) exchange.ForAdmitted.Add("Warning"u8, WarningHeader.Of(site, $"{replicant.MetaId} is at {string.Join(" & ", replicant.Sites)}, and this request is for {site} alone: name all of them in the scope, or the sites differ"));
     }
 
     private (Workflow? Workflow, Problem? Problem) Adopt(Exchange exchange, InboundStream link, ServiceProfile profile)
@@ -140,11 +140,11 @@ internal sealed class SiteRequests(
         await Scheduling.Yield();
         var exchange = request.Exchange;
         var planned = Plan(request);
-        var (plan, replicant, problem) = planned;
+        var (plan, replicant, _) = planned;
         request = request with { Chosen = planned.Chosen };
         if (plan is null)
         {
-            await exchange.RespondAsync(problem!);
+            await collaborations.RefuseAsync(request, planned);
         }
         else if (plan is AllPlan all && planner.SitesOf(all).Contains(site))
         {

@@ -79,7 +79,9 @@ internal sealed class ResourceOfSites(string site, Places places, IReplicantInde
             return exchange.ClientGone;
         }
 
-        exchange.ResponseEdits.Added.Add("Cheops-Plan"u8, sites.Trail.ToString());
+        // Without a scope, only the index has named the sites of what is divided.
+        var ofSites = division is not null && request.Workflow is null ? exchange.ForAdmitted : exchange.ResponseEdits.Added;
+        ofSites.Add("Cheops-Plan"u8, sites.Trail.ToString());
         if (chosen is not null && !mayBeSeveral && OthersWith(asked, chosen, request.Service, path, id) is { Length: > 0 } others)
         {
             if (!isRead)
@@ -102,8 +104,7 @@ internal sealed class ResourceOfSites(string site, Places places, IReplicantInde
         if (chosen is null && !isUnique && asked.WhyNone() is { Status: 403 or 429 } refusing)
         {
             asked.Release(but: refusing);
-            exchange.ResponseEdits.Added.Add("Warning"u8,
-                WarningHeader.Of(site, $"this is {refusing.Site}'s response; the resource may be there"));
+            ofSites.Add("Warning"u8, WarningHeader.Of(site, $"this is {refusing.Site}'s response; the resource may be there"));
             await refusing.Call.AnswerClientAsync();
             return true;
         }
@@ -120,7 +121,7 @@ internal sealed class ResourceOfSites(string site, Places places, IReplicantInde
                 return true;
             }
 
-            exchange.ResponseEdits.Added.Add("Warning"u8, WarningHeader.Of(site, $"it may be at a site that is missing: {asked.WhoIsMissing()}"));
+            ofSites.Add("Warning"u8, WarningHeader.Of(site, $"it may be at a site that is missing: {asked.WhoIsMissing()}"));
         }
 
         if (chosen is null && mayBeMade)

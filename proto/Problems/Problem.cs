@@ -41,8 +41,11 @@ public sealed record Problem
     /// <summary>The status code.</summary>
     public required int Status { get; init; }
 
-    /// <summary>What happened this time, and what to do.</summary>
-    public required string Detail { get; init; }
+    /// <summary>What happened this time, and what to do. It is one line without control characters, since clients print it.</summary>
+    public required string Detail { get; init => field = Printable.Line(value); }
+
+    /// <summary>Whether <see cref="Detail"/> may have a service's text, which may repeat what a user has sent. No log gets it.</summary>
+    public bool QuotesService { get; init; }
 
     /// <summary>Where it happened.</summary>
     public required Stage Stage { get; init; }

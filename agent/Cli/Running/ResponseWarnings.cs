@@ -1,6 +1,6 @@
 using System.Buffers;
-using System.Globalization;
 using System.Text;
+using Cheops.Proto;
 using Cheops.Proto.Http;
 
 namespace Cheops.Agent.Cli.Running;
@@ -42,7 +42,7 @@ internal sealed class ResponseWarnings(Action<string> warn)
             for (at++; at < value.Length && value[at] != '"'; at++)
             {
                 if (value[at] == '\\' && at + 1 < value.Length) at++;
-                text.Append(IsShown(value[at]) ? value[at] : ' ');
+                text.Append(Printable.IsControl(value[at]) ? ' ' : value[at]);
             }
 
             if (isText && text.ToString().Trim() is { Length: > 0 } said) texts.Add(said);
@@ -52,10 +52,6 @@ internal sealed class ResponseWarnings(Action<string> warn)
 
         return texts;
     }
-
-    // A warning may quote any site's service, which must not drive the terminal.
-    private static bool IsShown(char c) => char.GetUnicodeCategory(c)
-        is not (UnicodeCategory.Control or UnicodeCategory.Format or UnicodeCategory.LineSeparator or UnicodeCategory.ParagraphSeparator);
 
     private void Tell()
     {

@@ -21,9 +21,9 @@ internal sealed class OperationCommands(ReplicationContext context, IGroupAdmini
             json.WriteStartArray("operations");
             foreach (var group in activity.Items)
             {
-                foreach (var move in group.Moves) json.WriteObject(move, StatusJson.Move);
+                foreach (var move in group.Moves) json.WriteObject(move, (json, shown) => StatusJson.Move(json, shown, request));
                 foreach (var operation in group.Operations)
-                    json.WriteObject(operation, (json, shown) => StatusJson.Operation(json, shown, _site));
+                    json.WriteObject(operation, (json, shown) => StatusJson.Operation(json, shown, _site, request));
             }
 
             json.WriteEndArray();
@@ -35,7 +35,7 @@ internal sealed class OperationCommands(ReplicationContext context, IGroupAdmini
     public async Task<ApiAnswer> ShowAsync(string text, ApiRequest request)
     {
         if (!OperationId.TryParse(text, out var id)) return Unknown(text);
-        if (status.FindMove(id) is { } move) return ApiAnswer.Json(200, json => StatusJson.Move(json, move));
+        if (status.FindMove(id) is { } move) return ApiAnswer.Json(200, json => StatusJson.Move(json, move, request));
         if (status.FindOperation(id) is not var (group, operation)) return Unknown(text);
 
         var wait = request.Parameter("wait").TrimEnd('s');
@@ -45,7 +45,7 @@ internal sealed class OperationCommands(ReplicationContext context, IGroupAdmini
             operation = await group.WaitAsync(operation, static now => now.IsFinished, deadline.Token);
         }
 
-        return Show(group, operation);
+        return Show(group, operation, request);
     }
 
     /// <summary>Takes <c>site=…</c>, and for <c>done</c> <c>localId=…</c>.</summary>
@@ -84,7 +84,7 @@ internal sealed class OperationCommands(ReplicationContext context, IGroupAdmini
             await group.ResolveAsync(resolution, deadline.Token);
         }
 
-        return Show(group, group.Find(id) ?? operation);
+        return Show(group, group.Find(id) ?? operation, request);
     }
 
     private async Task<ApiAnswer> CancelAsync(MoveView move, CancellationToken cancellation)
@@ -98,8 +98,8 @@ internal sealed class OperationCommands(ReplicationContext context, IGroupAdmini
         });
     }
 
-    private ApiAnswer Show(ISiteGroup group, OperationView operation) =>
-        ApiAnswer.Json(200, json => StatusJson.Operation(json, status.Describe(group, operation), _site));
+    private ApiAnswer Show(ISiteGroup group, OperationView operation, ApiRequest request) =>
+        ApiAnswer.Json(200, json => StatusJson.Operation(json, status.Describe(group, operation), _site, request));
 
     private ApiAnswer NothingToResolve(string detail) =>
         ApiAnswer.Failure(_site, 409, "nothing-to-resolve", "There is nothing to resolve", detail);

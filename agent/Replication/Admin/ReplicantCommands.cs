@@ -41,7 +41,7 @@ internal sealed class ReplicantCommands(
         var records = status.Records(request.Parameter("service"), request.Limit());
         if (request.Parameter("look") != "0") await checks.RefreshAsync(records.Items);
         var views = records.Items.OrderBy(record => record.Key.ToString(), StringComparer.Ordinal).Select(status.Describe);
-        return List(records.HasMore, views, StatusJson.Replicant);
+        return List(records.HasMore, views, (json, view) => StatusJson.Replicant(json, view, request));
     }
 
     public async Task<ApiAnswer> CheckAsync(ApiRequest request)
@@ -59,7 +59,7 @@ internal sealed class ReplicantCommands(
 
         var sorted = results.Where(result => !forgotten.Contains(result.Record))
             .OrderBy(result => $"{result.Record.Key} {result.Record.Group}", StringComparer.Ordinal);
-        return List(records.HasMore || !isComplete, sorted, StatusJson.Checks, forgotten);
+        return List(records.HasMore || !isComplete, sorted, (json, result) => StatusJson.Checks(json, result, request), forgotten);
     }
 
     /// <summary>Takes <c>stuck=recreate</c>. It responds with 200 only when all sites have what this site has.</summary>
@@ -84,7 +84,7 @@ internal sealed class ReplicantCommands(
         if (command.Recreates && first.Repair is { } repair && repair.Results.Any(result => result?.Status == ServiceResult.NoReplica))
             lacking = await outcomes.AwaitAsync(group, await outcomes.RunAsync(command, deadline.Token), deadline.Token);
         checks.Forget(key);
-        if (lacking.Count == 0) return ApiAnswer.Json(200, json => StatusJson.Repair(json, key, first.Observations));
+        if (lacking.Count == 0) return ApiAnswer.Json(200, json => StatusJson.Repair(json, key, first.Observations, request));
 
         var repaired = first.Observations
             .Where(seen => seen.Condition != ReplicaCondition.Same && lacking.All(other => other.Site != seen.Site))

@@ -63,7 +63,7 @@ internal sealed class ReplicationApi(
         catch (CommandException e)
         {
             // Released versions give this type to the errors of all these commands, and scripts may test it.
-            return ApiAnswer.Failure(site, e.Status, "not-moved", TitleFor(path), e.Message);
+            return ApiAnswer.Failure(site, e.Status, "not-moved", TitleFor(path), e.Message).QuotingService();
         }
         catch (IOException e)
         {

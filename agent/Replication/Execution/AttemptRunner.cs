@@ -202,7 +202,7 @@ internal sealed class AttemptRunner(
     {
         if (refusal.Status != 422 || retry.DropsPreferences || !requests.HasPreferences(job.Operation)) return false;
         retry.DropsPreferences = true;
-        context.Events.Publish(new PreferenceDropped(job.View, Excerpts.Of(refusal)));
+        context.Events.Publish(new PreferenceDropped(job.View));
         return true;
     }
 

@@ -67,7 +67,7 @@ internal sealed class ReadinessWait(ReplicationContext context, JobReader replic
             case ReadinessKind.Ready:
                 return new(done);
             case ReadinessKind.Failed:
-                context.Events.Publish(new OperationFailed(job.View, readiness.Said));
+                context.Events.Publish(new OperationFailed(job.View, "the service has accepted it, and its work has failed"));
                 return new(new ExecutionOutcome(OutcomeKind.Refused, done.Result with { Excerpt = Excerpts.Of(readiness.Said) }));
         }
 

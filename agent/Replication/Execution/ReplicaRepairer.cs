@@ -234,7 +234,7 @@ internal sealed class ReplicaRepairer(ReplicationContext context, LocalInstance 
     private AttemptResult Failed(Attempt attempt, string reason, int status = 409)
     {
         if (attempt.Job.Decides) return NotExecuted(reason);
-        context.Events.Publish(new OperationFailed(attempt.Job.View, reason));
+        context.Events.Publish(new OperationFailed(attempt.Job.View, $"the replica is not repaired ({status})"));
         return new(ExecutionOutcome.Without(OutcomeKind.Refused, status, reason));
     }
 }

@@ -17,7 +17,7 @@ internal sealed record AttemptStarted(Operation Request, ReplicantRecord Replica
 /// <summary>This site's replica was deleted. <paramref name="Request"/> is null when it is not in memory.</summary>
 internal sealed record ReplicaDeleted(ReplicantRecord Replicant, Operation? Request, bool IsTerminating) : ReplicationEvent;
 
-/// <summary>An event that a person should know of. Each kind has a line in the log.</summary>
+/// <summary>An event that a person should know of. Each kind has a line in the log, so none has a service's text.</summary>
 internal abstract record Notice : ReplicationEvent;
 
 /// <summary>An attempt did not succeed, and the operation is retried.</summary>
@@ -42,7 +42,7 @@ internal sealed record ReplicaUnconfirmed(OperationView Operation, string Reason
 internal sealed record BodyLost(OperationView Operation, string Reason) : Notice;
 
 /// <summary>This site's service has refused a preferred value, such as an address, and chooses its own.</summary>
-internal sealed record PreferenceDropped(OperationView Operation, string Response) : Notice;
+internal sealed record PreferenceDropped(OperationView Operation) : Notice;
 
 /// <summary>Another site decides an operation in the place of a silent one.</summary>
 internal sealed record DeciderReplaced(OperationId Operation, string Silent, string Decider) : Notice;

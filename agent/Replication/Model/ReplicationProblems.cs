@@ -79,6 +79,7 @@ internal static class ReplicationProblems
         Title = "One of the sites would refuse it, so that it was done at none",
         Status = refusal.Status,
         Detail = $"{refusal.Site} answers {refusal.Status}: {refusal.Message}",
+        QuotesService = true,
         AlreadyExists = refusal.AlreadyExists,
         Stage = Stage.Apply,
         RetrySafe = true,

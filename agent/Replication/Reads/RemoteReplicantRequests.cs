@@ -23,6 +23,7 @@ namespace Cheops.Agent.Replication.Reads;
 /// <para>
 /// Whatever fails before that site has taken the request, the client gets this site's 404 unchanged. The 404 also stands when more than
 /// <see cref="Bounds.BodyMemorySizeMax"/> of the body was read. A larger body goes on only if it is unread (<c>Expect: 100-continue</c>).
+/// And it stands for a user whom that site does not let see the resource.
 /// </para>
 /// </remarks>
 internal sealed class RemoteReplicantRequests(
@@ -76,8 +77,21 @@ internal sealed class RemoteReplicantRequests(
         if (problem is not null || exchange.ClientGone || request.Kept?.NotKept is not null) return null;
 
         // The site has not taken the request if it was unreachable, or has no such replicant any more.
-        var call = await places.TryAsync(request with { User = user ?? request.User, Replicate = true }, site);
-        if (call.Outcome.Kind != AttemptKind.NotReached || call is { HasAnswer: true, Answer.Status: not 404 }) return call;
+        request = request with { User = user ?? request.User, Replicate = true };
+        var call = await places.TryAsync(request, site);
+        var stands = call.Outcome.Kind != AttemptKind.NotReached || call is { HasAnswer: true, Answer.Status: not 404 };
+
+        // That site's refusal would show that it has the resource, which only a user who may read it there is to know.
+        if (stands && call is { Outcome: { Kind: AttemptKind.Answered, Status: 401 or 403 or 404 } })
+        {
+            var item = exchange.Path[..^request.Profile.Paths.Match(exchange.Path).Action.Length].ToArray();
+            var question = new Question(item) { TimeMaxMs = Bounds.NameAskedTimeMaxMs };
+            var read = isRead && item.Length == exchange.Path.Length ? null : await places.AskAsync(request, site, question);
+            stands = read?.Outcome.Status == 200;
+            read?.Release();
+        }
+
+        if (stands) return call;
         call.Release();
         return null;
     }

@@ -131,7 +131,7 @@ internal static class RepairPlanner
         if (observations.FirstOrDefault(site => site.Condition == ReplicaCondition.Refused) is { } refused)
         {
             return ReplicationProblems.NotAdopted(
-                $"{refused.Site} does not let you see whether it has {key.MetaId}: {refused.Detail}", 403);
+                $"{refused.Site} does not let you see whether it has {key.MetaId}: {refused.Detail}", 403) with { QuotesService = true };
         }
 
         var other = observations.FirstOrDefault(site => site is { Condition: ReplicaCondition.Differs, IsReplica: false }

@@ -29,7 +29,7 @@ internal static class ReplicationLog
             $"{Name(e.Operation)} is in doubt at {site}: {e.Reason}; "
             + "'cheops operations retry' takes it for the replica, 'skip' leaves it alone",
         BodyLost e => $"{Name(e.Operation)} cannot be carried out at {site}: {e.Reason}; {SeeOperations}",
-        PreferenceDropped e => $"{Name(e.Operation)}: {site} cannot give it what it asks for, and chooses itself: {e.Response}",
+        PreferenceDropped e => $"{Name(e.Operation)}: {site} cannot give it what it asks for, and chooses itself",
         DeciderReplaced e => $"{e.Silent} is silent: {e.Decider} decides operation {e.Operation}",
         SealingKeyUnknown e =>
             $"{e.Site} has never told by which key credentials are sealed for it: "

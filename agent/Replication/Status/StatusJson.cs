@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using Cheops.Agent.Api;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Reconciliation;
@@ -76,7 +77,7 @@ internal static class StatusJson
         json.WriteUnlessEmpty("problem", group.Problem);
     }
 
-    public static void Replicant(Utf8JsonWriter json, ReplicantView replicant)
+    public static void Replicant(Utf8JsonWriter json, ReplicantView replicant, ApiRequest reader)
     {
         var record = replicant.Record;
         json.WriteString("service", record.Key.Service);
@@ -95,7 +96,7 @@ internal static class StatusJson
             json.WriteString("state", WordFor(replica.State));
             json.WriteUnlessEmpty("notAllowed", replica.NotAllowed);
             if (replica.Finding is not { } finding) return;
-            json.WriteString("detail", finding.Detail);
+            json.WriteConfidential(reader, "detail", finding.Detail);
             json.WriteString("foundAt", finding.At);
         });
         if (!replicant.MovingTo.IsEmpty) json.WriteNames("movingTo", replicant.MovingTo);
@@ -112,17 +113,17 @@ internal static class StatusJson
         if (!division.Away.IsEmpty) json.WriteNames("takenOver", division.Away);
     }
 
-    public static void Checks(Utf8JsonWriter json, (ReplicantRecord Record, ImmutableArray<ReplicaCheck> Sites) result)
+    public static void Checks(Utf8JsonWriter json, (ReplicantRecord Record, ImmutableArray<ReplicaCheck> Sites) result, ApiRequest reader)
     {
         json.WriteKey(result.Record.Key);
         json.WriteBySite("sites", result.Sites, check => check.Site, check =>
         {
             json.WriteString("state", WordFor(check.State));
-            json.WriteUnlessEmpty("detail", check.Detail);
+            json.WriteConfidential(reader, "detail", check.Detail);
         });
     }
 
-    public static void Repair(Utf8JsonWriter json, ReplicantKey key, ImmutableArray<ReplicaObservation> observations)
+    public static void Repair(Utf8JsonWriter json, ReplicantKey key, ImmutableArray<ReplicaObservation> observations, ApiRequest reader)
     {
         json.WriteKey(key);
         json.WriteBySite("sites", observations, observed => observed.Site, observed =>
@@ -134,15 +135,15 @@ internal static class StatusJson
                 ReplicaCondition.Differs => "different",
                 _ => "unknown",
             });
-            json.WriteUnlessEmpty("detail", observed.Detail);
+            json.WriteConfidential(reader, "detail", observed.Detail);
         });
     }
 
     /// <summary>Writes an operation. The reason for waiting is known only for <paramref name="self"/>, which is this site.</summary>
-    public static void Operation(Utf8JsonWriter json, OperationStatus status, string self)
+    public static void Operation(Utf8JsonWriter json, OperationStatus status, string self, ApiRequest reader)
     {
         var operation = status.Operation;
-        var request = $"{(operation.IsRepair ? "repair" : operation.Method)} {operation.Target}";
+        var request = $"{(operation.IsRepair ? "repair" : operation.Method)} {Confidential.TargetFor(reader, operation.Target)}";
         Head(json, operation.Id, status.Group, operation.Position, WordFor(operation.Kind), operation.Key, request);
         Decision(json, operation.Origin, operation.Decider, WordFor(operation.Decision), operation.AtUnixMs);
         json.WriteBoolean("finished", operation.IsFinished);
@@ -153,23 +154,23 @@ internal static class StatusJson
             if (operation.ResultAt(site) is { } result)
             {
                 json.WriteNumber("status", result.Status);
-                json.WriteUnlessEmpty("answer", result.Excerpt);
+                json.WriteConfidential(reader, "answer", result.Excerpt);
             }
             else if (site == self && status.WhyWaiting is { } reason)
             {
-                json.WriteString("waits", reason);
+                json.WriteConfidential(reader, "waits", reason);
             }
         });
     }
 
     /// <summary>Writes a move in the form of an operation, since the operations on its replicant wait for it.</summary>
-    public static void Move(Utf8JsonWriter json, MoveView move)
+    public static void Move(Utf8JsonWriter json, MoveView move, ApiRequest reader)
     {
         Head(json, move.Id, move.Group, move.Position, "move", move.Key, $"move {move.Key.DisplayPath()} to {string.Join(" & ", move.To)}");
         Decision(json, move.Origin, move.Origin, "accepted", move.AtUnixMs);
         json.WriteBoolean("finished", false);
         json.WriteBoolean("diverged", false);
-        json.WriteUnlessEmpty("problem", move.Problem);
+        json.WriteConfidential(reader, "problem", move.Problem);
         json.WriteBySite("sites", move.From.Union(move.To).Order(StringComparer.Ordinal), site => site, site =>
             json.WriteString("step", !move.To.Contains(site) ? "leaving" : move.From.Contains(site) ? "staying" : "joining"));
     }

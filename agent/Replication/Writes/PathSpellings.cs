@@ -43,7 +43,7 @@ internal sealed class PathSpellings(WriteParts parts)
             var sites = string.Join(" & ", parts.Groups.SitesOf(record.Group));
             var text = $"{spelled} may be another spelling of {own}, which is replicated at {sites}. "
                 + "This request is not replicated as a change of it: use that path";
-            exchange.ResponseEdits.Added.Add("Warning"u8, WarningHeader.Of(parts.Context.Site, text));
+            exchange.ForAdmitted.Add("Warning"u8, WarningHeader.Of(parts.Context.Site, text));
         }
 
         if (isSame != true) return false;

@@ -15,12 +15,14 @@ internal static class ReplicaWarnings
     /// <param name="operation">The operation.</param>
     /// <param name="mesh">What is known of the sites.</param>
     /// <param name="queue">The replicant's unfinished operations.</param>
-    public static List<byte[]> Of(OperationView operation, IReadOnlyCollection<SiteStatus> mesh, IReadOnlyList<OperationView> queue)
+    /// <param name="isOwn">Whether it is the client's own request. A service's text about another is not for this user.</param>
+    public static List<byte[]> Of(
+        OperationView operation, IReadOnlyCollection<SiteStatus> mesh, IReadOnlyList<OperationView> queue, bool isOwn = true)
     {
         var (warnings, size) = (new List<byte[]>(), 0);
         foreach (var site in operation.Sites)
         {
-            if (ReasonAt(site, operation, mesh, queue) is not { } reason) continue;
+            if (ReasonAt(site, operation, mesh, queue, isOwn) is not { } reason) continue;
             var warning = WarningHeader.Unattributed($"{NameOf(operation.Key)} at {site}: {reason}");
             size += warning.Length;
             if (size > Bounds.WarningsSizeMax) break;
@@ -46,9 +48,10 @@ internal static class ReplicaWarnings
 
     // Null when the site has done what the decision says.
     private static string? ReasonAt(
-        string site, OperationView operation, IReadOnlyCollection<SiteStatus> mesh, IReadOnlyList<OperationView> queue)
+        string site, OperationView operation, IReadOnlyCollection<SiteStatus> mesh, IReadOnlyList<OperationView> queue, bool isOwn)
     {
         var result = operation.ResultAt(site);
+        if (!isOwn && result is { Excerpt.Length: > 0 }) result = result with { Excerpt = "'cheops operations --all' tells more" };
         return operation.StepAt(site) switch
         {
             SiteStep.Applied when operation.IsRefused => "carried out there, and refused elsewhere",

@@ -148,7 +148,7 @@ internal sealed class ReplicantGuard(WriteParts parts) : IWriteGuard
         var instead = resource.Instead;
         var text = $"{collection} has replicants, and this request reaches {_site} alone: "
             + (instead.Length > 0 ? instead : "if it changes any of them, send one request for each to its own path");
-        request.Exchange.ResponseEdits.Added.Add("Warning"u8, WarningHeader.Of(_site, text));
+        request.Exchange.ForAdmitted.Add("Warning"u8, WarningHeader.Of(_site, text));
 
         bool IsReplica(string id) =>
             parts.Index.Store.AtItem(service, IndexKeys.ItemPath(new(service, collection, id), id)) is { } record
@@ -187,6 +187,6 @@ internal sealed class ReplicantGuard(WriteParts parts) : IWriteGuard
 
         bool MissesSites(ImmutableArray<Replicant> replicants) => replicants.Any(replicant => replicant.Sites.Except(reached).Any());
 
-        void Warn(string text) => exchange.ResponseEdits.Added.Add("Warning"u8, WarningHeader.Of(_site, text));
+        void Warn(string text) => exchange.ForAdmitted.Add("Warning"u8, WarningHeader.Of(_site, text));
     }
 }

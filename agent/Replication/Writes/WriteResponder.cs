@@ -4,6 +4,7 @@ using Cheops.Agent.Interception;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Requests;
 using Cheops.Agent.Translation.Changes;
@@ -18,7 +19,8 @@ using Cheops.Store.Contents;
 namespace Cheops.Agent.Replication.Writes;
 
 /// <summary>Turns the outcome of a write, or its exception, into the client's response. No other code responds to a write.</summary>
-internal sealed class WriteResponder(ReplicationContext context, IdTranslation translation, DirectSender sender, ICollaboration oneSite)
+internal sealed class WriteResponder(
+    ReplicationContext context, IdTranslation translation, DirectSender sender, ICollaboration oneSite, RefusalGate gate)
 {
     private readonly string _site = context.Site;
 
@@ -59,7 +61,7 @@ internal sealed class WriteResponder(ReplicationContext context, IdTranslation t
                 await oneSite.RunAsync(write.Original!.Value, new SitePlan(_site, IsLocal: true));
                 break;
             case WriteOutcome.Reject reject:
-                await exchange.RespondAsync(AfterEarlyResponse(write, reject.Problem));
+                await RejectAsync(write, reject.Problem);
                 break;
             case WriteOutcome.Relay relay:
                 await RelayAsync(write, relay.Response, write.Operation.Replicant);
@@ -73,13 +75,35 @@ internal sealed class WriteResponder(ReplicationContext context, IdTranslation t
         }
     }
 
+    // An error may tell of a replicant that the request names, is a part of, or only has the name of.
+    private ValueTask RejectAsync(WriteContext write, Problem problem)
+    {
+        if (write.EarlyResponse is null && (write.Result is null || !IsAdmitted(write.Progress)))
+        {
+            if (write.Replicant is not null || write.Source is SiteSource.Owner or SiteSource.RecentDeletion or SiteSource.Collection)
+                return gate.RespondAsync(write.Request, problem);
+            if (write.LastOperationId != default && gate.Find(write.Operation.Replicant) is { } namesake)
+                return gate.RespondAsync(write.Request, problem, namesake);
+        }
+
+        write.Request.Exchange.Admit();
+        return write.Request.Exchange.RespondAsync(AfterEarlyResponse(write, problem));
+    }
+
+    // Services check rights before conflicts and content. One that fails with a 500 may have made a part of the change.
+    private static bool IsAdmitted(OperationView operation) =>
+        !operation.IsRefused || !operation.IsFinished || operation.Steps.Contains(SiteStep.Applied)
+        || operation.ResultAt(operation.Decider)?.Status is 500
+        || (operation.Decision == Decision.Refused && operation.ResultAt(operation.Decider)?.Status is 409 or 412 or 422);
+
     private ValueTask RespondUnchangedAsync(WriteContext write, WriteOutcome.Unchanged unchanged)
     {
         var (exchange, key, pending) = (write.Request.Exchange, write.Operation.Replicant, unchanged.Pending);
         var states = write.Group.Sites.Select(site =>
             $"{site}={OperationView.NameOf(pending?.StepAt(site) == SiteStep.Pending ? SiteStep.Pending : SiteStep.Applied)}");
-        exchange.ResponseEdits.Added.Add("Cheops-Replicas"u8, string.Join("; ", states));
-        if (pending is not null) AddWarnings(exchange, ReplicaWarnings.Of(pending, context.Mesh.Sites, write.Group.BacklogOf(key).Queue));
+        exchange.ForAdmitted.Add("Cheops-Replicas"u8, string.Join("; ", states));
+        if (pending is not null)
+            AddWarnings(exchange, ReplicaWarnings.Of(pending, context.Mesh.Sites, write.Group.BacklogOf(key).Queue, isOwn: false));
         return RelayAsync(write, unchanged.Response, key);
     }
 
@@ -88,16 +112,18 @@ internal sealed class WriteResponder(ReplicationContext context, IdTranslation t
         var (exchange, submission) = (write.Request.Exchange, decided.Submission);
         var operation = submission.Group.Find(submission.Operation.Id) ?? submission.Operation;
         var shown = decided.Copy ?? operation;
-        exchange.ResponseEdits.Added
-            .Add("Cheops-Operation"u8, operation.Id.ToString())
+        exchange.ResponseEdits.Added.Add("Cheops-Operation"u8, operation.Id.ToString());
+        exchange.ForAdmitted
             .Add("Cheops-Replicas"u8, shown.Describe())
             .Add("Cheops-Plan"u8, string.Join($" {ScopePrinter.PrintOperator(decided.Policy.Operator)} ", operation.Sites));
         if (decided.RepairWarning is { } warning) AddWarnings(exchange, [WarningHeader.Unattributed(warning)]);
-        AddWarnings(exchange, ReplicaWarnings.OfLapses(submission.Group.BacklogOf(operation.Key)));
-        AddWarnings(exchange, ReplicaWarnings.Of(shown, context.Mesh.Sites, submission.Group.BacklogOf(operation.Key).Queue));
+        var backlog = submission.Group.BacklogOf(operation.Key);
+        AddWarnings(exchange, ReplicaWarnings.OfLapses(backlog));
+        AddWarnings(exchange, ReplicaWarnings.Of(shown, context.Mesh.Sites, backlog.Queue, isOwn: decided.Copy is null));
+        if (IsAdmitted(operation)) exchange.Admit();
 
         return ProblemOf(operation, hasResponse: submission.Response is not null) is { } problem
-            ? exchange.RespondAsync(AfterEarlyResponse(write, problem))
+            ? RejectAsync(write, problem)
             : RelayAsync(write, decided.Policy.Present(submission.Response!, submission), operation.Key);
     }
 
@@ -130,7 +156,7 @@ internal sealed class WriteResponder(ReplicationContext context, IdTranslation t
 
     private static void AddWarnings(Exchange exchange, IReadOnlyList<byte[]> warnings)
     {
-        foreach (var warning in warnings) exchange.ResponseEdits.Added.Add("Warning"u8, warning);
+        foreach (var warning in warnings) exchange.ForAdmitted.Add("Warning"u8, warning);
     }
 
     // Null when the client gets the service's own response. A refusal is passed on only when it is certain that no site has executed it.
@@ -139,7 +165,8 @@ internal sealed class WriteResponder(ReplicationContext context, IdTranslation t
         var (id, result, isNowhere) = (operation.Id, operation.ResultAt(operation.Decider), operation.IsRefused && operation.IsFinished);
         return operation.Decision switch
         {
-            null => ReplicationProblems.Undecided(id, $"it may have been executed at {operation.Decider}: {result?.Excerpt}", 502),
+            null => ReplicationProblems.Undecided(id, $"it may have been executed at {operation.Decider}: {result?.Excerpt}", 502)
+                with { QuotesService = true },
             Decision.NotExecuted when isNowhere && result is { Status: 403 } => CallProblems.NotAllowed(result.Excerpt),
             Decision.NotExecuted when isNowhere => ReplicationProblems.NotExecuted(id, result ?? new ServiceResult(0, "", "")),
             Decision.Refused when !hasResponse && operation.Decider == _site && result is { Excerpt.Length: > 0 } =>

@@ -12,7 +12,7 @@ public sealed class ShellTests
     [InlineData("web")]
     [InlineData("system:node-1.a_b@c")]
     [InlineData("Größe")]
-    public void PlainNamesHaveNoQuotes(string name) => Assert.Equal(
+    public void Plain_names_have_no_quotes(string name) => Assert.Equal(
         $"'cheops replicants add-site /things/{name} Site2 --replace'", Key(name).Advice("add-site", "Site2", "--replace"));
 
     [Theory]
@@ -22,7 +22,7 @@ public sealed class ShellTests
     [InlineData("sh", "it's & \"it\" (1) | 'x'")]
     [InlineData("sh", "* ? [a] {a,b} ~ # ! \\")]
     [InlineData("bash", "a\necho more\u001b[2J\u009b\u202e'")]
-    public void AShellPassesAnAdvisedNameOnAndRunsNothingElse(string shell, string name)
+    public void A_shell_passes_an_advised_name_on_and_runs_nothing_else(string shell, string name)
     {
         var advice = Key(name).Advice("repair", "--recreate");
 
@@ -31,7 +31,7 @@ public sealed class ShellTests
     }
 
     [Fact]
-    public void AFileIsNoOption() => Assert.Equal("chmod 600 './-R x'", Shell.Command("chmod 600", Shell.File("-R x")));
+    public void A_file_is_no_option() => Assert.Equal("chmod 600 './-R x'", Shell.Command("chmod 600", Shell.File("-R x")));
 
     private static ReplicantKey Key(string name) => new("shop", "/things", name);
 

@@ -25,6 +25,7 @@ internal static class VerbatimProblems
             Title = "One of the sites has not taken it",
             Status = 424,
             Detail = $"{operation.Method} {operation.Key.DisplayPath()} is done at {operation.Decider}, but {reason}",
+            QuotesService = true,
             Stage = Stage.Apply,
             RetrySafe = false,
             Members = [("operation", operation.Id.ToString()), ("refusedAt", site)],

@@ -1,0 +1,66 @@
+using System.Text;
+using Cheops.Agent.Calls;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+using Cheops.Proto.Problems;
+
+namespace Cheops.Agent.Replication.Probing;
+
+/// <summary>
+/// Responds with an error that tells what the index knows, before the service has judged the user. The service is first asked for the
+/// resource as that user. If it refuses, its refusal is the response.
+/// </summary>
+/// <remarks>A service that cannot be read, or fails, gives no verdict that a user could have caused. The error then stands.</remarks>
+internal sealed class RefusalGate(string site, ResourceIndex index, Places places)
+{
+    /// <summary>The replicant that has the name of a new resource; null for none.</summary>
+    public ReplicantRecord? Find(ReplicantKey key) => key.MetaId.Length > 0 ? index.Find(key) : null;
+
+    /// <summary>Responds to a request.</summary>
+    /// <param name="request">The request.</param>
+    /// <param name="problem">The error.</param>
+    /// <param name="record">The replicant that the error is about, if the request's path does not name it.</param>
+    public async ValueTask RespondAsync(PlannedRequest request, Problem problem, ReplicantRecord? record = null)
+    {
+        var exchange = request.Exchange;
+
+        // These tell of the request itself or of the service, or leave open whether the request was executed.
+        if (problem.Stage is Stage.Parse or Stage.Connect || problem.Status is >= 500 and not 503)
+        {
+            await exchange.RespondAsync(problem);
+            return;
+        }
+
+        var question = QuestionOf(request, record, out var hasReplica);
+        var call = await places.AskAsync(request, site, question);
+        var status = call.HasAnswer ? call.Outcome.Status : 0;
+        var isRefused = status is 404 or 410 ? hasReplica : status is 302 or 303 or 307 or (>= 400 and < 500 and not (405 or 406));
+
+        // A user who may change a resource without reading it must still be told to try again.
+        if (isRefused && (problem.Status < 500 || status == 401))
+        {
+            await call.AnswerClientAsync();
+            return;
+        }
+
+        call.Release();
+        if (!isRefused) exchange.Admit();
+        else problem = problem with { Detail = "the reason is told to users who may read the resource" };
+        await exchange.RespondAsync(problem);
+    }
+
+    // A 404 hides the resource only where this site has a replica, at a path that is known.
+    private Question QuestionOf(in PlannedRequest request, ReplicantRecord? record, out bool hasReplica)
+    {
+        var exchange = request.Exchange;
+        var path = exchange.ResourcePath;
+        var item = record?.Key.ItemPath() ?? Encoding.ASCII.GetString(path[..^request.Profile.Paths.Match(path).Action.Length]);
+        hasReplica = (record ?? index.Find(request.Service, path)?.Record)?.AddressAt(site) is { IsUncertain: false };
+        item = ResourcePaths.ReadPathOf(request.Profile.Paths.Match(Encoding.ASCII.GetBytes(item))) ?? item;
+        var target = QueryCredentials.Add(item, QueryCredentials.Redact(Encoding.ASCII.GetString(exchange.Target)).Taken);
+        return new Question(Encoding.ASCII.GetBytes(target)) { TimeMaxMs = Bounds.OwnCallTimeMaxMs };
+    }
+}

@@ -1,0 +1,131 @@
+using System.Text;
+using Cheops.Agent.Api;
+using Cheops.Tests.Unit.Collaboration;
+using Cheops.Tests.Unit.Formats;
+
+namespace Cheops.Tests.Unit.Replication;
+
+/// <summary>What a user learns whom the service refuses, and what a reader of the API learns who may change nothing.</summary>
+public sealed class RefusedUserTests : RecordedSites
+{
+    private const string Stranger = "X-Person: stranger\r\nX-Person-Token: stranger\r\n";
+    private const string Change = """{"data":{"of":"two"}}""";
+
+    [Theory]
+    [InlineData(401)]
+    [InlineData(403)]
+    [InlineData(404)]
+    public async Task A_refusal_tells_nothing_of_other_sites(int status)
+    {
+        await CreateAsync(Maps, Map("web"));
+        var (tag, _) = await CreateAsync("/v1/tags", """{"id":"red"}""");
+        RefuseStranger(status, "");
+        (string Request, string Body, string Scope)[] requests =
+        [
+            ($"GET {Web}", "", ""),
+            ($"PATCH {Web}", Change, "Site1"),
+            ($"DELETE {Web}", "", "Site1 & Site3"),
+            ($"DELETE {Web}", "", "Site1 ; Site3"),
+            ($"POST {tag}/notes", "{}", ""),
+            ($"LOCK {tag}", "", ""),
+            ($"PATCH {Web}", Change, ""),
+            ($"PUT {tag}", """{"id":"red"}""", ""),
+            ($"PUT {tag}", """{"id":"red"}""", Both),
+            ($"DELETE {tag}", "", ""),
+        ];
+        foreach (var (request, body, scope) in requests)
+        {
+            var response = await SendAsync("Site1", request, body, scope, Stranger);
+            Assert.True(PairOfSites.StatusOf(response) == status, $"{request} ({scope}): {response}");
+            Assert.DoesNotContain("Site2", response.Head + response.Body, StringComparison.Ordinal);
+        }
+
+        Assert.Equal("Site1=applied; Site2=applied", (await SendAsync("Site1", $"GET {tag}")).Field("Cheops-Replicas"));
+    }
+
+    [Fact]
+    public async Task A_reader_is_told_where_the_replicas_are()
+    {
+        await CreateAsync(Maps, Map("web"));
+        RefuseStranger(403, "PATCH");
+
+        Assert.Equal("Site1=applied; Site2=applied", (await SendAsync("Site1", $"GET {Web}", headers: Stranger)).Field("Cheops-Replicas"));
+        var response = await SendAsync("Site1", $"PATCH {Web}", Change, "Site1", Stranger);
+        Assert.Contains("web is replicated at Site1 & Site2", response.Content, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_user_who_may_only_change_is_told_to_try_again_and_no_more()
+    {
+        await CreateAsync(Maps, Map("web"));
+        RefuseStranger(403, "GET");
+        Assert.NotNull((await SendAsync("Site1", $"PATCH {Web}", Change, headers: Stranger)).Field("Cheops-Replicas"));
+
+        Sites.Groups!.CutOff("Site1", true);
+        await Sites.PassAsync(10_000);
+        var response = await SendAsync("Site1", $"PATCH {Web}", Map("web", "three"), headers: Stranger);
+
+        Assert.Equal(503, PairOfSites.StatusOf(response));
+        Assert.DoesNotContain("Site2", response.Head + response.Body, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("GET", "", 404)]
+    [InlineData("DELETE", "", 404)]
+    [InlineData("DELETE", "DELETE", 403)]
+    public async Task Another_sites_replicant_is_known_only_to_its_readers(string method, string refused, int status)
+    {
+        var (tag, _) = await CreateAsync("/v1/tags", """{"id":"0b0e2a52-6f1c-4c55-9d35-1f6f3d1c7a10"}""");
+        RefuseStranger(403, refused);
+        At("Site3").Recover();
+
+        var response = await SendAsync("Site3", $"{method} {tag}", headers: Stranger);
+
+        Assert.Equal((status, status == 404), (PairOfSites.StatusOf(response), response.Field("Cheops-Site") == "Site3"));
+    }
+
+    [Fact]
+    public async Task A_divided_resource_does_not_name_its_sites_to_a_stranger()
+    {
+        await CreateAsync(Deployments, Deployment(4), "Site1 % Site2");
+        RefuseStranger(403, "");
+
+        var response = await SendAsync("Site1", $"GET {Deployments}/web", headers: Stranger);
+
+        Assert.Equal(403, PairOfSites.StatusOf(response));
+        Assert.DoesNotContain("Site2", response.Head, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_services_text_and_a_query_are_for_those_who_may_change_something()
+    {
+        await CreateAsync(Maps, Map("web"));
+        At("Site2").Instead = static asked => asked.FirstLine.StartsWith("PATCH", StringComparison.Ordinal)
+            ? Task.FromResult<string?>(PlainService.Response(422, """{"message":"sesame is no good"}"""))
+            : null;
+        var id = (await SendAsync("Site1", $"PATCH {Web}?note=sesame", """{"data":{"sesame":"x"}}""")).Field("Cheops-Operation");
+        await ApiAsync("Site1", Command(Web, "repair"));
+
+        foreach (var site in Names.Take(2))
+        {
+            foreach (var route in (string[])["operations?all=1", $"operations/{id}", "replicants", "groups", "sites"])
+                Assert.DoesNotContain("sesame", await ReadAsync(site, route, mayChange: false), StringComparison.Ordinal);
+            Assert.Contains(Confidential.Hidden, await ReadAsync(site, $"operations/{id}", mayChange: false), StringComparison.Ordinal);
+            Assert.Contains("sesame is no good", await ReadAsync(site, $"operations/{id}", mayChange: true), StringComparison.Ordinal);
+            Assert.DoesNotContain("no good", string.Join('\n', Sites[site].Warnings), StringComparison.Ordinal);
+        }
+    }
+
+    private async Task<string> ReadAsync(string site, string route, bool mayChange) =>
+        Encoding.UTF8.GetString((await ApiAsync(site, $"GET {route}", mayChange)).Body.Span);
+
+    private void RefuseStranger(int status, string method)
+    {
+        foreach (var site in Names) At(site).Instead = asked => IsRefused(asked) ? Refusal() : null;
+
+        bool IsRefused(Asked asked) =>
+            asked.Head.Contains("stranger", StringComparison.Ordinal) && asked.FirstLine.StartsWith(method, StringComparison.Ordinal);
+
+        Task<string?> Refusal() => Task.FromResult<string?>(PlainService.Response(status, """{"message":"no"}"""));
+    }
+}
