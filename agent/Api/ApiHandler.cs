@@ -1,5 +1,6 @@
 using System.Buffers;
 using Cheops.Agent.Interception;
+using Cheops.Agent.Support;
 using Cheops.Proto;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
@@ -20,7 +21,8 @@ internal sealed class ApiHandler(AgentApi api, ChangeGuard changes) : IExchangeH
     // Who asks is looked up in files and databases of the system, for which no other connection should wait.
     private async ValueTask HandleForUserAsync(Exchange exchange)
     {
-        var refusal = await Task.Run(() => changes.Refuse(exchange.Request, exchange.Origin));
+        await Scheduling.Yield();
+        var refusal = changes.Refuse(exchange.Request, exchange.Origin);
         var body = refusal is null ? await BodyAsync(exchange) : default;
         await RespondAsync(exchange, refusal is null || IsRead(exchange)
             ? await api.AnswerAsync(exchange.Request.Method, exchange.Target, mayChange: refusal is null, body)

@@ -55,6 +55,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         var variants = new ReplicaVariants(new ShareVariant(context));
         var requests = new RequestBuilder(context, parts.Blobs, instance.Ids, new OwnerTranslator(parts.Site, parts.Profiles, Index));
         var sender = new DirectSender(context, instance.Client, requests);
+        var probe = new ReplicaProbe(context, new ReplicaComparer(context, groups, Index, instance, variants));
 
         // Ordering.
         var (silent, versions) = (new SilentSites(parts.Mesh, parts.Time), new PeerVersions(parts.Mesh, parts.SiteVersions));
@@ -65,7 +66,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             Index = Index,
             Blobs = parts.Blobs,
             Instance = instance,
-            Executor = new OperationExecutor(context, instance, requests, parts.Journal, variants),
+            Executor = new OperationExecutor(context, instance, requests, parts.Journal, variants, probe.IsNoStrangerAsync),
             Journal = parts.Journal,
             Silent = silent,
             EntryVersionOf = versions.Of,
@@ -76,7 +77,6 @@ internal sealed class SiteReplication : IAsyncDisposable
         var dryRuns = new DryRuns(context, instance, sender);
         var names = new NameConflictCheck(context, Index, instance.Reader, instance.Ids);
         var preflight = new Preflight(context, groups, dryRuns, names, instance.References, instance.Client, variants);
-        var probe = new ReplicaProbe(context, new ReplicaComparer(context, groups, Index, instance, variants));
         var reconciler = new Reconciler(context, Index, parts.Blobs, instance, probe, preflight);
         var changes = new RecentChanges(context);
         var conflicts = new WriteConflictDetector(context, changes);
@@ -191,7 +191,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         new RemoteReplicantRequests(places, oneSite, _locator, bodies, users);
 
     /// <summary>What responds with the errors that tell of replicants.</summary>
-    public RefusalGate GateOver(Places places) => new(_context.Site, Index, places);
+    public RefusalGate GateOver(Places places) => new(_context.Site, Index, _writes.Probe, places);
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()

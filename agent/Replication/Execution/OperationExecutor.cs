@@ -18,7 +18,12 @@ internal sealed class OperationExecutor
     private readonly OutcomeResolver _resolver;
 
     public OperationExecutor(
-        ReplicationContext context, LocalInstance instance, RequestBuilder requests, Journal journal, IReplicaVariant variants)
+        ReplicationContext context,
+        LocalInstance instance,
+        RequestBuilder requests,
+        Journal journal,
+        IReplicaVariant variants,
+        Func<Operation, ReplicantRecord, Task<bool>>? isNoStranger = null)
     {
         (_context, _limiters, _variants, _origins) = (context, instance.Limiters, variants, instance.Origins);
         var replicas = new JobReader(context, instance.Reader, instance.Ids);
@@ -34,7 +39,7 @@ internal sealed class OperationExecutor
             _resolver,
             creates,
             outcomes,
-            new ReplicaIdentityCheck(context, requests, replicas, creates),
+            new ReplicaIdentityCheck(context, requests, replicas, creates, isNoStranger),
             new NameConflictResolver(context, sender, requests, replicas, outcomes, instance.ChangeRight),
             new ReadinessWait(context, replicas, journal),
             new ReplicaRepairer(context, instance, requests, variants),

@@ -46,7 +46,12 @@ internal readonly record struct IdentityCheckResult(ReplicaPresence Presence, st
 /// Keeps operations away from resources that only have a replica's name. The index says whether this site has a replica. The replica's
 /// identity goes with the request as a precondition where the service supports one, and is read just before the request otherwise.
 /// </summary>
-internal sealed class ReplicaIdentityCheck(ReplicationContext context, RequestBuilder requests, JobReader replicas, CreateLookup creates)
+internal sealed class ReplicaIdentityCheck(
+    ReplicationContext context,
+    RequestBuilder requests,
+    JobReader replicas,
+    CreateLookup creates,
+    Func<Operation, ReplicantRecord, Task<bool>>? isNoStranger)
 {
     private static readonly TimeSpan ClockSlack = TimeSpan.FromMilliseconds(Bounds.CreationSlackMs);
 
@@ -145,7 +150,9 @@ internal sealed class ReplicaIdentityCheck(ReplicationContext context, RequestBu
             return isAnother ? ExecutionOutcome.NoReplica(IsAnotherResource) : null;
         }
 
+        // At the deciding site no service has let the user in yet.
         return isFinal && item is { Status: 404 or 410 } && await replicas.IsKindServedAsync(job.Operation, cancellation)
+            && (!job.Decides || item.Status == 410 || isNoStranger is null || await isNoStranger(job.Operation, job.Replicant))
             ? ExecutionOutcome.NoReplica($"the replica at {_site} is gone")
             : null;
     }

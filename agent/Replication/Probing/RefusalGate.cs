@@ -14,7 +14,7 @@ namespace Cheops.Agent.Replication.Probing;
 /// resource as that user. If it refuses, its refusal is the response.
 /// </summary>
 /// <remarks>A service that cannot be read, or fails, gives no verdict that a user could have caused. The error then stands.</remarks>
-internal sealed class RefusalGate(string site, ResourceIndex index, Places places)
+internal sealed class RefusalGate(string site, ResourceIndex index, ReplicaProbe probe, Places places)
 {
     /// <summary>The replicant that has the name of a new resource; null for none.</summary>
     public ReplicantRecord? Find(ReplicantKey key) => key.MetaId.Length > 0 ? index.Find(key) : null;
@@ -37,7 +37,9 @@ internal sealed class RefusalGate(string site, ResourceIndex index, Places place
         var question = QuestionOf(request, record, out var hasReplica);
         var call = await places.AskAsync(request, site, question);
         var status = call.HasAnswer ? call.Outcome.Status : 0;
-        var isRefused = status is 404 or 410 ? hasReplica : status is 302 or 303 or 307 or (>= 400 and < 500 and not (405 or 406));
+        var isRefused = status is 404 or 410
+            ? hasReplica && !probe.IsOpenToAll(request.Service)
+            : status is 302 or 303 or 307 or (>= 400 and < 500 and not (405 or 406));
 
         // A user who may change a resource without reading it must still be told to try again.
         if (isRefused && (problem.Status < 500 || status == 401))

@@ -19,7 +19,8 @@ internal sealed class ReplicaComparer(
     ReplicationContext context, GroupRegistry groups, ResourceIndex index, LocalInstance instance, IReplicaVariant variants)
 {
     private readonly string _site = context.Site;
-    private readonly VisibleServices _visible = new(context, instance.Client);
+
+    public VisibleServices Visible { get; } = new(context, instance.Client);
 
     /// <param name="described">An operation whose body is the representation, with meta-ids.</param>
     /// <param name="comparison">What the representation says.</param>
@@ -91,7 +92,7 @@ internal sealed class ReplicaComparer(
             case 404 or 410:
                 return localId is null
                     ? await FindEqualAsync(described, resource, wanted)
-                    : new(_site, ReplicaCondition.Missing, IsReplica: true) { IsGone = _visible.WouldShow(resource, query, reply) };
+                    : new(_site, ReplicaCondition.Missing, IsReplica: true) { IsGone = Visible.WouldShow(resource, query, reply) };
             case 401 when comparison is null && reply.Detail.Length > 0:
                 return new(_site, ReplicaCondition.Refused, Detail: reply.Describe());
             case 401 or 403:
@@ -103,7 +104,7 @@ internal sealed class ReplicaComparer(
         var identity = ResourceIdentity.Of(resource, response.Body.Span);
         var isReplica = localId is not null && ResourceIdentity.AreSame(record!.Identities.GetValueOrDefault(_site, ""), identity) != false;
         var differs = new ReplicaObservation(_site, ReplicaCondition.Differs, isReplica, localId ?? key.MetaId, identity);
-        if (localId is not null && !isReplica) differs = differs with { IsGone = _visible.WouldShow(resource, query, reply) };
+        if (localId is not null && !isReplica) differs = differs with { IsGone = Visible.WouldShow(resource, query, reply) };
         if (context.IsTerminating(described, response)) return differs with { Detail = ReplicaObservation.BeingDeleted };
         if (comparison is null)
         {

@@ -71,6 +71,20 @@ internal sealed class ReplicaProbe(ReplicationContext context, ReplicaComparer c
         && (await ObserveAsync(described, Comparison.Whole, sites.Where(site => site != context.Site)))
             .All(observation => observation is { Condition: ReplicaCondition.Same, IsReplica: true });
 
+    /// <inheritdoc cref="VisibleServices.IsOpenToAll"/>
+    public bool IsOpenToAll(string service) => comparer.Visible.IsOpenToAll(service);
+
+    /// <summary>
+    /// Whether a 404 for an operation's user shows that the replica here is gone. A stranger may get one too, but sees no other replica.
+    /// </summary>
+    public async Task<bool> IsNoStrangerAsync(Operation operation, ReplicantRecord record)
+    {
+        if (operation.User.Length > 0 || InstanceClient.IsSiteOperation(operation) || IsOpenToAll(record.Key.Service)) return true;
+        var others = record.LocalIds.Keys.Where(site => site != context.Site);
+        return (await ObserveAsync(operation.WithBody(NoFields) with { Replicant = record.Key }, Comparison.GivenFields, others))
+            .Any(static seen => seen is { Condition: ReplicaCondition.Same or ReplicaCondition.Differs, IsReplica: true });
+    }
+
     /// <summary>Asks the sites concurrently to compare in both directions, parts and data included. This site may be among them.</summary>
     public async Task<ImmutableArray<ReplicaObservation>> ObserveAsync(ContentProbe probe, IEnumerable<string> sites)
     {

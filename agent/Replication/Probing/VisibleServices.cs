@@ -35,6 +35,9 @@ internal sealed class VisibleServices
         var (reader, service) = (query.OnBehalfOf, query.OnBehalfOf.Replicant.Service);
         if (reader.User.Length > 0 || reply.Response is { Status: 410 }) return true;
         if (reply.Detail.Length > 0 || (resource is { IsOfUser: true } && query.OfUser.Length == 0)) return false;
-        return _client.HasSiteCredential(service) || (_signedIn.TryGetValue(service, out var signedIn) && signedIn is null);
+        return _client.HasSiteCredential(service) || IsOpenToAll(service);
     }
+
+    /// <summary>Whether a service's clients have changed replicants, and none has signed in. Such a service hides nothing.</summary>
+    public bool IsOpenToAll(string service) => _signedIn.TryGetValue(service, out var signedIn) && signedIn is null;
 }

@@ -45,11 +45,15 @@ public sealed class ProblemTests
     }
 
     [Theory]
-    [InlineData("quote \" backslash \\ control \u0001\r\n\t tab")]
+    [InlineData("quote \" backslash \\")]
     [InlineData("\u00E9\u20AC\U0001F600")]
     [InlineData("</script>")]
     public void Text_survives(string text) =>
         Assert.Equal(text, Json(new Problem { Kind = "k", Title = "t", Status = 400, Detail = text, Stage = Stage.Parse, RetrySafe = false }).GetProperty("detail").GetString());
+
+    [Fact]
+    public void Control_characters_are_not_passed_on() =>
+        Assert.Equal(@"a \u0001   b", Json(Refused with { Detail = "a \u0001\r\n\tb" }).GetProperty("detail").GetString());
 
     [Fact]
     public void Half_a_surrogate_pair_breaks_nothing() =>

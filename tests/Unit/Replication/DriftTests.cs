@@ -12,7 +12,7 @@ public sealed class DriftTests : TwoClusters
     private async Task<string> ListedAsync()
     {
         var api = Sites["Site1"].Replication!.Api;
-        var answer = await Sites.WithTimeAsync(api.AnswerAsync(new ApiRequest(HttpMethod.Get, ReplicationPaths.Replicants, ImmutableDictionary<string, string>.Empty, MayChange: false)).AsTask());
+        var answer = await Sites.WithTimeAsync(api.AnswerAsync(new ApiRequest(HttpMethod.Get, ReplicationPaths.Replicants, ImmutableDictionary<string, string>.Empty, MayChange: true)).AsTask());
         var replicas = JsonNode.Parse(answer.Body.Span)!["replicants"]![0]!["replicas"]!.AsObject();
         return string.Join("; ", replicas.Select(one => $"{one.Key} {one.Value!["state"]} {one.Value["detail"]}".TrimEnd()));
     }

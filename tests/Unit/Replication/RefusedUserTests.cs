@@ -1,5 +1,6 @@
 using System.Text;
 using Cheops.Agent.Api;
+using Cheops.Agent.Interception;
 using Cheops.Tests.Unit.Collaboration;
 using Cheops.Tests.Unit.Formats;
 
@@ -41,6 +42,17 @@ public sealed class RefusedUserTests : RecordedSites
         }
 
         Assert.Equal("Site1=applied; Site2=applied", (await SendAsync("Site1", $"GET {tag}")).Field("Cheops-Replicas"));
+    }
+
+    [Fact]
+    public async Task A_404_for_a_user_who_sees_another_replica_shows_a_loss()
+    {
+        var (tag, _) = await CreateAsync("/v1/tags", """{"id":"red"}""");
+        At("Site1").Objects.Remove(tag);
+
+        await SendAsync("Site1", $"PATCH {tag}", """{"name":"rot"}""");
+
+        Assert.Equal("Site1=missing; Site2=applied", (await SendAsync("Site2", $"GET {tag}")).Field("Cheops-Replicas"));
     }
 
     [Fact]
@@ -114,6 +126,26 @@ public sealed class RefusedUserTests : RecordedSites
             Assert.Contains("sesame is no good", await ReadAsync(site, $"operations/{id}", mayChange: true), StringComparison.Ordinal);
             Assert.DoesNotContain("no good", string.Join('\n', Sites[site].Warnings), StringComparison.Ordinal);
         }
+    }
+
+    [Theory]
+    [InlineData(0, "", true)]
+    [InlineData(2_000_000_002, "", false)]
+    [InlineData(0, "Sec-Fetch-Site: cross-site\r\n", false)]
+    public async Task The_guard_of_changes_decides_who_reads_a_services_text(int user, string headers, bool isShown)
+    {
+        await CreateAsync(Maps, Map("web"));
+        At("Site1").Refuse("PATCH", 422);
+        await SendAsync("Site1", $"PATCH {Web}", Change);
+        var guard = new ChangeGuard("Site1", null) { UserOf = (_, _) => user, OwnNames = () => ["kube.test"] };
+        var api = new AgentApi(null!, Sites.Time, TimeSpan.Zero, Sites["Site1"].Replication!.Api);
+        Sites["Site1"].HandleBy(_ => new ApiHandler(api, guard));
+        var origin = new ExchangeOrigin { Service = "kube", Scheme = "http", ClientAddress = "127.0.0.1", Reached = new(0x100007f, 7070) };
+
+        var response = await Sites.WithTimeAsync(Sites["Site1"].AskAtAsync(origin, "GET", "/_cheops/v1/operations?all=1", headers));
+
+        Assert.Contains("\"answer\"", response.Content, StringComparison.Ordinal);
+        Assert.Equal(isShown, !response.Content.Contains(Confidential.Hidden, StringComparison.Ordinal));
     }
 
     private async Task<string> ReadAsync(string site, string route, bool mayChange) =>

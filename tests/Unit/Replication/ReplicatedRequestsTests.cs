@@ -140,7 +140,7 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
         {
             var query = ImmutableDictionary<string, string>.Empty.Add("limit", $"{limit}");
             var api = _sites["Site1"].Replication!.Api;
-            var answer = await api.AnswerAsync(new ApiRequest(HttpMethod.Get, $"/_cheops/v1/{what}", query, MayChange: false));
+            var answer = await api.AnswerAsync(new ApiRequest(HttpMethod.Get, $"/_cheops/v1/{what}", query, MayChange: true));
             using var told = JsonDocument.Parse(answer.Body);
             return (told.RootElement.GetProperty(what).GetArrayLength(), told.RootElement.GetProperty("more").GetBoolean());
         }
@@ -464,7 +464,7 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
         foreach (var site in (string[])["Site1", "Site2"])
         {
             var api = _sites[site].Replication!.Api;
-            var told = await api.AnswerAsync(new ApiRequest(HttpMethod.Get, "/_cheops/v1/operations", ImmutableDictionary<string, string>.Empty, MayChange: false));
+            var told = await api.AnswerAsync(new ApiRequest(HttpMethod.Get, "/_cheops/v1/operations", ImmutableDictionary<string, string>.Empty, MayChange: true));
             Assert.Contains($"{Pods}/kept?", Encoding.UTF8.GetString(told.Body.Span), StringComparison.Ordinal);
             Assert.DoesNotContain("a-marker", Encoding.UTF8.GetString(told.Body.Span), StringComparison.Ordinal);
         }
