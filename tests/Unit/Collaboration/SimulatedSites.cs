@@ -360,8 +360,6 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 ErrorsOf = service => _all.UsesErrorFormats ? _parts.Profiles.For(service).Errors : ProblemErrors.Instance,
             };
 
-        public SitePolicy Policy { get; set; } = SitePolicy.Open;
-
         public ImmutableArray<SiteStatus> Sites =>
         [
             .. _all._sites.Keys.Select(site => new SiteStatus
@@ -372,7 +370,6 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 SealingKey = _all.Unheard.Contains(site) || _all.Idle.Contains(site) ? "" : _all._sites[site]._sealingKey,
                 Grant = _all.HearsGrants ? _all._sites[site].GrantTo(Name) : Grant.All,
                 IsOccasional = _all.Idle.Contains(site),
-                Grant = site == Name ? Grant.All : _all._sites[site].Policy.GrantTo(Name, isProven: true),
                 EntryVersion = _all.Old.Contains(site) ? (byte)1 : GroupEntry.Newest,
                 HoldsReplicants = _all._sites[site].Replication?.Index.Any == true,
                 Services = _pools.Keys.ToImmutableDictionary(service => service, _ => ""),
