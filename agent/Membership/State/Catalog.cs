@@ -154,7 +154,7 @@ internal sealed class Catalog
     public Catalog Without(RemovedKey removed) => Merge(new Catalog([], NoneRemoved.Add(removed.Key, removed), null, removed.Digest));
 
     /// <summary>Some of the entries, and nothing else.</summary>
-    public Catalog Only(Func<SiteEntry, bool> isWanted) => Of([.. _entries.Where(isWanted)], NoneRemoved, []);
+    public Catalog Only(Func<SiteEntry, bool> isWanted) => Of([.. _entries.Where(isWanted)], NoneRemoved, null);
 
     /// <summary>With all that another site knows.</summary>
     public Catalog Merge(Catalog other)
@@ -226,7 +226,8 @@ internal sealed class Catalog
             if (isNews) entries.Add(one);
         }
 
-        return Of(entries, removed, other._deeds is null || other._deeds == _deeds ? [] : [.. Deeds.Where(one => !other.Has(one))]);
+        var skipsDeeds = _deeds is null || other._deeds is null || other._deeds == _deeds;
+        return Of(entries, removed, skipsDeeds ? null : [.. Deeds.Where(one => !other.Has(one))]);
     }
 
     /// <summary>A part of it: what has certain digests, as much as fits.</summary>
@@ -256,20 +257,20 @@ internal sealed class Catalog
         }
 
         isCut = size >= sizeMax;
-        return Of(entries, removed, [.. deeds]);
+        return Of(entries, removed, _deeds is null ? null : [.. deeds]);
     }
 
     /// <summary>The digests of all that is known, in no order that means anything.</summary>
     public IEnumerable<long> Digests =>
         _entries.Select(one => one.Digest).Concat(_removed.Values.Select(one => one.Digest)).Concat(Deeds.Select(one => one.Digest));
 
-    private static Catalog Of(List<SiteEntry> entries, ImmutableSortedDictionary<string, RemovedKey> removed, Deed[] deeds)
+    private static Catalog Of(List<SiteEntry> entries, ImmutableSortedDictionary<string, RemovedKey> removed, Deed[]? deeds)
     {
-        if (entries.Count == 0 && removed.IsEmpty && deeds.Length == 0) return Empty;
+        if (entries.Count == 0 && removed.IsEmpty && deeds is null or []) return Empty;
         var digest = 0L;
         foreach (var one in entries) digest += one.Digest;
         foreach (var one in removed.Values) digest += one.Digest;
-        foreach (var one in deeds) digest += one.Digest;
+        foreach (var one in deeds ?? []) digest += one.Digest;
         return new Catalog([.. entries], removed, deeds, digest);
     }
 
