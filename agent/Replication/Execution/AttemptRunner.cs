@@ -40,14 +40,25 @@ internal sealed class AttemptRunner(
     {
         if (attempt.Context.IsBehindNestedOperation()) return AttemptResult.RetryAfterPredecessor;
         var job = attempt.Job with { Namesakes = attempt.Retry.Namesakes, DropsPreferences = attempt.Retry.DropsPreferences };
+        var isProvisional = job.Replicant?.IsProvisionalAt(context.Site) == true && job.Operation.Kind != OperationKind.Create;
+        if (isProvisional && !job.Operation.TiesAt(context.Site) && !job.Operation.IsDoneAt(context.Site))
+            return new(ExecutionOutcome.NoReplica($"no change has tied the equal resource of {context.Site}, so it stays its own"));
+        if (isProvisional) job = job with { Replicant = job.Replicant!.TiedAt(context.Site) };
         attempt = attempt with { Job = job with { IsTagDemanded = attempt.Retry.IsTagDemanded } };
         client.SetFallback(job.Operation.Id, new FallbackOptions(job.MayUseSiteCredential, attempt.Context.ReadSuccessorsAsync));
         try
         {
             if (job.Operation.IsRepair()) return await repairer.RunAsync(attempt);
-            if (job.Operation.IsDoneAt(context.Site)) return new(await DoneBeforeAsync(attempt));
-            if (verbatim.Handles(job.Operation)) return await verbatim.RunAsync(attempt);
-            return await (job.Decides ? DecideAsync(attempt) : readiness.FollowUntilReadyAsync(attempt, FollowAsync));
+            var result = job.Operation.IsDoneAt(context.Site) ? new(await DoneBeforeAsync(attempt))
+                : verbatim.Handles(job.Operation) ? await verbatim.RunAsync(attempt)
+                : await (job.Decides ? DecideAsync(attempt) : readiness.FollowUntilReadyAsync(attempt, FollowAsync));
+
+            // The replica's id in the result tells all sites that the tie holds.
+            return (isProvisional || job.Operation.TiesAt(context.Site))
+                && job.Replicant?.LocalIds.GetValueOrDefault(context.Site) is { } id
+                && result.Outcome is { Kind: OutcomeKind.Done, Result.LocalId: "" } done
+                ? new(done with { Result = done.Result with { LocalId = id } })
+                : result;
         }
         catch (BlobLostException e)
         {

@@ -20,6 +20,9 @@ internal sealed class OperationSender(
         if (!job.Decides && requests.NeedsReplica(operation))
         {
             var read = await replicas.ReadTargetAsync(operation, cancellation);
+
+            // A refusal of the user counts as the operation's. Waiting for it to pass would hold up every later change for ever.
+            if (read.Response is { Status: 403 }) return read;
             if (read.Response is not { Status: 200 or 404 })
                 return new ServiceReply(ReplyKind.Unreachable, null, $"what is to be replaced cannot be read: {read.Describe()}");
             if (read.Response.Status == 200) replica = read.Response.Body;

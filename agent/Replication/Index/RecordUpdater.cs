@@ -132,14 +132,15 @@ internal sealed class RecordUpdater(string site, ReplicantStore store, GroupNote
     }
 
     /// <summary>Records the id that a change has given a site's replica. What has the former id is the site's own from now on.</summary>
-    /// <remarks><paramref name="reportedAt"/> is as for <see cref="AddReplica"/>.</remarks>
+    /// <remarks>The same id confirms a provisional tie. <paramref name="reportedAt"/> is as for <see cref="AddReplica"/>.</remarks>
     public void ReplaceReplica(GroupId group, ReplicantKey key, string atSite, string localId, long? reportedAt)
     {
         lock (store.Gate)
         {
-            if (Newest(group, key) is not { } record || record.LocalIds.GetValueOrDefault(atSite, localId) == localId) return;
+            if (Newest(group, key) is not { } record || !record.LocalIds.TryGetValue(atSite, out var known)) return;
             if (reportedAt is { } index && !notes.CanBeNewer(group, index, atSite, record)) return;
-            store.Replace(record, WithReplica(record, atSite, localId, ServiceResult.Given));
+            if (known != localId) store.Replace(record, WithReplica(record, atSite, localId, ServiceResult.Given));
+            else if (record.IsProvisionalAt(atSite)) store.Update(record.TiedAt(atSite));
         }
     }
 

@@ -85,9 +85,14 @@ internal sealed class Reconciler(
         var result = new RepairResult(record, Observations: observations) { Original = original, IsNew = known is null };
         if (plan.RecordsAdoption || !taken.IsEmpty)
         {
-            var tied = plan.Record.LocalIds.Keys.Where(site => !record.LocalIds.ContainsKey(site)).ToImmutableArray();
+            var tied = plan.Record.LocalIds.Keys
+                .Where(site => !record.LocalIds.ContainsKey(site) || (site != _site && record.IsProvisionalAt(site))).ToImmutableArray();
             if (request.Verdict is { } verdict && !await verdict.AskAsync(original, tied)) return new(null);
             if (await WhyNotTiedAsync(request, original, principal, tied) is { } untied) return new(null, untied, observations);
+
+            // An earlier agent would take a marked identity for another resource's.
+            if (request.Verdict is not null && !instance.ChangeRight.CanAsk(reader) && group.MembersLacking(PeerFeature.Signatures) is [])
+                foreach (var site in tied) plan = plan with { Record = plan.Record.ProvisionalAt(site) };
             result = await AdoptAsync(request, plan, result, principal, cancellation);
             if (result.Record is null) return result;
             await SkipAsync(group, failed, plan.CopyTo, cancellation);

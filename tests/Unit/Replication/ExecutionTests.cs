@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Operations;
@@ -101,6 +102,29 @@ public sealed class ExecutionTests : IDisposable
         Assert.Equal(OutcomeKind.Done, (await CarryOutAsync(create with { Operation = create.Operation with { Headers = Encoding.ASCII.GetBytes(fields) } })).Kind);
         Assert.Equal(isPut, _shop.Fields.Contains(condition, StringComparison.Ordinal));
         Assert.Contains("X-Last: 1", _shop.Fields, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("", false, 200, 0, "")]
+    [InlineData("", true, 200, 0, "")]
+    [InlineData("Site1", false, 200, 1, "a")]
+    [InlineData("Site1", true, 200, 1, "a")]
+    [InlineData("Site1", true, 403, 1, "")]
+    public async Task A_provisional_replica_gets_only_the_change_that_ties_it(string ties, bool decides, int status, int sent, string tied)
+    {
+        var change = Create(decides, mayBeExecuted: false).Operation.Tying([ties]) with
+        {
+            Kind = OperationKind.Update,
+            Replicant = new ReplicantKey("shop", "/v1/names", "a"),
+            Resource = "names",
+            Method = "PATCH",
+            Target = "/v1/names/a",
+        };
+        var job = ExecutionBench.TaskOf(change, decides, mayBeExecuted: false);
+        _shop.Status = status;
+        var outcome = await CarryOutAsync(job with { Replicant = job.Replicant!.ProvisionalAt("Site1") });
+        Assert.Equal((sent, tied), (_shop.Asked, outcome.Result.LocalId));
+        Assert.Equal(sent == 0, outcome.Result.Status == ServiceResult.NoReplica);
     }
 
     private Task<ExecutionOutcome> CarryOutAsync(ExecutionJob task) => _bench.CarryOutAsync(task);
