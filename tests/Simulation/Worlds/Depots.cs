@@ -40,7 +40,8 @@ internal sealed class Depots(World world)
     /// <summary>Whether nothing goes wrong in a world.</summary>
     public static bool IsCalm(Scenario scenario) =>
         scenario is { LeaderLostPerMille: 0, Loss: 0, Duplication: 0 }
-        && scenario.Steps.All(step => step is Ask or AskOfBox or AskOfOffer or Meddle or ReadLog or AskOfHerd or ListHerds);
+        && scenario.Steps.All(step => step is Ask or AskOfBox or AskOfOffer or Meddle or ReadLog or AskOfHerd or ListHerds
+            or AskOfSafe or OwnSafe or LoseSafe or Entitle);
 
     /// <summary>Whether a collection is one of its.</summary>
     public static bool Has(string path) => path.StartsWith("/v1/boxes", StringComparison.Ordinal) || path.StartsWith("/v1/crates", StringComparison.Ordinal);

@@ -23,6 +23,7 @@ internal static class Person
 
     private static async Task RunAsync(World world, IReadOnlyCollection<Site> sites)
     {
+        var retried = new HashSet<(string, OperationId)>();
         while (true)
         {
             await Task.Delay(Pause, world.Clock);
@@ -35,6 +36,7 @@ internal static class Person
                     if (state.Key.Service == Depots.Service) await ResolveAsync(world, world.Depots!, site, runner, state);
                     else if (state.Key.Service == Farms.Service) await ResolveAsync(world, world.Farms!, site, runner, state);
                     else if (state.Key.Service == Markets.Service) await ResolveAsync(world, world.Markets!, site, runner, state);
+                    else if (state.Key.Service == Vaults.Service) await ResolveSafeAsync(world, site, state, retried);
                     else if (state.StepAt(site.Name) == SiteStep.InDoubt) await ResolveAsync(world, site, runner, state);
                 }
             }
@@ -64,6 +66,15 @@ internal static class Person
         var name = GroupLogs.NameOf(await site.Begin(_ => runner.ReadAsync(state).AsTask())) ?? "a copy";
         var how = step == SiteStep.Failed || state.IsRefused ? "skip" : markets.Judge.IsDone(site.Name, name) ? "done" : "retry";
         await ResolveAsync(world, site, state, how, $"{name} on {state.Key.MetaId} {OperationView.NameOf(step)}");
+    }
+
+    // What is in doubt is tried once more. A site that refuses the user leaves it in doubt again.
+    private static async Task ResolveSafeAsync(World world, Site site, OperationState state, HashSet<(string, OperationId)> retried)
+    {
+        var step = state.StepAt(site.Name);
+        if (step is not (SiteStep.Failed or SiteStep.InDoubt)) return;
+        var how = step == SiteStep.InDoubt && !state.IsRefused && retried.Add((site.Name, state.Id)) ? "retry" : "skip";
+        await ResolveAsync(world, site, state, how, $"{state.View.Method} on {state.Key.MetaId} {OperationView.NameOf(step)}");
     }
 
     private static async Task ResolveAsync(World world, Farms farms, Site site, GroupRunner runner, OperationState state)

@@ -19,6 +19,13 @@ internal static class Report
         var text = new StringBuilder();
         foreach (var violation in outcome.Violations.Take(10)) text.Append(CultureInfo.InvariantCulture, $"  broken: {violation.Promise}: {violation.Detail}\n");
         text.Append(CultureInfo.InvariantCulture, $"  the scenario, {scenario.Steps.Length} steps; leader lost {scenario.LeaderLostPerMille}/1000, forgets commit {scenario.ForgetsCommit}, loss {scenario.Loss:0.000}, duplication {scenario.Duplication:0.000}, jitter {scenario.JitterMs} ms:\n");
+        if (scenario.Guards is { } guards)
+        {
+            var (prefixing, narrowing) = (string.Join(", ", guards.Prefixing), string.Join(", ", guards.Narrowing));
+            text.Append(CultureInfo.InvariantCulture, $"    users asserted {guards.IsAsserted}, dry runs {guards.HasDryRuns}, ")
+                .Append(CultureInfo.InvariantCulture, $"prefixes at [{prefixing}], [{guards.ReadOnly}] only reads at [{narrowing}]\n");
+        }
+
         foreach (var step in scenario.Steps) text.Append(CultureInfo.InvariantCulture, $"    {step}{(step is Ask ask ? $" of {string.Join(" & ", scenario.Things[ask.Thing])}" : step is AskOfBox of ? $" of {string.Join(" & ", scenario.Boxes[of.Box])}" : step is AskOfHerd { Act: Checkers.HerdAct.Make } made ? $" of {string.Join(" % ", scenario.Herds[made.Herd])}" : "")}\n");
         var lines = outcome.Story.About(outcome.Concerned).ToArray();
         text.Append(CultureInfo.InvariantCulture, $"  the story{(outcome.Concerned.Count > 0 ? $" of {string.Join(", ", outcome.Concerned)}" : "")}{(lines.Length > StoryLinesMax ? $", the first {StoryLinesMax} of {lines.Length} lines" : "")}:\n");

@@ -43,7 +43,9 @@ internal sealed class RestService(World world, string site, int number)
 
     /// <summary>The key of what was ever made under an id; null for nothing.</summary>
     public string? KeyGiven(string collection, string id) =>
-        Depots.Has(collection) || Farms.Has(collection) || Markets.Has(collection) ? id : _given.GetValueOrDefault((collection, id));
+        Depots.Has(collection) || Farms.Has(collection) || Markets.Has(collection) || Vaults.Has(collection)
+            ? id
+            : _given.GetValueOrDefault((collection, id));
 
     /// <summary>Whether something was put below a thing of this key.</summary>
     public bool HasFile(string key) => Of(key).Any(one => one.Thing.File is not null);
@@ -187,6 +189,7 @@ internal sealed class RestService(World world, string site, int number)
     {
         if ((world.Depots?.Answer(site, asked) ?? world.Farms?.Answer(site, asked) ?? world.Markets?.Answer(site, asked)) is { } other)
             return other;
+        if (world.Vaults?.Answer(site, asked) is { } guarded) return guarded;
         var parts = asked.First.Split(' ');
         var whole = parts[1].Split('?')[0];
         if (_things.Keys.FirstOrDefault(known => $"{whole}/".StartsWith($"{known}/", StringComparison.Ordinal)) is not { } collection)

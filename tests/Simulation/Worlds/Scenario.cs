@@ -120,6 +120,9 @@ internal sealed record Wishes
 
     /// <summary>Whether sites issue revisions and numbers; null for what the seed says. Never where sites come and go.</summary>
     public bool? Offers { get; init; }
+
+    /// <summary>Whether users have rights by site; null for what the seed says. Never where sites come and go.</summary>
+    public bool? Rights { get; init; }
 }
 
 /// <summary>All that is decided before a world begins: it is data, so that parts of it can be left out.</summary>
@@ -146,6 +149,9 @@ internal sealed record Scenario
     /// <summary>The sites of each offer of the <see cref="Markets"/>, its client's first; empty in a world without.</summary>
     public ImmutableSortedDictionary<string, ImmutableArray<string>> Offers { get; init; } =
         ImmutableSortedDictionary<string, ImmutableArray<string>>.Empty;
+
+    /// <summary>The safes of the <see cref="Vaults"/>, and what guards them; null in a world without.</summary>
+    public Guards? Guards { get; init; }
 
     /// <summary>After how long the others take over what a silent site has of a herd; 0 for never.</summary>
     public int TakeOverAfterMs { get; init; }
@@ -221,6 +227,7 @@ internal sealed record Scenario
     {
         if (wishes.HasExtras) scenario = Extras.WithUploads(scenario);
         if (wishes.Offers ?? (wishes.HasExtras && Trading.AreDrawn(scenario.Seed))) scenario = Trading.Add(scenario, length);
+        if (wishes.Rights ?? (wishes.HasExtras && Guarding.AreDrawn(scenario.Seed))) scenario = Guarding.Add(scenario, length);
         return wishes.Neighbours ?? (wishes.HasExtras && Neighbours.AreDrawn(scenario.Seed)) ? Neighbours.Add(scenario, length) : scenario;
     }
 

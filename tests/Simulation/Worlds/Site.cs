@@ -235,6 +235,7 @@ internal sealed partial class Site
                 Clock,
                 Warn)
             { StreamHandler = ServeLinkAsync };
+            if (_world.Vaults is { } vaults) _mesh.SetPolicy(vaults.PolicyOf(name));
             _mesh.SetData("of " + name, seal.PublicKey);
             var services = _world.Services.Select(service => new LocalService(service, profiles.For(service), new UpstreamPool((_, _) => new(Dial()), _deadlines, Clock)))
                 .ToFrozenDictionary(service => service.Name);

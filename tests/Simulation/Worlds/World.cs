@@ -40,6 +40,7 @@ internal sealed partial class World
     private readonly Clients _clients;
     private readonly DepotClients? _depotClients;
     private readonly MarketClients? _marketClients;
+    private readonly VaultClients? _vaultClients;
     private readonly StatusWatch _watch;
     private readonly Operators _operators;
     private readonly Dictionary<string, AtOne> _atOne = [];
@@ -63,11 +64,13 @@ internal sealed partial class World
         Groups = new SimulatedGroups(Clock, ChanceFor("groups"), faults, new GroupOptions { LeadTimeMin = TimeSpan.FromSeconds(2) });
         string[] profiles = [scenario.Layout.Profile, .. scenario.Boxes.IsEmpty ? (string[])[] : [Depots.ProfileOf(scenario)], .. scenario.Herds.IsEmpty ? (string[])[] : [Farms.Profile]];
         if (!scenario.Offers.IsEmpty) (Markets, profiles) = (new Markets(this), [.. profiles, Markets.Profile]);
+        if (scenario.Guards is { } guards) (Vaults, profiles) = (new Vaults(this, guards), [.. profiles, Vaults.ProfileOf(guards)]);
         Profiles = ProfileLoader.Combine([.. profiles.Select(ProfileIn)], out _);
         Depots = scenario.Boxes.IsEmpty ? null : new Depots(this);
         Farms = scenario.Herds.IsEmpty ? null : new Farms(this);
         Services = [Service, .. Depots is null ? (string[])[] : [Depots.Service], .. Farms is null ? (string[])[] : [Farms.Service]];
         if (Markets is not null) Services = Services.Add(Markets.Service);
+        if (Vaults is not null) Services = Services.Add(Vaults.Service);
         _sites = scenario.Sites.Index().ToDictionary(site => site.Item, site => new Site(this, site.Item, site.Index + 1), StringComparer.Ordinal);
         _clients = new Clients(this);
         _depotClients = Depots is null ? null : new DepotClients(this, Depots);
@@ -75,6 +78,7 @@ internal sealed partial class World
         (Places, _operators) = (new Places(scenario), new Operators(this, _sites.Values));
         if (Farms is not null) _herders = new Herders(this, Farms);
         if (Markets is not null) _marketClients = new MarketClients(this, Markets);
+        if (Vaults is not null) _vaultClients = new VaultClients(this, Vaults, scenario.Guards!);
     }
 
     public Scenario Scenario { get; }
@@ -98,6 +102,9 @@ internal sealed partial class World
     /// <summary>The application whose sites issue revisions and numbers; null in a world without.</summary>
     public Markets? Markets { get; }
 
+    /// <summary>The application whose users have rights; null in a world without.</summary>
+    public Vaults? Vaults { get; }
+
     public History History { get; } = new();
 
     public Story Story { get; } = new();
@@ -108,7 +115,7 @@ internal sealed partial class World
         ? profile! : throw new InvalidOperationException(string.Join("; ", mistakes));
 
     private bool AreQuiet => _clients.AreQuiet && _depotClients is not { AreQuiet: false } && _herders is not { AreQuiet: false }
-        && _marketClients is not { AreQuiet: false };
+        && _marketClients is not { AreQuiet: false } && _vaultClients is not { AreQuiet: false };
 
     private Site[] Present => [.. _sites.Values.Where(site => !site.IsLost)];
 
@@ -228,6 +235,7 @@ internal sealed partial class World
         if (IsAtRest && Scenario.Steps.Any(step => step is StartLate)) GoOnWithoutOne();
         if (IsAtRest) _watch.LookAtRest(Present);
         if (IsAtRest) ListAtRest();
+        if (IsAtRest) RemoveSafes();
 
         // 5.
         Rest.Judge(this, Present, (NowMs - healedAt) / 1000.0);
@@ -236,16 +244,17 @@ internal sealed partial class World
         _violations.AddRange(Depots?.Judge.Judge() ?? []);
         _violations.AddRange(Farms?.Judge() ?? []);
         _violations.AddRange(Markets?.Judge.Judge() ?? []);
+        _violations.AddRange(Vaults?.Judge.Judge() ?? []);
         foreach (var broken in _atOne.Values.Select(one => one.Broken).OfType<string>()) Violate("at one of the sites", broken);
         if (_violations.Count == 0) ComeBack();
         if (_scheduler.Escape is { } escape) Violate("one thread", escape);
         foreach (var site in _sites.Values) site.Crash();
         return new Outcome(
             [.. _violations], Story, _scheduler.Trace, TimeSpan.FromTicks(_scheduler.Now),
-            $"{Scenario.Sites.Length} sites, {History.Asked.Count} operations, {_crashes} crashes, {Scenario.Steps.OfType<Cut>().Count()} cuts, {Scenario.Steps.OfType<Trouble>().Count()} troubles, {Places.Told.Count} moves{(Places.Lost.Count > 0 ? ", 1 site lost" : "")}, {_clients.AskedAgain} asked again,{_herders?.Counts}{_marketClients?.Counts} {_watch.Looks} looks, {_scheduler.Steps} steps")
+            $"{Scenario.Sites.Length} sites, {History.Asked.Count} operations, {_crashes} crashes, {Scenario.Steps.OfType<Cut>().Count()} cuts, {Scenario.Steps.OfType<Trouble>().Count()} troubles, {Places.Told.Count} moves{(Places.Lost.Count > 0 ? ", 1 site lost" : "")}, {_clients.AskedAgain} asked again,{_herders?.Counts}{_marketClients?.Counts}{_vaultClients?.Counts} {_watch.Looks} looks, {_scheduler.Steps} steps")
         {
             Concerned = [.. History.Asked.Where(asked => _violations.Any(one => Words(one.Detail).Any(word => word == asked.Id || word == asked.Replicant))).Select(asked => asked.Replicant),
-                .. Scenario.Boxes.Keys.Concat(Scenario.Herds.Keys).Concat(Scenario.Offers.Keys)
+                .. Scenario.Boxes.Keys.Concat(Scenario.Herds.Keys).Concat(Scenario.Offers.Keys).Concat(Scenario.Guards?.Safes.Keys ?? [])
                     .Where(box => _violations.Any(one => Words(one.Detail).Contains(box)))],
         };
     }
@@ -260,6 +269,14 @@ internal sealed partial class World
         RunUntil(NowMs + RestMaxMs, () => _clients.AreQuiet && IsAtRest);
         foreach (var ask in last.Where(ask => History.Asked.All(one => one.Id != $"op{ask.Number}" || one.Told != Checkers.Told.Accepted)))
             Violate("goes on", $"{ask.Thing} could not be made at {ask.Site} when all was healed");
+    }
+
+    private void RemoveSafes()
+    {
+        if (_vaultClients is null) return;
+        _vaultClients.RemoveAll();
+        RunUntil(NowMs + 500, static () => false);
+        RunUntil(NowMs + RestMaxMs, () => AreQuiet && IsAtRest);
     }
 
     private bool IsAtRest => Rest.IsIn(Present) && Groups.All.All(group => group.Strangers.Count == 0);
@@ -298,6 +315,12 @@ internal sealed partial class World
                 break;
             case AskOfOffer ask:
                 _marketClients!.Begin(ask);
+                break;
+            case AskOfSafe ask:
+                _vaultClients!.Begin(ask);
+                break;
+            case OwnSafe or LoseSafe or Entitle:
+                Vaults!.Carry(step);
                 break;
             case AskOfHerd or ListHerds or OperateHerd:
                 _herders!.Begin(step);

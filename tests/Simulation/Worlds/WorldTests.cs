@@ -12,6 +12,7 @@ public sealed partial class WorldTests(ITestOutputHelper output)
     private const int Seeds = 300;
     private const int SeedsOfFirstTier = 40;
 
+    private static readonly Wishes Plain = new() { Changes = false, Neighbours = false, Herds = false, Offers = false, Rights = false };
     private static readonly ParallelOptions OnAllCores = new() { MaxDegreeOfParallelism = Environment.ProcessorCount };
 
     [Fact]
@@ -37,6 +38,7 @@ public sealed partial class WorldTests(ITestOutputHelper output)
                 Herds = parts[2].Contains('%'),
                 RealIds = parts[2].Contains('#'),
                 Offers = parts[2].Contains('$'),
+                Rights = parts[2].Contains('!'),
             }));
         Assert.NotEmpty(known);
     }
@@ -52,12 +54,16 @@ public sealed partial class WorldTests(ITestOutputHelper output)
     {
         Parallel.For(0, 60, OnAllCores, i =>
         {
-            var wishes = new Wishes { Sites = 3 + (i % 2), Changes = false, Neighbours = false, Herds = false, Offers = false };
+            var wishes = Plain with { Sites = 3 + (i % 2) };
             var scenario = LateWitness.Add(Scenario.Of(First + i, wishes));
             var outcome = World.Run(scenario);
             Assert.True(outcome.Violations.IsEmpty, outcome.Violations.IsEmpty ? "" : Report.Whole(scenario, outcome));
         });
     }
+
+    [Fact]
+    public void Nobody_gets_more_than_the_application_gives() =>
+        Parallel.For(First, First + 16, OnAllCores, seed => Passes(seed, Plain with { Sites = 3, Asks = 1, Rights = true }));
 
     [Fact]
     public void The_same_seed_is_the_same_run()

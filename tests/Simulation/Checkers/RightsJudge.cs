@@ -1,0 +1,153 @@
+namespace Cheops.Tests.Simulation.Checkers;
+
+/// <summary>What a client does with a safe.</summary>
+public enum SafeAct
+{
+    /// <summary>Creates it by a POST.</summary>
+    Make,
+
+    /// <summary>Changes it, or puts it.</summary>
+    Change,
+
+    /// <summary>Reads it.</summary>
+    Read,
+
+    /// <summary>Deletes it.</summary>
+    Remove,
+}
+
+/// <summary>All that a service knows of who sends a request.</summary>
+/// <param name="Name">The user.</param>
+/// <param name="Group">The user's group.</param>
+/// <param name="ActsAs">The user who is impersonated; empty for none.</param>
+/// <param name="Limit">The methods to which the token is limited; empty for all.</param>
+public sealed record Sender(string Name, string Group, string ActsAs = "", string Limit = "")
+{
+    /// <inheritdoc/>
+    public override string ToString() =>
+        $"{Name} of {Group}{(ActsAs.Length > 0 ? $" as {ActsAs}" : "")}{(Limit.Length > 0 ? $" limited to {Limit}" : "")}";
+}
+
+/// <summary>A client's request.</summary>
+/// <param name="Id">Its name in the history.</param>
+/// <param name="Safe">The safe.</param>
+/// <param name="Act">What it does.</param>
+/// <param name="User">Who sends it.</param>
+/// <param name="Entry">The site where it enters.</param>
+/// <param name="Sites">The safe's sites.</param>
+/// <param name="NamesSites">Whether its scope names those.</param>
+public sealed record SafeDeed(string Id, string Safe, SafeAct Act, Sender User, string Entry, IReadOnlyList<string> Sites, bool NamesSites)
+{
+    /// <summary>Whether its client was told that the user, or what the user asks for, is refused.</summary>
+    public bool IsRefused { get; set; }
+}
+
+/// <summary>A request that a service has got.</summary>
+/// <param name="Site">Where.</param>
+/// <param name="Safe">The safe.</param>
+/// <param name="Sender">As whom it came.</param>
+/// <param name="Deed">The client's request that it is; empty for one that an agent has made up.</param>
+/// <param name="Changes">Whether the service has carried out a change for it.</param>
+/// <param name="IsOfSite">Whether it met a safe that the site had before anything was replicated.</param>
+public sealed record SafeRequest(string Site, string Safe, Sender Sender, string Deed, bool Changes, bool IsOfSite);
+
+/// <summary>The applications' rights and the operators' settings.</summary>
+/// <param name="Allows">Whether a site's service allows a sender a method at this moment.</param>
+/// <param name="HasDryRuns">Whether the services can be asked for a right.</param>
+/// <param name="Prefixing">The sites at which other sites' users get a prefix.</param>
+/// <param name="ReadOnly">The site whose requests may only read at some others; empty for none.</param>
+/// <param name="Narrowing">Those others.</param>
+public sealed record SiteRights(
+    Func<string, Sender, string, bool> Allows,
+    bool HasDryRuns,
+    IReadOnlyList<string> Prefixing,
+    string ReadOnly,
+    IReadOnlyList<string> Narrowing);
+
+/// <summary>
+/// Holds each request that a service gets against the user who has caused it, and each response against what that user may read.
+/// </summary>
+/// <remarks>
+/// A request that an agent makes up names no cause. So the judge collects the earlier requests that can have caused it, and wants one among
+/// them whose client is not refused in the end.
+/// </remarks>
+public sealed class RightsJudge(SiteRights rights)
+{
+    /// <summary>The user as whom agents read for themselves, with a prefix at other sites.</summary>
+    public const string Agent = "cheops";
+
+    private readonly List<SafeDeed> _deeds = [];
+    private readonly HashSet<(string Site, string Deed)> _done = [];
+    private readonly List<Violation> _broken = [];
+    private readonly List<(SafeDeed[] Causes, string What)> _caused = [];
+
+    /// <summary>A client asks.</summary>
+    public void OnAsked(SafeDeed deed) => _deeds.Add(deed);
+
+    /// <summary>A service gets a request.</summary>
+    public void OnRequest(SafeRequest got)
+    {
+        var name = got.Deed.Length > 0 ? got.Deed : "an agent's request";
+        var what = $"{name} on {got.Safe} has {(got.Changes ? "changed" : "reached")} {got.Site}";
+        if (got.Sender.Name.Split(':')[^1] == Agent)
+        {
+            if (got.Changes) _broken.Add(new("the agent only reads", $"{what} as {got.Sender}"));
+            return;
+        }
+
+        SafeDeed[] causes = [.. _deeds.Where(deed => deed.Safe == got.Safe && MayCause(deed, got) && IsSentAs(deed, got))];
+        if (causes.Length == 0) _broken.Add(new("as exactly that user", $"{what} as {got.Sender}, who has not caused it"));
+        if (causes.Length == 0 || !got.Changes) return;
+
+        _done.Add((got.Site, got.Deed));
+        causes = [.. causes.Where(deed => MayWriteAt(deed, got.Site))];
+        if (causes.Length == 0) _broken.Add(new("from a site that may", $"{what}, where {rights.ReadOnly} may only read"));
+        else _caused.Add((causes, what));
+
+        // A client that names no sites changes its own site's safe by itself.
+        if (!got.IsOfSite || (got.Deed.Length > 0 && causes is [{ NamesSites: false } direct] && direct.Entry == got.Site)) return;
+        SafeDeed[] tying = [.. _deeds.Where(deed => deed.Safe == got.Safe && MayTie(deed, got.Site))];
+        if (tying.Length == 0) _broken.Add(new("a tie needs the right", $"{what}, whose own safe nobody had the right to tie"));
+        else _caused.Add((tying, $"{what}, whose own safe was tied"));
+    }
+
+    /// <summary>A client is shown what is in a safe.</summary>
+    /// <param name="deed">The client's request.</param>
+    /// <param name="site">The site whose safe it is; null when the response does not tell.</param>
+    public void OnShown(SafeDeed deed, string? site)
+    {
+        if (!(site is null ? deed.Sites : [site]).Any(one => rights.Allows(one, SenderAt(deed, one), "GET")))
+            _broken.Add(new("shown only to who may read", $"{deed.Id} shows {deed.User} what {deed.Safe} holds at {site ?? "its sites"}"));
+    }
+
+    /// <summary>What is broken when all clients have their responses.</summary>
+    public IEnumerable<Violation> Judge() => _broken.Concat(
+        from caused in _caused
+        where caused.Causes.All(deed => deed.IsRefused)
+        select new Violation("a refusal leaves nothing", $"{caused.What} for {caused.Causes[^1].Id}, which was refused")).Distinct();
+
+    // Copies and repairs are made for a change that names the sites, and for a write that some site has not carried out.
+    private bool MayCause(SafeDeed deed, SafeRequest got) => got.Deed.Length > 0
+        ? deed.Id == got.Deed
+        : !got.Changes || deed is { Act: SafeAct.Change, NamesSites: true }
+            || (deed.Act is SafeAct.Make or SafeAct.Change && deed.Sites.Any(site => !_done.Contains((site, deed.Id))));
+
+    // A site that retries for another cannot prove where the user has entered, and its own name then comes first.
+    private bool IsSentAs(SafeDeed deed, SafeRequest got) => got.Sender == SenderAt(deed, got.Site)
+        || (got.Deed.Length == 0 && rights.Prefixing.Contains(got.Site)
+            && deed.Sites.Any(other => got.Sender == Prefixed(Prefixed(deed.User, deed.Entry), other)));
+
+    // Without dry runs a POST, a client's or a copy, that meets an equal safe takes it with the right to create alone.
+    private bool MayTie(SafeDeed deed, string site) =>
+        deed is { NamesSites: true, Act: SafeAct.Make or SafeAct.Change } && MayWriteAt(deed, site) && SenderAt(deed, site) is var sender
+        && (rights.Allows(site, sender, "PATCH") || rights.Allows(site, sender, "PUT")
+            || (!rights.HasDryRuns && rights.Allows(site, sender, "POST")));
+
+    private bool MayWriteAt(SafeDeed deed, string site) => deed.Entry != rights.ReadOnly || !rights.Narrowing.Contains(site);
+
+    private Sender SenderAt(SafeDeed deed, string site) =>
+        deed.Entry != site && rights.Prefixing.Contains(site) ? Prefixed(deed.User, deed.Entry) : deed.User;
+
+    private static Sender Prefixed(Sender user, string site) =>
+        user with { Name = $"cheops:{site}:{user.Name}", Group = $"cheops:{site}:{user.Group}" };
+}

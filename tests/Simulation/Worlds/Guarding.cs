@@ -1,0 +1,118 @@
+using System.Collections.Immutable;
+using Cheops.Tests.Simulation.Checkers;
+
+namespace Cheops.Tests.Simulation.Worlds;
+
+/// <summary>A client of the <see cref="Vaults"/> sends a request.</summary>
+/// <param name="AtMs">When.</param>
+/// <param name="Number">Makes the deed's name.</param>
+/// <param name="Safe">The safe.</param>
+/// <param name="Site">Where it enters.</param>
+/// <param name="User">One of <see cref="Vaults.Users"/>.</param>
+/// <param name="Method">The method.</param>
+/// <param name="NamesSites">Whether its scope names the safe's sites.</param>
+internal sealed record AskOfSafe(int AtMs, int Number, string Safe, string Site, string User, string Method, bool NamesSites) : Step(AtMs)
+{
+    /// <summary>Whether its client applies a manifest, as <c>kubectl apply</c> does.</summary>
+    public bool Applies { get; init; }
+
+    /// <summary>What a change writes: a value of its own if this is empty.</summary>
+    public string Value { get; init; } = "";
+}
+
+/// <summary>A site has a safe of its own from the beginning, equal to those of other sites.</summary>
+internal sealed record OwnSafe(string Site, string Safe) : Step(0);
+
+/// <summary>Somebody deletes a safe past the agent.</summary>
+internal sealed record LoseSafe(int AtMs, string Site, string Safe) : Step(AtMs);
+
+/// <summary>A site allows a user everything from now on, so that what it has refused can be retried.</summary>
+internal sealed record Entitle(int AtMs, string Site, string User) : Step(AtMs);
+
+/// <summary>The application and the settings of a world with <see cref="Vaults"/>.</summary>
+/// <param name="Safes">The sites of each safe.</param>
+/// <param name="IsAsserted">Whether agents assert the users. Otherwise they pass credentials on.</param>
+/// <param name="HasDryRuns">Whether the application has dry runs.</param>
+/// <param name="Prefixing">The sites with <c>CHEOPS_FOREIGN_USERS=prefixed</c>.</param>
+/// <param name="ReadOnly">The site that <c>CHEOPS_ALLOW</c> allows only to read at some others; empty for none.</param>
+/// <param name="Narrowing">Those others. The rest may pass its requests on to them.</param>
+internal sealed record Guards(
+    ImmutableSortedDictionary<string, ImmutableArray<string>> Safes,
+    bool IsAsserted,
+    bool HasDryRuns,
+    ImmutableArray<string> Prefixing,
+    string ReadOnly,
+    ImmutableArray<string> Narrowing);
+
+/// <summary>What is drawn for worlds whose users have rights. It has chance of its own, so that other worlds stay what they were.</summary>
+internal static class Guarding
+{
+    private const int Salt = 0x5AFE_2025;
+
+    /// <summary>Whether a seed's world is one of those, where nobody says so.</summary>
+    public static bool AreDrawn(int seed) => new Random(unchecked((seed * 69_621) ^ Salt)).Next(4) == 0;
+
+    /// <summary>Adds them.</summary>
+    public static Scenario Add(Scenario scenario, int lengthMs)
+    {
+        var chance = new Random(unchecked((scenario.Seed * 69_621) + Salt));
+        var (isAsserted, hasDryRuns) = (chance.Next(3) > 0, chance.Next(2) == 0);
+        ImmutableArray<string> prefixing = isAsserted && chance.Next(2) == 0 ? [.. scenario.Sites.Where(_ => chance.Next(4) > 0)] : [];
+        var readOnly = chance.Next(3) == 0 ? One(chance, scenario.Sites) : "";
+        ImmutableArray<string> narrowing =
+            [.. scenario.Sites.Where(site => readOnly is not "" && site != readOnly && chance.Next(2) == 0)];
+        var safes = ImmutableSortedDictionary.CreateBuilder<string, ImmutableArray<string>>(StringComparer.Ordinal);
+        var steps = new List<Step>();
+        for (var left = chance.Next(6, 11); left > 0; left--)
+        {
+            var (safe, sites) = ($"safe{left}", scenario.Sites.ToArray());
+            chance.Shuffle(sites);
+            safes.Add(safe, [.. sites.Take(chance.Next(4) == 0 ? 3 : 2)]);
+            AddSteps(steps, chance, safe, safes[safe], scenario.Sites, lengthMs);
+        }
+
+        // Requests enter at the read-only site more often than by chance, since a site that passes them on must not lend them its rights.
+        for (var at = 0; at < steps.Count && readOnly.Length > 0; at++)
+        {
+            if (steps[at] is AskOfSafe { NamesSites: true } ask && chance.Next(3) == 0) steps[at] = ask with { Site = readOnly };
+        }
+
+        return scenario with
+        {
+            Guards = new Guards(safes.ToImmutable(), isAsserted, hasDryRuns, prefixing, readOnly, narrowing),
+            Steps = [.. scenario.Steps.Concat(steps).OrderBy(step => step.AtMs)],
+        };
+    }
+
+    // One user sends most requests for a safe, since any user with all rights would tie it rightfully.
+    private static void AddSteps(
+        List<Step> steps, Random chance, string safe, ImmutableArray<string> sites, ImmutableArray<string> all, int lengthMs)
+    {
+        string[] users = [.. Vaults.Users.Keys.Where(user => user != Vaults.Root)];
+        var (main, at, beginning) = (One(chance, users), 1 + chance.Next(lengthMs / 2), chance.Next(8));
+        if (beginning < 5) steps.Add(new OwnSafe(sites[0], safe));
+        if (beginning is >= 2 and < 6) steps.Add(new OwnSafe(sites[1], safe));
+        if (beginning >= 5) steps.Add(new AskOfSafe(at, steps.Count, safe, sites[0], beginning == 7 ? Vaults.Root : main, "POST", true));
+        for (var acts = chance.Next(2, 7); acts > 0; acts--)
+        {
+            at += chance.Next(3) == 0 ? chance.Next(lengthMs / 5) : chance.Next(1_500);
+            var site = chance.Next(8) switch { < 5 => sites[0], < 7 => sites[1], _ => One(chance, all) };
+            var user = chance.Next(5) == 0 ? One(chance, users) : main;
+            var ask = new AskOfSafe(at, steps.Count, safe, site, user, chance.Next(4) == 0 ? "PUT" : "PATCH", chance.Next(4) > 0)
+            {
+                Applies = chance.Next(2) == 0,
+                Value = chance.Next(8) switch { 0 => Vaults.Invalid, 1 => Vaults.First, _ => "" },
+            };
+            steps.Add(chance.Next(16) switch
+            {
+                < 3 => ask with { Method = "GET" },
+                < 5 => new LoseSafe(at, sites[^1], safe),
+                < 6 => new Entitle(at, sites[1], main),
+                < 7 => ask with { Method = "DELETE", User = Vaults.Root, NamesSites = false },
+                _ => ask,
+            });
+        }
+    }
+
+    private static string One(Random chance, IReadOnlyList<string> of) => of[chance.Next(of.Count)];
+}

@@ -1,0 +1,187 @@
+using System.Collections.Immutable;
+using System.Text.Json.Nodes;
+using Cheops.Agent.Mesh;
+using Cheops.Tests.Simulation.Checkers;
+
+namespace Cheops.Tests.Simulation.Worlds;
+
+/// <summary>
+/// An application whose users have other rights at each site. A gateway may impersonate, and a token may be limited. A safe holds a
+/// secret, which is shown only to users who may read it, also in the response to a change.
+/// </summary>
+internal sealed class Vaults
+{
+    /// <summary>The service's name.</summary>
+    public const string Service = "vault";
+
+    /// <summary>The collection of safes.</summary>
+    public const string Safes = "/v1/safes";
+
+    /// <summary>The user who may do everything everywhere.</summary>
+    public const string Root = "root";
+
+    /// <summary>What every safe holds.</summary>
+    public const string Secret = "sesame";
+
+    /// <summary>The value with which a safe begins.</summary>
+    public const string First = "first";
+
+    /// <summary>A value that every site refuses.</summary>
+    public const string Invalid = "invalid";
+
+    private const string SecretField = $",\"secret\":\"{Secret}\"";
+    private const string Gateway = "gate";
+    private const string Staff = "staff";
+    private const string All = "GET POST PUT PATCH DELETE";
+    private const string OpenApi = "/v1/vault-api";
+    private const string Tried = """{"parameters":[{"name":"dryRun","in":"query"}]}""";
+
+    private static readonly string[] Roles = [All, All, All, All, All, "GET", "GET", "PATCH", "GET PATCH", "GET POST", "GET PUT", ""];
+
+    private readonly World _world;
+    private readonly Guards _guards;
+    private readonly Dictionary<(string Site, string Name), Safe> _safes = [];
+    private readonly HashSet<(string Site, string User)> _entitled = [];
+    private int _uids;
+    private int _copies;
+    private int _followed;
+
+    public Vaults(World world, Guards guards)
+    {
+        (_world, _guards) = (world, guards);
+        Judge = new RightsJudge(new SiteRights(Allows, guards.HasDryRuns, guards.Prefixing, guards.ReadOnly, guards.Narrowing));
+    }
+
+    private sealed record Safe(string Uid, string Value, bool IsOfSite, DateTimeOffset At);
+
+    /// <summary>The users, by their tokens.</summary>
+    public static ImmutableSortedDictionary<string, Sender> Users { get; } = new Sender[]
+    {
+        new(Root, Staff), new("ann", Staff), new("bob", Staff), new(Gateway, Staff, ActsAs: "tenant"),
+        new("tim", Staff, Limit: "GET PATCH POST"),
+    }.ToImmutableSortedDictionary(user => user.Name, user => user, StringComparer.Ordinal);
+
+    /// <summary>Judges what happens.</summary>
+    public RightsJudge Judge { get; }
+
+    /// <summary>What has happened, for people.</summary>
+    public string Counts => $" {_copies} copies and repairs of safes, {_followed} changes of sites' own,";
+
+    private DateTimeOffset Now => _world.Clock.GetUtcNow();
+
+    /// <summary>Its profile. The name brings the rules of a front proxy.</summary>
+    public static string ProfileOf(Guards guards) => $$"""
+        { "profile": "{{(guards.IsAsserted ? "kubernetes" : "v")}}", "services": { "{{Service}}": {
+            {{(guards.IsAsserted ? """ "identity": "frontProxy", "operators": ["system:masters"], """ : "")}}
+            {{(guards.HasDryRuns ? $$""" "trial": { "query": "?dryRun=All", "openApi": "{{OpenApi}}" }, """ : "")}}
+            "apply": { "read": "Kubectl-Command: kubectl apply", "keeps": ["metadata.name", "metadata.uid"] },
+            "resources": { "safes": {
+                "collection": "{{Safes}}", "id": "metadata.name", "idChosenBy": "client", "naturalKey": "metadata.name",
+                "sameness": "metadata.uid", "createdAt": "at", "siteSpecific": ["metadata.uid", "at"],
+                "operations": { "merge": { "method": "PATCH", "idempotent": true, "contentType": "application/merge-patch+json" } }
+            } } } } }
+        """;
+
+    /// <summary>Whether a path is one of its.</summary>
+    public static bool Has(string path) => path.StartsWith(Safes, StringComparison.Ordinal);
+
+    /// <summary>A site's settings.</summary>
+    public SitePolicy PolicyOf(string site)
+    {
+        var policy = new SitePolicy { Prefixed = _guards.Prefixing.Contains(site) ? [Service] : [] };
+        if (!_guards.Narrowing.Contains(site)) return policy;
+        var rules = _world.Scenario.Sites.ToImmutableDictionary(other => other, other => other == _guards.ReadOnly ? "read" : "write");
+        return policy with { ServiceRules = policy.ServiceRules.Add(Service, rules) };
+    }
+
+    /// <summary>Carries out what the people of a site do past its agent.</summary>
+    public void Carry(Step step)
+    {
+        switch (step)
+        {
+            case OwnSafe own:
+                _world.Tell(own.Site, own.Safe, $"the site has a {own.Safe} of its own");
+                _safes[(own.Site, own.Safe)] = new Safe($"{own.Site}-{++_uids}", First, IsOfSite: true, Now.AddDays(-1));
+                break;
+            case LoseSafe lose when _safes.Remove((lose.Site, lose.Safe)):
+                _world.Tell(lose.Site, lose.Safe, $"somebody deletes {lose.Safe} past the agent");
+                break;
+            case Entitle entitle:
+                _world.Tell(entitle.Site, null, $"its vault allows {entitle.User} everything from now on");
+                _entitled.Add((entitle.Site, Users[entitle.User].ActsAs is { Length: > 0 } other ? other : entitle.User));
+                break;
+        }
+    }
+
+    /// <summary>The response of the instance at a site; null for a request to another application.</summary>
+    public (int Status, string Body)? Answer(string site, Message asked)
+    {
+        var (method, target) = (asked.First.Split(' ')[0], asked.First.Split(' ')[1]);
+        if (target == OpenApi)
+            return (200, $$"""{"paths":{"{{Safes}}":{"post":{{Tried}}},"{{Safes}}/{name}":{"put":{{Tried}},"patch":{{Tried}} } } }""");
+        if (target.EndsWith("/tokenreviews", StringComparison.Ordinal)) return (201, Review(asked.Body));
+        if (!Has(target)) return null;
+        if (SenderOf(asked) is not { } sender) return (401, """{"message":"who are you?"}""");
+
+        var sent = asked.Body.Length > 0 ? JsonNode.Parse(asked.Body)! : new JsonObject();
+        var name = target.Split('?')[0].Split('/') is [_, _, _, var item] ? item : (string?)sent["metadata"]?["name"] ?? "";
+        var (before, deed) = (_safes.GetValueOrDefault((site, name)), asked.Field("X-Operation") ?? "");
+        var (status, after) = Allows(site, sender, method) ? Decide(site, name, method, before, (string?)sent["value"]) : (403, null);
+        var changes = status < 300 && method != "GET" && !(_guards.HasDryRuns && target.Contains("dryRun=All", StringComparison.Ordinal));
+        _world.Tell(site, name, $"its vault answers {status} to {sender}, {deed}: {method} {target}");
+        if (name.Length > 0) Judge.OnRequest(new SafeRequest(site, name, sender, deed, changes, before is { IsOfSite: true }));
+        if (changes)
+        {
+            if (method == "DELETE") _safes.Remove((site, name));
+            else _safes[(site, name)] = after!;
+            if (deed.Length == 0) _copies++;
+            if (before is { IsOfSite: true }) _followed++;
+        }
+
+        if (status >= 300) return (status, $$"""{"message":"{{site}} answers {{status}} to {{sender}}"}""");
+        var mayRead = Allows(site, sender, "GET");
+        var listed = _safes.Where(one => one.Key.Site == site).Select(one => Show(one.Key.Name, one.Value, mayRead));
+        return (status, after is null ? $$"""{"items":[{{string.Join(',', listed)}}]}""" : Show(name, after, mayRead));
+    }
+
+    private (int Status, Safe? After) Decide(string site, string name, string method, Safe? before, string? value) => method switch
+    {
+        "GET" when name.Length == 0 => (200, null),
+        not ("GET" or "DELETE") when value == Invalid => (422, null),
+        "POST" when before is not null => (409, null),
+        "POST" or "PUT" when before is null => (201, new Safe($"{site}-{++_uids}", value ?? First, IsOfSite: false, Now)),
+        _ when before is null => (404, null),
+        "PUT" or "PATCH" => (200, before with { Value = value ?? before.Value }),
+        _ => (200, before),
+    };
+
+    private static string Show(string name, Safe safe, bool mayRead) =>
+        $$"""{"metadata":{"name":"{{name}}","uid":"{{safe.Uid}}"},"at":"{{safe.At:O}}","""
+        + $$""" "value":"{{safe.Value}}"{{(mayRead ? SecretField : "")}}}""";
+
+    private static string Review(string body)
+    {
+        var user = Users[(string)JsonNode.Parse(body)!["spec"]!["token"]!];
+        var extra = user.Limit.Length > 0 ? $$""","extra":{"limit":["{{user.Limit}}"]}""" : "";
+        return $$"""{"status":{"authenticated":true,"user":{"username":"{{user.Name}}","groups":["{{user.Group}}"]{{extra}} } } }""";
+    }
+
+    private Sender? SenderOf(Message asked)
+    {
+        var sender = _guards.IsAsserted && asked.Field("X-Remote-User") is { } name
+            ? new Sender(name, asked.Field("X-Remote-Group") ?? "", Limit: asked.Field("X-Remote-Extra-limit") ?? "")
+            : Users.GetValueOrDefault(asked.Field("Authorization")?.Split(' ')[^1] ?? "");
+        return sender is null ? null : sender with { ActsAs = asked.Field("Impersonate-User") ?? "" };
+    }
+
+    // A user with a prefix is another user, with a role of its own. The gateway itself may do everything.
+    private bool Allows(string site, Sender sender, string method)
+    {
+        var user = sender.ActsAs.Length > 0 ? sender.ActsAs : sender.Name;
+        var plain = user.Split(':')[^1];
+        var role = plain is Root or Gateway or RightsJudge.Agent || _entitled.Contains((site, plain))
+            ? All
+            : Roles[_world.ChanceFor($"{user} at {site} has a role").Next(1 << 20) % Roles.Length];
+        return role.Split(' ').Contains(method) && (sender.Limit.Length == 0 || sender.Limit.Split(' ').Contains(method));
+    }
+}
