@@ -26,7 +26,7 @@ internal sealed class KnownParts : IDisposable
         Shown = new KnownShown(site, things, readers, new KnownVerdicts(time), mesh);
         Looks = new KnownLooks(site, things, readers, Shown, time);
         Sender = new KnownSender(mesh, things, deadlines, time);
-        Receiver = new KnownReceiver(things);
+        Receiver = new KnownReceiver(things, mesh);
     }
 
     /// <summary>Notices what becomes of this site's.</summary>

@@ -1,13 +1,14 @@
 using System.Text;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Interception;
+using Cheops.Agent.Mesh;
 using Cheops.Agent.Support;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Spread.Known;
 
 /// <summary>Stores what another site's <see cref="KnownSender"/> sends of that site's own resources.</summary>
-internal sealed class KnownReceiver(KnownThings things) : IAgentService
+internal sealed class KnownReceiver(KnownThings things, IMesh mesh) : IAgentService
 {
     public const string ServiceName = "cheops.known";
 
@@ -32,7 +33,12 @@ internal sealed class KnownReceiver(KnownThings things) : IAgentService
         }
 
         var wanted = hasStates ? Compare(from, Encoding.ASCII.GetString(body.Span).Split('\n', StringSplitOptions.RemoveEmptyEntries)) : "";
-        if (!hasStates && KnownThing.Read(body) is { } thing && thing.Site == from) things.Put(thing);
+        if (!hasStates && KnownThing.Read(body) is { } thing && thing.Site == from
+            && things.IsAllowed(thing, Grant.All, mesh.GrantTo(from)))
+        {
+            things.Put(thing);
+        }
+
         await exchange.RespondAsync(200, "text/plain", Encoding.ASCII.GetBytes(wanted));
     }
 

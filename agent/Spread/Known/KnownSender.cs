@@ -63,6 +63,10 @@ internal sealed class KnownSender : IDisposable
         return true;
     }
 
+    /// <summary>Whether the two sites' settings let another site know one of this site's resources.</summary>
+    public bool MayTell(KnownThing thing, string site) =>
+        _things.IsAllowed(thing, _mesh.GrantTo(site), _mesh.Sites.FirstOrDefault(other => other.Name == site)?.Grant ?? Grant.All);
+
     private Peer PeerOf(string site) => _peers.GetOrAdd(site, static _ => new Peer());
 
     private bool IsUpToDate(Peer peer) =>
@@ -78,7 +82,7 @@ internal sealed class KnownSender : IDisposable
         }
 
         // Not only hidden: after a restart nobody would know what a site that is away has allowed.
-        foreach (var other in sites) _things.RemoveForbidden(other);
+        foreach (var other in sites) _things.RemoveForbidden(other, _mesh.GrantTo(other.Name));
         if (_things.Version == 0) return;
         var isReloaded = !ReferenceEquals(_policy, _policy = _mesh.Policy);
         var stale = new List<string>();
@@ -104,7 +108,7 @@ internal sealed class KnownSender : IDisposable
         peer.Version = 0;
         try
         {
-            var own = _things.Own.Where(thing => thing.Others.Contains(site))
+            var own = _things.Own.Where(thing => thing.Others.Contains(site) && MayTell(thing, site))
                 .Select(thing => _things.ToTell(thing, _mesh.Policy)).ToArray();
             if (own.Length > 0 || (peer.AttemptedAt is not null && peer.MayHaveCopies)) await SendAsync(site, peer, own);
         }

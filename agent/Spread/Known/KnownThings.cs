@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Translation.Text;
 using Cheops.Proto;
@@ -186,11 +187,22 @@ internal sealed class KnownThings
         }
     }
 
-    /// <summary>Removes the resources of a site's services that it does not let this one read any more.</summary>
-    public void RemoveForbidden(SiteStatus other)
+    /// <summary>Whether one site may know another's resource: it must be allowed to read it, and allow that site to write here.</summary>
+    /// <param name="thing">The resource.</param>
+    /// <param name="byOwner">What its site allows the one that is to know it.</param>
+    /// <param name="toOwner">What that one allows its site.</param>
+    public bool IsAllowed(KnownThing thing, Grant byOwner, Grant toOwner) =>
+        toOwner.Of(thing.Service) == Access.Write && byOwner.Of(thing.Service) switch
+        {
+            Access.Read => _profiles.For(thing.Service).WhyNoRead(Encoding.ASCII.GetBytes(thing.Path)) is null,
+            var access => access == Access.Write,
+        };
+
+    /// <summary>Removes the resources of a site that this one may not know any more. <paramref name="granted"/> is its grant here.</summary>
+    public void RemoveForbidden(SiteStatus other, Grant granted)
     {
-        if (_servicesOfOthers.Length == 0 || other.Grant.Levels.IsEmpty || other.Grant.Least > Access.None) return;
-        foreach (var thing in All.Where(thing => thing.Site == other.Name && other.Grant.Of(thing.Service) == Access.None).ToArray())
+        if (_servicesOfOthers.Length == 0 || (other.Grant.Levels.IsEmpty && granted.Levels.IsEmpty)) return;
+        foreach (var thing in All.Where(thing => thing.Site == other.Name && !IsAllowed(thing, other.Grant, granted)).ToArray())
             Remove(thing);
     }
 

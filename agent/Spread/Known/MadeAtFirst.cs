@@ -89,10 +89,12 @@ internal sealed class MadeAtFirst(string site, Places places, IMesh mesh, KnownP
     // Who is away is told later.
     private async Task<ImmutableArray<string>> TellAsync(PlannedRequest request, BufferedResponse answer, ImmutableArray<string> others)
     {
-        if (PathOf(request, answer) is not { } path || !await known!.Looks.LookAsync(places, request, new KnownThing(site, request.Service, path) { Others = others })) return others;
+        if (PathOf(request, answer) is not { } path) return others;
+        var thing = new KnownThing(site, request.Service, path) { Others = others };
+        if (!await known!.Looks.LookAsync(places, request, thing)) return others;
         var there = others.Where(other => mesh.Sites.Any(one => one.Name == other && one.State == SiteState.Up)).ToArray();
         var isKnown = await Task.WhenAll(there.Select(known.Sender.SendNowAsync));
-        return [.. there.Where((_, i) => !isKnown[i])];
+        return [.. there.Where((other, i) => !isKnown[i] || !known.Sender.MayTell(thing, other))];
     }
 
     private static string? PathOf(in PlannedRequest request, BufferedResponse answer)

@@ -154,7 +154,7 @@ public abstract class KubernetesSites(string prefix, string version) : IAsyncLif
 
     private Site SiteOf(int number)
     {
-        var site = new Site($"Site{number}", AddressOf(number));
+        var site = new Site($"Site{number}", AddressOf(number)) { Reloads = true };
         site.Services.Add(new FrontedService("kube", $"https://{site.Address}:6443", 16443));
         site.Settings["CHEOPS_PROFILES"] = "kubernetes";
         site.Settings["CHEOPS_TLS_CERT"] = Pki(number, "apiserver.crt");

@@ -100,6 +100,21 @@ public sealed class SiteAccessTests : GuardedSites
         Assert.Empty(Got("Site2"));
     }
 
+    [Theory]
+    [InlineData("Site1", "Site2=read", true)]
+    [InlineData("Site1", "Site3=write", false)]
+    [InlineData("Site2", "Site1=read", false)]
+    public async Task A_site_knows_anothers_resource_only_if_it_may_read_there_and_lets_that_one_write(
+        string site, string rules, bool isKnown)
+    {
+        Set(site, $"ALLOW={rules}");
+        var made = await KubeAsync("Site1", "admin", "POST", Maps, "Scope: Site1 + Site2\r\n" + Json, MapCluster.Object("web", "one"));
+        Assert.Equal((201, isKnown), (StatusOf(made), made.Field("Warning") is null));
+        Sites.HearsGrants = false;
+        await KubeAsync("Site1", "admin", "POST", Maps, "Scope: Site1 + Site2\r\n" + Json, MapCluster.Object("more", "one"));
+        Assert.Equal(isKnown ? 2 : 0, Sites["Site2"].KnownFiles.Names.Count());
+    }
+
     [Fact]
     public async Task A_workflow_keeps_the_site_where_it_entered()
     {
