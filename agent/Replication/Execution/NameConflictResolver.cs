@@ -58,7 +58,8 @@ internal sealed class NameConflictResolver(
     private async Task<BufferedResponse?> FindRefusalAsync(ExecutionJob job, BufferedResponse existing, CancellationToken cancellation)
     {
         var operation = job.Operation;
-        if (right.CanAsk(operation)) return await right.FindRefusalAsync(operation, job.ItemPathAt(context.Site), existing, cancellation);
+        if (await right.CanAskAsync(operation, cancellation))
+            return await right.FindRefusalAsync(operation, job.ItemPathAt(context.Site), existing, cancellation);
         if (operation.Method == "POST" || InstanceClient.IsSiteOperation(operation)) return null;
         var reply = await sender.ResendAsync(job, cancellation);
         return reply.Response is not { } response || ServiceStatus.IsBusy(response.Status) ? throw new IOException(reply.Describe())

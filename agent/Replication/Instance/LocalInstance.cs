@@ -23,7 +23,8 @@ internal sealed class LocalInstance
         Limiters = new ServiceLimiters(context.Time, context.Closing);
         Client = new InstanceClient(context, service, seal, credentials, Limiters, Users);
         Reader = new ReplicaReader(context, Client, translation);
-        ChangeRight = new ChangeRight(context, Client, Reader);
+        DryRunCatalog = new DryRunCatalog(context, Reader);
+        ChangeRight = new ChangeRight(context, Client, Reader, DryRunCatalog);
         Versions = new ServedVersions(context, Reader);
         Ids = new ReplicaIds(context, translation, random);
         Operations = new OperationFactory(context, random);
@@ -37,6 +38,8 @@ internal sealed class LocalInstance
     public ForeignUsers Users { get; }
 
     public OperationOrigins Origins { get; }
+
+    public DryRunCatalog DryRunCatalog { get; }
 
     public ChangeRight ChangeRight { get; }
 

@@ -1,31 +1,22 @@
-using System.Buffers;
 using System.Text;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
-using Cheops.Agent.Support;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Probing;
 
 /// <summary>
-/// Has this site's service check a request without executing it. A service that does not know dry runs would execute the request, so only
-/// requests that its OpenAPI document lists with the parameter are sent.
+/// Has this site's service check a request without executing it. Only requests that the <see cref="DryRunCatalog"/> lists are sent.
 /// </summary>
 internal sealed class DryRuns(ReplicationContext context, LocalInstance instance, DirectSender sender)
 {
-    private readonly Lock _gate = new();
-
-    // One entry for each service. An old entry is served while it is read again, so the entries do not expire.
-    private readonly Dictionary<string, (Task<DryRunSupport> Support, long ReadAt)> _support = [];
-
     public async Task<bool> IsSupportedAsync(Operation operation, CancellationToken cancellation)
     {
-        if (context.ProfileOf(operation.Replicant).Trial is not { } profile) return false;
-        var support = SupportOf(operation, profile);
+        var support = instance.DryRunCatalog.SupportOfAsync(operation);
         await support.OrCancelled(cancellation);
         return (await support).Supports(operation.Method, instance.Ids.LocalPath(operation));
     }
@@ -70,57 +61,5 @@ internal sealed class DryRuns(ReplicationContext context, LocalInstance instance
             Target = (byte[])[.. request.Target.Span, .. Encoding.ASCII.GetBytes($"{separator}{profile.Mark.Name}={profile.Mark.Value}")],
             Headers = HeaderLines.With(request.Headers.Span, "Accept", "application/json"),
         };
-    }
-
-    private Task<DryRunSupport> SupportOf(Operation operation, TrialProfile profile)
-    {
-        var (service, time) = (operation.Replicant.Service, context.Time);
-        lock (_gate)
-        {
-            var ageMs = _support.TryGetValue(service, out var known) ? time.GetElapsedTime(known.ReadAt).TotalMilliseconds : 0;
-
-            // A service that has just started may not have served its document yet.
-            var isEmpty = known.Support is { IsCompletedSuccessfully: true } read && read.Result == DryRunSupport.None;
-            if (known.Support is null || (isEmpty && ageMs > Bounds.PreflightTimeMaxMs))
-            {
-                _support[service] = known = (ReadSupportAsync(operation, profile), time.GetTimestamp());
-            }
-            else if (known.Support.IsCompleted && ageMs > Bounds.DryRunPathsKeepMs)
-            {
-                _support[service] = (known.Support, time.GetTimestamp());
-                _ = RefreshAsync();
-            }
-
-            return known.Support;
-        }
-
-        async Task RefreshAsync()
-        {
-            var support = await ReadSupportAsync(operation, profile);
-            if (support == DryRunSupport.None) return;
-            lock (_gate) _support[service] = (Task.FromResult(support), time.GetTimestamp());
-        }
-    }
-
-    private async Task<DryRunSupport> ReadSupportAsync(Operation onBehalfOf, TrialProfile profile)
-    {
-        await Scheduling.Yield();
-        var document = new ArrayBufferWriter<byte>();
-        try
-        {
-            var reply = await instance.Reader.GetAsync(onBehalfOf, profile.OpenApi, ReadOptions.ForAgent, context.Closing, piece =>
-            {
-                if (document.WrittenCount + piece.Length > Bounds.DryRunPathsSizeMax)
-                    throw new IOException($"{profile.OpenApi} is larger than {Bounds.DryRunPathsSizeMax} bytes");
-                document.Write(piece.Span);
-                return default;
-            });
-            if (reply.Response is not { Status: 200 }) return DryRunSupport.None;
-            return DryRunSupport.Parse(document.WrittenMemory, profile.Mark.Name);
-        }
-        catch (Exception e) when (e is IOException or OperationCanceledException)
-        {
-            return DryRunSupport.None;
-        }
     }
 }

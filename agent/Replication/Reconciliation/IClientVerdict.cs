@@ -15,7 +15,8 @@ internal interface IClientVerdict
     /// <summary>Asks as far as that changes nothing. It comes before other sites are asked whether the user may change theirs.</summary>
     /// <param name="original">The resource here.</param>
     /// <param name="tied">The sites whose own resources are to become replicas.</param>
-    Task<bool> AskAsync(Original original, ImmutableArray<string> tied);
+    /// <param name="canAsk">Whether the service has a dry run for a change of the resource.</param>
+    Task<bool> AskAsync(Original original, ImmutableArray<string> tied, bool canAsk);
 
     /// <summary>Sends the request itself. It comes last, when nothing else can refuse.</summary>
     Task<bool> ExecuteAsync();

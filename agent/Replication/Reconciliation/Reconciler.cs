@@ -87,11 +87,13 @@ internal sealed class Reconciler(
         {
             var tied = plan.Record.LocalIds.Keys
                 .Where(site => !record.LocalIds.ContainsKey(site) || (site != _site && record.IsProvisionalAt(site))).ToImmutableArray();
-            if (request.Verdict is { } verdict && !await verdict.AskAsync(original, tied)) return new(null);
-            if (await WhyNotTiedAsync(request, original, principal, tied) is { } untied) return new(null, untied, observations);
+            var canAsk = (request.Verdict is not null || !tied.IsEmpty)
+                && await instance.ChangeRight.CanAskAsync(original.Template, cancellation);
+            if (request.Verdict is { } verdict && !await verdict.AskAsync(original, tied, canAsk)) return new(null);
+            if (await WhyNotTiedAsync(request, original, principal, tied, canAsk) is { } untied) return new(null, untied, observations);
 
             // An earlier agent would take a marked identity for another resource's.
-            if (request.Verdict is not null && !instance.ChangeRight.CanAsk(reader) && group.MembersLacking(PeerFeature.Signatures) is [])
+            if (request.Verdict is not null && !canAsk && group.MembersLacking(PeerFeature.Signatures) is [])
                 foreach (var site in tied) plan = plan with { Record = plan.Record.ProvisionalAt(site) };
             result = await AdoptAsync(request, plan, result, principal, cancellation);
             if (result.Record is null) return result;
@@ -178,7 +180,7 @@ internal sealed class Reconciler(
         _site,
         create.Replicant,
         await probe.ObserveAsync(
-            instance.ChangeRight.CanAsk(create) ? create.Tying(sites) : create,
+            await instance.ChangeRight.CanAskAsync(create, context.Closing) ? create.Tying(sites) : create,
             Comparison.GivenFields,
             sites.Where(site => site != _site)),
         WhyNeverCopied(create));
@@ -238,11 +240,11 @@ internal sealed class Reconciler(
 
     // A resource that is tied to a replicant follows other sites' changes, so whoever ties it must be allowed to change it.
     private async Task<Problem?> WhyNotTiedAsync(
-        RepairRequest request, Original original, Principal principal, ImmutableArray<string> sites)
+        RepairRequest request, Original original, Principal principal, ImmutableArray<string> sites, bool canAsk)
     {
         if (sites.IsEmpty) return null;
         var (key, template) = (original.Record.Key, original.Template);
-        if (!instance.ChangeRight.CanAsk(template))
+        if (!canAsk)
         {
             // A write that is still to be executed there shows the right. An operator acts with each site's own credential.
             return request.Verdict is not null || request.IsCommand ? null : ReplicationProblems.NotAdopted(

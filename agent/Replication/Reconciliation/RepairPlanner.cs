@@ -130,8 +130,8 @@ internal static class RepairPlanner
     {
         if (observations.FirstOrDefault(site => site.Condition == ReplicaCondition.Refused) is { } refused)
         {
-            return ReplicationProblems.NotAdopted(
-                $"{refused.Site} does not let you see whether it has {key.MetaId}: {refused.Detail}", 403) with { QuotesService = true };
+            var detail = $"{refused.Site} does not let you see whether it has {key.MetaId}: {refused.Detail}";
+            return ReplicationProblems.NotAdopted(detail, 403) with { QuotesService = true };
         }
 
         var other = observations.FirstOrDefault(site => site is { Condition: ReplicaCondition.Differs, IsReplica: false }

@@ -165,8 +165,10 @@ internal sealed class WriteResponder(
         var (id, result, isNowhere) = (operation.Id, operation.ResultAt(operation.Decider), operation.IsRefused && operation.IsFinished);
         return operation.Decision switch
         {
-            null => ReplicationProblems.Undecided(id, $"it may have been executed at {operation.Decider}: {result?.Excerpt}", 502)
-                with { QuotesService = true },
+            null => ReplicationProblems.Undecided(id, $"it may have been executed at {operation.Decider}: {result?.Excerpt}", 502) with
+            {
+                QuotesService = true,
+            },
             Decision.NotExecuted when isNowhere && result is { Status: 403 } => CallProblems.NotAllowed(result.Excerpt),
             Decision.NotExecuted when isNowhere => ReplicationProblems.NotExecuted(id, result ?? new ServiceResult(0, "", "")),
             Decision.Refused when !hasResponse && operation.Decider == _site && result is { Excerpt.Length: > 0 } =>

@@ -198,7 +198,7 @@ internal sealed class KnownThings
             var access => access == Access.Write,
         };
 
-    /// <summary>Removes the resources of a site that this one may not know any more. <paramref name="granted"/> is its grant here.</summary>
+    /// <summary>Removes a site's resources that this one may not know any more. <paramref name="granted"/> is its grant here.</summary>
     public void RemoveForbidden(SiteStatus other, Grant granted)
     {
         if (_servicesOfOthers.Length == 0 || (other.Grant.Levels.IsEmpty && granted.Levels.IsEmpty)) return;

@@ -410,8 +410,15 @@ internal sealed class SimulatedSites : IAsyncDisposable
             Task.FromResult(TokenOf(request) == "expired" ? new ServiceResponse(401, default)
                 : TokenOf(request).Split(':') is [var project, var user, .. var roles]
                 ? new ServiceResponse(200, System.Text.Json.JsonSerializer.SerializeToUtf8Bytes(
-                    new { token = new { project = new { id = project, name = project }, user = new { id = user },
-                        roles = roles.Select(name => new { name }) } }))
+                    new
+                    {
+                        token = new
+                        {
+                            project = new { id = project, name = project },
+                            user = new { id = user },
+                            roles = roles.Select(name => new { name }),
+                        }
+                    }))
                 : TokenOf(request).Length > 0
                 ? new ServiceResponse(200, Encoding.UTF8.GetBytes(
                     """{"token":{"project":{"id":"7f3a","name":"NAME"}}}""".Replace("NAME", TokenOf(request), StringComparison.Ordinal)))

@@ -141,13 +141,24 @@ public sealed class WideUserTests : IAsyncLifetime
         var key = new ReplicantKey("kube", Maps, "a");
         var record = new ReplicantRecord
         {
-            Key = key, Resource = "configmaps", Group = GroupId.Of(["Site1", "Site2"]), User = Wide.Name, UserGroups = Wide.Groups,
+            Key = key,
+            Resource = "configmaps",
+            Group = GroupId.Of(["Site1", "Site2"]),
+            User = Wide.Name,
+            UserGroups = Wide.Groups,
             LocalIds = ImmutableSortedDictionary<string, string>.Empty.Add("Site1", "a"),
         };
         var copy = new Operation
         {
-            Id = new OperationId(1), Kind = OperationKind.Create, Origin = "Site1", Replicant = key, Resource = "configmaps",
-            Method = "POST", Target = Maps, User = Wide.Name, UserGroups = Wide.Groups,
+            Id = new OperationId(1),
+            Kind = OperationKind.Create,
+            Origin = "Site1",
+            Replicant = key,
+            Resource = "configmaps",
+            Method = "POST",
+            Target = Maps,
+            User = Wide.Name,
+            UserGroups = Wide.Groups,
         };
         var bytes = new AdoptedEntry(record, [copy, copy, copy with { UserGroups = ["other"] }]).Encode(read: 4);
         Assert.InRange(bytes.Length, 0, Bounds.RecordedUserSizeMax);

@@ -1,5 +1,5 @@
 using System.Text;
-using Cheops.Agent.Replication.Probing;
+using Cheops.Agent.Replication.Instance;
 
 namespace Cheops.Tests.Unit.Replication;
 

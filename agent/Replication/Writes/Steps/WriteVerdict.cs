@@ -25,13 +25,13 @@ internal sealed class WriteVerdict(
     public bool IsOpen { get; private set; }
 
     /// <inheritdoc/>
-    public async Task<bool> AskAsync(Original original, ImmutableArray<string> tied)
+    public async Task<bool> AskAsync(Original original, ImmutableArray<string> tied, bool canAsk)
     {
         var (operation, tried) = (write.Operation, await dryRuns.RunAsync(write.Operation, asSent: true));
         if (IsRefusal(tried)) return End(new WriteOutcome.Relay(tried!));
-        var isAccepted = tried is not null && ServiceStatus.IsSuccess(tried.Status);
+        var isAccepted = canAsk && tried is not null && ServiceStatus.IsSuccess(tried.Status);
         IsOpen = !isAccepted && original.IsNew;
-        if (!instance.ChangeRight.CanAsk(operation))
+        if (!canAsk)
         {
             if (IsOpen && !tied.IsEmpty) write.Operation = operation.Tying(tied);
             return IsOpen;

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 
-namespace Cheops.Agent.Replication.Probing;
+namespace Cheops.Agent.Replication.Instance;
 
 /// <summary>The requests for which a service's OpenAPI document lists the dry-run parameter.</summary>
 internal sealed class DryRunSupport
