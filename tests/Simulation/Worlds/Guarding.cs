@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Cheops.Tests.Simulation.Checkers;
 
 namespace Cheops.Tests.Simulation.Worlds;
 

@@ -5,7 +5,6 @@ using Cheops.Agent.Settings;
 using Cheops.Agent.Support;
 using Cheops.Tests.Unit.Collaboration;
 using Cheops.Tests.Unit.Replication;
-using Cheops.Tests.Unit.Running;
 
 namespace Cheops.Tests.Unit.Rights;
 
