@@ -517,6 +517,9 @@ public static class Bounds
     /// <summary>How long a write waits for its group to leave out a site that is not allowed any more, in milliseconds.</summary>
     public const int NarrowingWaitMaxMs = 8_000;
 
+    /// <summary>How long the command that sets weights waits for the sites that are up to take their shares, in milliseconds.</summary>
+    public const int ShareTakenWaitMaxMs = 10_000;
+
     /// <summary>Replicants that the log names when their sites stop allowing each other to write.</summary>
     public const int NarrowedNamesMax = 20;
 

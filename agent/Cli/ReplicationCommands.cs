@@ -233,8 +233,8 @@ internal static class ReplicationCommands
         var target = $"{ReplicationPaths.Operations}/{Uri.EscapeDataString(invocation.Positionals[0])}";
         var reply = await client.GetAsync(target);
         if (reply.Status != 200) return invocation.Fail(ExitCode.Failed, AgentCommands.ReasonOf(reply));
-        if (!invocation.WantsJson) await invocation.Out.WriteAsync(Format(reply.Body, operation => LeftOutText(operation, invocation.Value(AtSite))));
-        return await ChangeAsync(invocation, $"{target}/skip{Query(invocation)}", null);
+        var text = invocation.WantsJson ? "" : Format(reply.Body, operation => LeftOutText(operation, invocation.Value(AtSite)));
+        return await ChangeAsync(invocation, $"{target}/skip{Query(invocation)}", body => text + body);
     }
 
     private static string LeftOutText(JsonElement operation, string? at)

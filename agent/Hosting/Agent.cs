@@ -209,6 +209,9 @@ public sealed partial class Agent : IAgent, IAgentStatus
         // A narrowing must not wait for the restart that another change needs.
         _mesh.Node.SetPolicy(settings.Policy);
         _listeners.EndWhatIsNotAllowed();
+        var known = Sites.Select(static site => site.Name).Concat(settings.Mesh.Peers.Select(static peer => peer.Site));
+        if (string.Join(", ", settings.Policy.Named.Except(known)) is { Length: > 0 } unknown)
+            Warn($"CHEOPS_ALLOW or CHEOPS_ADMINS names {unknown}, and no known site is called so: compare it with 'cheops sites'");
 
         // The files that are named now, read anew at the next handshake; all else as it was.
         await _membership.ChangeMeshAsync(async () =>

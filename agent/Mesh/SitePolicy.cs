@@ -28,6 +28,10 @@ public sealed record SitePolicy
     /// <summary>Whether some site may do less than write.</summary>
     public bool Narrows => Rules is not null || !ServiceRules.IsEmpty;
 
+    /// <summary>The sites that the settings name, without patterns.</summary>
+    public IEnumerable<string> Named => ServiceRules.Values.Append(Rules).SelectMany(static rules => rules?.Keys ?? [])
+        .Where(static site => !site.EndsWith('*')).Concat(Admins ?? []).Distinct();
+
     /// <summary>What another site may do here.</summary>
     /// <param name="site">The site.</param>
     /// <param name="isProven">Whether its link proves its name. Another site could take any name that fits a pattern.</param>

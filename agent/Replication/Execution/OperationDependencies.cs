@@ -1,6 +1,7 @@
 using System.Text;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Text;
@@ -50,7 +51,7 @@ internal sealed class OperationDependencies
         if (other.Service != own.Service) return false;
         if (IsVerbatim(_operation.Resource) && IsVerbatim(earlier.Resource) && ParentOf(own) == ParentOf(other)) return true;
         if (Contains(other, earlier.Resource, own) || Contains(own, _operation.Resource, other)) return true;
-        if (refusal.Status is 403 or 404 && IsGoverning(other)) return true;
+        if (refusal.Status is 403 or 404 && _profile.IsGoverning(other)) return true;
         return earlier.Kind is OperationKind.Delete or OperationKind.Update && MayLackCapacity(refusal) && MayShareContainers(own, other);
     }
 
@@ -76,9 +77,6 @@ internal sealed class OperationDependencies
 
     private string VariableOf(ReplicantKey key, string variable) =>
         Encoding.ASCII.GetString(_profile.Paths.Match(Encoding.ASCII.GetBytes(key.Collection)).Variable(variable));
-
-    // A governing resource grants permissions, or defines a kind of resource.
-    private bool IsGoverning(ReplicantKey key) => _profile.Governs.Any(path => path.Has(Encoding.ASCII.GetBytes(key.Collection)));
 
     private bool MayLackCapacity(BufferedResponse refusal)
     {

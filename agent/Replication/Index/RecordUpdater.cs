@@ -133,14 +133,14 @@ internal sealed class RecordUpdater(string site, ReplicantStore store, GroupNote
 
     /// <summary>Records the id that a change has given a site's replica. What has the former id is the site's own from now on.</summary>
     /// <remarks>The same id confirms a provisional tie. <paramref name="reportedAt"/> is as for <see cref="AddReplica"/>.</remarks>
-    public void ReplaceReplica(GroupId group, ReplicantKey key, string atSite, string localId, long? reportedAt)
+    public void ReplaceReplica(GroupId group, ReplicantKey key, string atSite, string localId, bool changesId, long? reportedAt)
     {
         lock (store.Gate)
         {
             if (Newest(group, key) is not { } record || !record.LocalIds.TryGetValue(atSite, out var known)) return;
             if (reportedAt is { } index && !notes.CanBeNewer(group, index, atSite, record)) return;
-            if (known != localId) store.Replace(record, WithReplica(record, atSite, localId, ServiceResult.Given));
-            else if (record.IsProvisionalAt(atSite)) store.Update(record.TiedAt(atSite));
+            if (known != localId && changesId) store.Replace(record, WithReplica(record, atSite, localId, ServiceResult.Given));
+            else if (known == localId && record.IsProvisionalAt(atSite)) store.Update(record.TiedAt(atSite));
         }
     }
 

@@ -1,4 +1,5 @@
 using System.Text;
+using Cheops.Agent.Profiles;
 using Cheops.Agent.Translation.Text;
 using Cheops.Proto.Operations;
 
@@ -16,6 +17,10 @@ internal static class ReplicantPaths
     /// <summary>How a site identifies its replica; null when it has none.</summary>
     public static ReplicaAddress? AddressAt(this ReplicantRecord record, string site) =>
         record.LocalIds.TryGetValue(site, out var localId) ? ReplicaAddress.Parse(localId) : null;
+
+    /// <summary>Whether a resource grants permissions, or defines a kind of resource.</summary>
+    public static bool IsGoverning(this ServiceProfile profile, ReplicantKey key) =>
+        profile.Governs.Any(path => path.Has(Encoding.ASCII.GetBytes(key.Collection)));
 
     /// <summary>The path as people see and type it, without percent-encoding.</summary>
     public static string DisplayPath(this ReplicantKey key) => $"{key.Collection}/{key.MetaId}";

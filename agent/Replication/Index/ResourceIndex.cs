@@ -282,8 +282,8 @@ internal sealed class ResourceIndex : IReplicantIndex
     /// <inheritdoc cref="RecordUpdater.ReplaceReplica"/>
     public void ReplaceReplica(GroupId group, OperationView change, string atSite, string localId, long? reportedAt)
     {
-        if (_profiles.For(change.Key.Service).Resources.GetValueOrDefault(change.Resource) is { ChangesId: true })
-            _updater.ReplaceReplica(group, change.Key, atSite, localId, reportedAt);
+        var changesId = _profiles.For(change.Key.Service).Resources.GetValueOrDefault(change.Resource) is { ChangesId: true };
+        _updater.ReplaceReplica(group, change.Key, atSite, localId, changesId, reportedAt);
     }
 
     /// <inheritdoc cref="RecordUpdater.Adopt"/>

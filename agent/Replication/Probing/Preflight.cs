@@ -4,6 +4,7 @@ using Cheops.Agent.Calls;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Changes;
@@ -49,9 +50,12 @@ internal sealed class Preflight(
         var request = new ProposedEntry(create).Encode();
         var refusals = await Task.WhenAll(asked.Select(site => AskAsync(site.Name, "/", request)));
 
-        // A resource of any name may grant a permission, so a 403 counts only from a site that has nothing left to execute.
-        return refusals.FirstOrDefault(refusal => refusal is not null
-            && (refusal.Status != 403 || groups.All.All(group => group.Open(open => open.IsOpenAt(refusal.Site)).IsEmpty)));
+        // A 403 does not count from a site that has yet to execute what may grant the permission.
+        var profile = context.ProfileOf(create.Replicant);
+        return refusals.FirstOrDefault(refusal => refusal is not null && (refusal.Status != 403
+            || groups.All.All(group => group.Open(open => open.IsOpenAt(refusal.Site) && MayGrant(open.Key)).IsEmpty)));
+
+        bool MayGrant(ReplicantKey key) => key.Service == create.Replicant.Service && (profile.Governs.IsEmpty || profile.IsGoverning(key));
     }
 
     /// <summary>Asks those of the sites that are up whether a change's numbers name the same there; null when none denies it.</summary>

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json.Nodes;
+using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Json;
@@ -25,8 +26,18 @@ internal sealed class ShareDivider(ReplicationContext context, GroupRegistry gro
 
         var unnamed = sites.Where(site => weights.All(weight => weight.Name != site)).Select(static site => new Named(site, 0));
         var changed = (division.ByWeights() with { Weights = [.. weights, .. unnamed] }).For(sites);
-        await ChangeAsync(record, changed.Since(division), cancellation);
-        return changed;
+        var operation = await ChangeAsync(record, changed.Since(division), cancellation);
+
+        // A site that is away takes its share when it is back.
+        using var deadline = context.DeadlineIn(Bounds.ShareTakenWaitMaxMs, cancellation);
+        operation = await groups.Require(record).WaitAsync(operation, now => Lacking(now, SiteStep.Pending) is null, deadline.Token);
+        return (Lacking(operation, SiteStep.Failed) ?? Lacking(operation, SiteStep.Pending)) is not { } lacking ? changed
+            : throw new CommandException(
+                502, $"the weights are recorded, and {lacking} has not taken its share yet: 'cheops operations' there tells why");
+
+        string? Lacking(OperationView now, SiteStep step) =>
+            context.Mesh.Sites.FirstOrDefault(site => site.State == SiteState.Up && now.Sites.Contains(site.Name)
+                && now.StepAt(site.Name) == step)?.Name;
     }
 
     /// <summary>
@@ -34,7 +45,7 @@ internal sealed class ShareDivider(ReplicationContext context, GroupRegistry gro
     /// a person sets at the same time stay.
     /// </summary>
     /// <exception cref="CommandException">The division is not changed.</exception>
-    public async Task ChangeAsync(ReplicantRecord record, Division change, CancellationToken cancellation)
+    public async Task<OperationView> ChangeAsync(ReplicantRecord record, Division change, CancellationToken cancellation)
     {
         var group = groups.Require(record);
         var patch = operations.Read(Principal.Operator(record.Key.Service, context.ProfileOf(record.Key)), record)
@@ -44,7 +55,7 @@ internal sealed class ShareDivider(ReplicationContext context, GroupRegistry gro
             .With(change);
         patch = patch with { Operator = record.Operator, Method = "PATCH" };
         var (_, operation, response) = await group.SubmitAsync(patch, reissue: null, cancellation);
-        if (operation.Decision == Decision.Accepted) return;
+        if (operation.Decision == Decision.Accepted) return operation;
         var reason = response is null
             ? operation.ResultAt(operation.Decider)?.Excerpt
             : ResponseText.MessageIn(Encoding.UTF8.GetString(response.Body.Span));

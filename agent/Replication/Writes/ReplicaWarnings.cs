@@ -81,7 +81,7 @@ internal static class ReplicaWarnings
             return $"not done there yet: {operation.Key.Service} does not answer ({trouble})";
         return queue.Any(earlier => earlier.Position < operation.Position && earlier.IsOpenAt(site.Name))
             ? $"waits there for an earlier change of it; 'cheops operations' at {site.Name} tells why"
-            : "still under way there";
+            : $"still under way there; 'cheops operations' at {site.Name} tells if its service refuses";
     }
 
     private static string Quote(ServiceResult? result) =>

@@ -55,8 +55,8 @@ internal sealed class KnownShown(string site, KnownThings things, KnownReaders r
             PathKind.Collection when IsOfAll(Encoding.ASCII.GetString(target), request.Profile.Lists) => things.In(request.Service, path),
             _ => [],
         };
-        if (concerned.Any(thing => thing.Site == there))
-            verdicts.Note(KnownVerdicts.UserOf(request), there, things.NameOf(request.Service, path), status == 200);
+        if (concerned.FirstOrDefault(thing => thing.Site == there) is { } known)
+            verdicts.Note(AsKnownAt(known, KnownVerdicts.UserOf(request)), there, things.NameOf(request.Service, path), status == 200);
     }
 
     // ---- while a site is away ---------------------------------------------------------------------------------------------------
@@ -127,9 +127,13 @@ internal sealed class KnownShown(string site, KnownThings things, KnownReaders r
     // A service that decodes it judges another path than the one by which the resource was found.
     private static bool HasEncodedSlash(ReadOnlySpan<byte> path) => path.IndexOf("%2F"u8) >= 0 || path.IndexOf("%2f"u8) >= 0;
 
+    // With a prefix it is another user there, so the verdicts from before a site began to prefix say nothing.
+    private static string AsKnownAt(KnownThing thing, string user) => thing.Readers == KnownReaders.Admitted ? $"prefixed {user}" : user;
+
     // That on the same read counts. Without one, a refusal of the resource or of its collection does.
     private bool? VerdictOn(in PlannedRequest request, string user, KnownThing thing)
     {
+        user = AsKnownAt(thing, user);
         if (verdicts.Of(user, thing.Site, things.NameOf(thing.Service, request.Exchange.Path)) is { } same) return same;
         var path = Encoding.ASCII.GetBytes(thing.Path);
         return verdicts.Of(user, thing.Site, things.NameOf(thing.Service, path)) == false

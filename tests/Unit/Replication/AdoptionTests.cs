@@ -178,6 +178,7 @@ public sealed class AdoptionTests : TwoClusters
     [InlineData(false)]
     public async Task A_site_that_has_lost_its_replica_gets_it_anew(bool byRepair)
     {
+        Clusters["Site1"].TakesTrials = Clusters["Site2"].TakesTrials = true;
         Assert.Equal("201", await StatusAsync("Site1", "POST", Maps, Both + Json, MapCluster.Object("web", "both")));
         await QuietAsync();
         Clusters["Site2"].Remove("web");

@@ -94,6 +94,30 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
         await HaveAsync("3 2 -");
     }
 
+    [Fact]
+    public async Task A_site_that_follows_nobody_does_not_take_a_total_for_its_share()
+    {
+        await AskAsync("Site1", "POST", Deployments, Json + Both, """{"metadata":{"name":"web"},"spec":{"replicas":6}}""");
+        await HaveAsync("3 3 -");
+        _sites["Site1"].Policy = new() { Rules = ImmutableDictionary<string, string>.Empty.Add("Site2", "read") };
+        var refused = await _sites.WithTimeAsync(_sites["Site1"].AskAsync("kube", "PATCH", Web, Patch, """{"spec":{"replicas":10}}"""));
+        Assert.Contains(" 403 ", refused.FirstLine, StringComparison.Ordinal);
+        Assert.Contains($"remove-site {Web} Site1 --keep-replica", refused.Content, StringComparison.Ordinal);
+        await HaveAsync("3 3 -");
+    }
+
+    [Fact]
+    public async Task Weights_that_a_site_refuses_are_not_told_as_set()
+    {
+        await AskAsync("Site1", "POST", Deployments, Json + Both, """{"metadata":{"name":"web"},"spec":{"replicas":6}}""");
+        await HaveAsync("3 3 -");
+        _sites["Site2"].Services["kube"] = _ => Task.FromResult<string?>(SimulatedSites.Answer(403, "{}"));
+        var record = _sites["Site1"].Replication!.Index.Store.FindAll(_ => true).Single();
+        var error = await Assert.ThrowsAsync<CommandException>(
+            () => _sites.WithTimeAsync(DivideAsync(record, [new("Site1", 5), new("Site2", 1)], CancellationToken.None)));
+        Assert.Contains("Site2 has not taken its share", error.Message, StringComparison.Ordinal);
+    }
+
     private Task<Division> DivideAsync(ReplicantRecord record, ImmutableArray<Named> weights, CancellationToken cancellation)
     {
         var parts = _sites["Site1"].ProtocolParts!;

@@ -179,7 +179,10 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("busy", "299 - \"pods/kept at Site2: still under way there\"", "pending")]
+    [InlineData(
+        "busy",
+        "299 - \"pods/kept at Site2: still under way there; 'cheops operations' at Site2 tells if its service refuses\"",
+        "pending")]
     [InlineData("away", "299 - \"pods/kept at Site2: not done there yet: the site is away\"", "pending")]
     [InlineData("refuses", "299 - \"pods/kept at Site2: refused there (409): pods \\\"kept\\\" already exists\"", "failed")]
     public async Task What_is_not_done_everywhere_stands_in_a_warning(string why, string warning, string step)

@@ -39,7 +39,7 @@ public abstract class GuardedSites : IAsyncLifetime
     {
         foreach (var name in Names)
         {
-            var (cluster, shop) = (Clusters[name] = new MapCluster(name, Sites.Time), Shops[name] = []);
+            var (cluster, shop) = (Clusters[name] = new MapCluster(name, Sites.Time) { TakesTrials = true }, Shops[name] = []);
             Sites[name].Services["kube"] = asked =>
                 Refusal(name, asked) is { } refusal ? Task.FromResult<string?>(refusal) : cluster.AnswerAsync(asked);
             Sites[name].Services["shop"] = asked => Task.FromResult<string?>(Refusal(name, asked) ?? Serve(shop, asked));

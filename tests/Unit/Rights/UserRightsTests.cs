@@ -90,6 +90,20 @@ public sealed class UserRightsTests : GuardedSites
     }
 
     [Fact]
+    public async Task A_kind_for_which_the_service_lists_no_dry_run_gets_none()
+    {
+        Clusters["Site1"].TakesTrials = Clusters["Site2"].TakesTrials = false;
+        Clusters["Site1"].Replace("web", "one");
+        Clusters["Site2"].Replace("web", "one");
+        Assert.Equal(200, StatusOf(await KubeAsync("Site1", "admin", "PATCH", Web, Both + Merge, Change)));
+        await QuietAsync();
+        Assert.DoesNotContain(Got("Site1").Concat(Got("Site2")), asked => asked.FirstLine.Contains("dryRun", StringComparison.Ordinal));
+        Assert.Equal(200, StatusOf(await KubeAsync("Site1", "admin", "DELETE", Web)));
+        await QuietAsync();
+        Assert.Null(Clusters["Site2"].Of("web"));
+    }
+
+    [Fact]
     public async Task A_change_that_the_service_finds_invalid_leaves_no_copy()
     {
         Put(Tea, "Site1");
@@ -143,6 +157,26 @@ public sealed class UserRightsTests : GuardedSites
         Assert.Equal(200, StatusOf(await KubeAsync("Site1", "admin", "DELETE", Web)));
         await Sites.PassAsync(30_000);
         Assert.Equal("one", Clusters["Site2"].Of("web"));
+    }
+
+    [Fact]
+    public async Task A_refusal_in_a_dry_run_counts_while_an_unrelated_change_waits_there()
+    {
+        const string OpenApi = """{"paths":{"/api/v1/namespaces/{n}/configmaps":{"post":{"parameters":[{"name":"dryRun"}]}}}}""";
+        Sites.Down.Add("Site2");
+        await KubeAsync("Site1", "admin", "POST", Maps, Both + Json, MapCluster.Object("other", "one"));
+        Sites.Down.Clear();
+        await QuietAsync();
+        var serve = Sites["Site2"].Services["kube"];
+        Sites["Site2"].Services["kube"] = asked => asked.FirstLine.Contains("/openapi/", StringComparison.Ordinal)
+            ? Task.FromResult<string?>(Collaboration.SimulatedSites.Answer(200, OpenApi, Json))
+            : serve(asked);
+        (Rights[("Site1", "dev")], Rights[("Site2", "dev")]) = (All, "GET");
+
+        var waiting = await KubeAsync("Site1", "dev", "PATCH", $"{Maps}/other", Merge, Change);
+        Assert.Equal("Site1=applied; Site2=pending", waiting.Field("Cheops-Replicas"));
+        var refused = await KubeAsync("Site1", "dev", "POST", Maps, Both + Json, MapCluster.Object("web", "one"));
+        Assert.Equal((403, null), (StatusOf(refused), Clusters["Site1"].Of("web")));
     }
 
     [Fact]

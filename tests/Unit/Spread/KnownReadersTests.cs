@@ -142,7 +142,9 @@ public sealed class KnownReadersTests : IAsyncLifetime
     {
         await StartAsync("rest", "kube");
         await MakeAsync(Maps);
+        Assert.Equal("plain", await ViewAsync($"{Maps}/a"));
         _sites["Site1"].Policy = new SitePolicy { Prefixed = ["kube"] };
+        await _sites.PassAsync(5_000);
         Assert.Equal("plain", await ViewAsync($"{Maps}/a", Team));
         await LeaveAsync();
         Assert.Equal(("plain", ""), (await ViewAsync($"{Maps}/a", Team), await ViewAsync($"{Maps}/a")));

@@ -57,6 +57,14 @@ internal sealed class AdmitSites(ReplicationContext context, GroupRegistry group
         var sites = SitesOf(group);
         if (_mesh.StandsApart(service, _site, sites))
         {
+            // The client has read the sum of all shares, and would write it into this site's.
+            if (record is { Shares.Length: > 0 } && write.Request.Exchange.Request.Method != Proto.Http.HttpMethod.Delete)
+            {
+                return CallProblems.NotAllowed(
+                    $"{_mesh.WhyNotTogether(service, sites)}. Nothing was done, since {record.Key.MetaId} is divided between them. "
+                    + $"{record.Key.Advice("remove-site", _site, "--keep-replica")} at {_site} makes its share that site's own");
+            }
+
             write.Warn(_site, $"this change is made at {_site} alone: {_mesh.WhyNotTogether(service, sites)}");
             if (!write.IsPlanned) return new WriteOutcome.RunLocally();
             return new WriteOutcome.Forward(_site)
