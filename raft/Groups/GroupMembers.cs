@@ -115,8 +115,10 @@ internal sealed class GroupMembers
     public bool IsReachable(string site) => _site.Post.IsUp(site) && !IsUnfitWitness(site);
 
     /// <summary>Whether a site is the witness, and may not be any more. It gets nothing, and is not heard.</summary>
+    /// <remarks>A partner that this site bars has no say in that: only with the witness can this site remove it.</remarks>
     public bool IsUnfitWitness(string site) =>
-        site == Founding.Witness && _site.Transport.IsNarrowed && !IsWitness && !_site.Transport.MayWitness(site, Remaining);
+        site == Founding.Witness && _site.Transport.IsNarrowed && !IsWitness && !_site.Transport.MayWitness(site, Remaining)
+        && !_site.Transport.MayWitness(site, Remaining.RemoveAll(other => _site.Transport.Peer(other) is { IsBarred: true }));
 
     /// <summary>Whether no message passes between this site and a member, since one of them does not allow it.</summary>
     public bool IsShutOut(string site) => _site.Transport.Peer(site) is { IsBarred: true } or { Bars: true } || IsUnfitWitness(site);

@@ -350,7 +350,8 @@ internal sealed class SiteCommands(
     {
         // Without the group, this site can still part from the others. It tells them when they allow each other again.
         var service = from.RemainingSites.Contains(_site) ? null : record.Key.Service;
-        if ((to.Length == 1 || !to.Contains(_site)) && context.Mesh.WhyNotAmong(service, _site, from.RemainingSites) is not null)
+        if (context.Mesh.WhyNotAmong(service, _site, from.RemainingSites) is not null
+            && (!to.Contains(_site) || (to.Length == 1 && !await HasMajorityAsync(from))))
         {
             index.Unverified.Add(new(record.Key, record.Group, record.Resource, "", Suspicion.Released));
             index.DropReplica(record.Group, record.Key, _site, static _ => false);
@@ -370,6 +371,14 @@ internal sealed class SiteCommands(
                 ? new(record.Key, to, IsDone: false, begun.Problem)
                 : throw new CommandException(504, "whether the move has begun is not known yet; say it again, which does no harm");
         }
+    }
+
+    private async Task<bool> HasMajorityAsync(ISiteGroup group)
+    {
+        using var deadline = context.DeadlineIn(Bounds.NarrowingWaitMaxMs);
+        var barrier = group.BarrierAsync(deadline.Token);
+        await barrier.IgnoringErrors();
+        return barrier.IsCompletedSuccessfully;
     }
 
     // The sites are as the command wants them, unless this site has not heard of a move yet.

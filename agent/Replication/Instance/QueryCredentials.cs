@@ -36,10 +36,13 @@ internal static class QueryCredentials
             : null);
     }
 
-    /// <summary>Adds credentials to another target that is requested as the same user.</summary>
-    public static string Add(string target, ImmutableArray<string> credentials) => credentials.IsDefaultOrEmpty
-        ? target
-        : $"{target}{(target.Contains('?', StringComparison.Ordinal) ? '&' : '?')}{string.Join('&', credentials)}";
+    /// <summary>Adds credentials to another target that is requested as the same user, in the place of any redacted ones.</summary>
+    public static string Add(string target, ImmutableArray<string> credentials)
+    {
+        if (credentials.IsDefaultOrEmpty) return target;
+        if (target.Contains(Redacted, StringComparison.Ordinal)) target = Restore(target, []);
+        return $"{target}{(target.Contains('?', StringComparison.Ordinal) ? '&' : '?')}{string.Join('&', credentials)}";
+    }
 
     // Replaces each credential, or drops it for null. Some services separate parameters by semicolons too.
     private static string Rewrite(string target, Func<string, string?> replace)

@@ -71,6 +71,10 @@ internal sealed class ReplicaProbe(ReplicationContext context, ReplicaComparer c
         && (await ObserveAsync(described, Comparison.Whole, sites.Where(site => site != context.Site)))
             .All(observation => observation is { Condition: ReplicaCondition.Same, IsReplica: true });
 
+    /// <inheritdoc cref="VisibleServices.WouldShow"/>
+    public bool WouldShow(ContentQuery query, ServiceReply reply) =>
+        comparer.Visible.WouldShow(context.ResourceOf(query.OnBehalfOf), query, reply);
+
     /// <inheritdoc cref="VisibleServices.IsOpenToAll"/>
     public bool IsOpenToAll(string service) => comparer.Visible.IsOpenToAll(service);
 

@@ -141,6 +141,41 @@ public sealed class NarrowingTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task APartnerThatAllShutOutIsRemovedAndItsReplicantsGetAnother()
+    {
+        await using var sites = await NumbersSites.StartAsync(3, 2, SetUp);
+        var (before, after) = (await sites.CreatedAsync(1, "before"), await sites.CreatedAsync(1, "after"));
+        await WitnessIsAsync(sites, "Site3");
+        await sites.QuietAsync();
+        await NarrowAsync(sites, 1, Allow, "Site2=none,Site3=write", 1);
+        sites.Mesh[3].Reload(Allow, "Site2=none,Site1=write");
+        await Wait.UntilAsync(
+            "Site3 has narrowed",
+            async () => (await sites.Mesh[3].CheopsAsync("sites")).Output.Contains("allowed here: none", StringComparison.Ordinal));
+
+        await GiveToThirdAsync(before);
+        (await sites.Mesh[1].CheopsAsync("sites", "remove", "Site2", "--force")).Succeeded();
+        await GiveToThirdAsync(after);
+        Assert.Equal(200, (await sites.PutAsync(1, after, "after", "1")).Status);
+        await sites.QuietAsync(1, 3);
+        Assert.Equal(("0", "1"), (sites.Of(2).ValuesOf("after")[^1], sites.Of(3).ValuesOf("after")[^1]));
+
+        async Task GiveToThirdAsync(string id)
+        {
+            (await sites.Mesh[1].CheopsAsync("replicants", "remove-site", $"/v1/things/{id}", "Site2", "--keep-replica")).Succeeded();
+            (await sites.Mesh[1].CheopsAsync("replicants", "add-site", $"/v1/things/{id}", "Site3")).Succeeded();
+        }
+    }
+
+    [Fact]
+    public async Task ANameThatNoSiteHasIsWarnedOf()
+    {
+        await using var sites = await NumbersSites.StartAsync(2, 2, SetUp);
+        sites.Mesh[1].Reload(Allow, "site2=none,Site2=write,edge-*=read");
+        await LogsAsync(sites, 1, "names site2, and no known site is called so");
+    }
+
+    [Fact]
     public async Task ASiteThatOnlyReadsIsNoWitnessAndForwardsNoChange()
     {
         await using var sites = await NumbersSites.StartAsync(3, 2, site =>

@@ -31,5 +31,6 @@ public sealed class QueryCredentialsTests
     [Theory]
     [InlineData("/a", "/a?token=s&sig=t")]
     [InlineData("/a?key=k", "/a?key=k&token=s&sig=t")]
+    [InlineData("/a?token=***&x=1", "/a?x=1&token=s&sig=t")]
     public void A_read_for_the_same_user_has_them_too(string target, string with) => Assert.Equal(with, QueryCredentials.Add(target, ["token=s", "sig=t"]));
 }
