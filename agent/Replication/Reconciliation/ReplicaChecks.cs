@@ -157,6 +157,8 @@ internal sealed class ReplicaChecks(ReplicationContext context, GroupRegistry gr
 
     private static ReplicaCheck FromObservation(ReplicaObservation observed) => observed switch
     {
+        { Condition: ReplicaCondition.Missing, IsReplica: true, IsGone: false } =>
+            new(observed.Site, ReplicaState.Missing, "it is gone, or hidden from an agent without CHEOPS_SERVICE_CREDENTIAL"),
         { Condition: ReplicaCondition.Missing } => new(observed.Site, ReplicaState.Missing, "it is gone") { IsGone = observed.IsGone },
         { Condition: ReplicaCondition.Unknown or ReplicaCondition.Refused } => new(observed.Site, ReplicaState.Unknown, observed.Detail),
         { IsReplica: false } => new(observed.Site, ReplicaState.Missing, "another thing has its name") { IsGone = observed.IsGone },

@@ -172,6 +172,29 @@ public sealed class GiteaTests(GiteaServers servers) : IAsyncLifetime
         await HoldsAsync($"/repos/boss/{_name}/issues", all => Each(all, "title"), "here", "");
     }
 
+    [Fact]
+    public async Task ARepositoryThatIsHiddenFromTheAgentIsNotTakenForDeleted()
+    {
+        var (repo, site) = ($"/repos/boss/{_name}", _sites.Mesh[1]);
+        await site.EndAsync();
+        site.Reloads = true;
+        await site.StartAsync();
+        await _sites.Mesh.LinkedAsync();
+        await SendAsync(1, Both, "POST", "/user/repos", new { name = _name, @private = true });
+        await HoldsAsync(repo, found => found.Text("name"), _name);
+        Assert.Contains("or hidden from an agent", (await site.CheopsAsync("replicants", "check")).Output, StringComparison.Ordinal);
+
+        site.Reload("CHEOPS_ALLOW", "Site2=read");
+        await LogsAsync("stop following");
+        await SendAsync(1, null, "PATCH", repo, new { description = "alone" });
+        site.Reload("CHEOPS_ALLOW", null);
+        await LogsAsync("Site1 has changed it alone");
+        Assert.DoesNotContain("was deleted", site.Log, StringComparison.Ordinal);
+
+        Task LogsAsync(string text) =>
+            Wait.UntilAsync($"Site1 logs {text}", () => site.Log.Contains(text, StringComparison.Ordinal), more: _sites.Mesh.Logs);
+    }
+
     private static string Each(JsonElement list, string member) =>
         string.Join(' ', list.EnumerateArray().Select(element => element.Text(member)).Order(StringComparer.Ordinal));
 

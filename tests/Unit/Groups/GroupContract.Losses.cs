@@ -19,7 +19,8 @@ public abstract partial class GroupContract
         Assert.Equal(["e0", "e1", "e2", "e3", "e4"], Cluster.Machine("C", id).Entries);
         Assert.True(Cluster.Machine("C", id).ForgottenUntil > Cluster.Machine("C", id).Applied[^1].Index, "C was not told what it has forgotten");
 
-        // It counts again.
+        // It counts again, and votes once it has met all.
+        await Cluster.MeetAsync("C", "B");
         await Cluster.CrashAsync("B");
         await Cluster.InsistAsync(() => group, "with C");
         await Cluster.UntilAsync(() => Cluster.Machine("C", id).Entries.Contains("with C"), "C has it");
@@ -125,6 +126,8 @@ public abstract partial class GroupContract
         await Cluster.UntilAsync(() => Cluster.Machine("C", id).Entries.Contains("two"), "C has all");
         Assert.True(Cluster.Machine("C", id).ForgottenUntil > Cluster.Machine("C", id).Applied[^1].Index);
 
+        // A wiped site votes only when it has met all others again.
+        if (sites.Length == 3 && isWiped) await Cluster.MeetAsync("C", "B");
         if (sites.Length == 3) await Cluster.CrashAsync("B");
         await Cluster.InsistAsync(() => Cluster.Host("C").Find(id)!, "three");
         Assert.Empty(Cluster.Host("C").Find(id)!.Status.Removed);
