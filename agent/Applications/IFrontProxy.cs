@@ -33,4 +33,8 @@ public interface IFrontProxy
     /// <summary>Asks a service whose a bearer token is; null when it does not know the token.</summary>
     /// <exception cref="IOException">The service is unreachable, or its response is invalid.</exception>
     Task<UserIdentity?> FindUserAsync(IServiceClient client, string service, string token, CancellationToken cancellation);
+
+    /// <summary>Asks a service whether it would authorize a create, without sending that. True where it cannot be asked so.</summary>
+    /// <exception cref="IOException">The service is unreachable, or busy.</exception>
+    Task<bool> MayCreateAsync(IServiceClient client, ServiceRequest create);
 }

@@ -32,4 +32,10 @@ public interface IWriteRules
     /// Whether an error's body may mean that a quota or a shared value is used up, which an earlier deletion or update may free.
     /// </summary>
     bool MayLackCapacity(string errorBody, bool isNamedByClient);
+
+    /// <summary>Whether the body of a 403 says that the user lacks a role, whatever the resource is like.</summary>
+    bool LacksRole(string errorBody);
+
+    /// <summary>The target whose 200 shows that the service has loaded all roles; null where no read shows that.</summary>
+    string? RolesProbe { get; }
 }

@@ -100,7 +100,10 @@ internal static class RequestComposition
             Refusals = parts.Replication?.GateOver(places) is { } gate ? (request, problem) => gate.RespondAsync(request, problem) : null,
         };
         var scopes = new ScopeCache();
-        IAgentService[] receivers = parts.Known is null ? [] : [parts.Known.Receiver];
+        var services = new LocalServiceClient(parts.Site, parts.Services);
+        IAgentService[] receivers = parts.Known?.Things is { } things
+            ? [new KnownReceiver(parts.Site, things, parts.Mesh, parts.Profiles, places.Users, services)]
+            : [];
         return new RequestHandler(new RequestSteps
         {
             Profiles = parts.Profiles,

@@ -29,6 +29,9 @@ public enum PeerFeature
 
     /// <summary>Signs the operations of asserted users.</summary>
     Signatures,
+
+    /// <summary>Reads who has made a resource that it is to know, and judges that user.</summary>
+    KnownMakers,
 }
 
 /// <summary>Agents announce one number, the newest version of log entries that they read. This table says what it implies.</summary>
@@ -41,7 +44,7 @@ public static class PeerFeatures
         PeerFeature.Forgetting => 4,
         PeerFeature.Shares or PeerFeature.KnownResources => 3,
         PeerFeature.Verbatim or PeerFeature.Returns => 4,
-        PeerFeature.WideUsers or PeerFeature.Signatures => Proto.Operations.GroupEntry.WideUsers,
+        PeerFeature.WideUsers or PeerFeature.Signatures or PeerFeature.KnownMakers => Proto.Operations.GroupEntry.WideUsers,
         _ => throw new ArgumentOutOfRangeException(nameof(feature)),
     };
 

@@ -1,9 +1,11 @@
 using System.Text;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Bodies;
+using Cheops.Agent.Interception;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Spread.Fetching;
 using Cheops.Agent.Spread.Merging;
+using Cheops.Proto;
 using Cheops.Proto.Http;
 using Cheops.Store.Bodies;
 
@@ -11,7 +13,7 @@ namespace Cheops.Agent.Spread;
 
 /// <summary>
 /// Deletes a collection, or what a query chooses of it, at all sites: 1. all are asked for it, so that nothing is deleted while one of them is missing;
-/// 2. each deletes its own, one after the other. The client gets the answer of the nearest.
+/// 2. each deletes its own, the nearest first. The client gets that one's response, and if it is a refusal, no other site is asked.
 /// </summary>
 /// <param name="site">This site.</param>
 /// <param name="places">Where requests are carried out.</param>
@@ -21,8 +23,8 @@ internal sealed class CollectionDeletions(string site, Places places, IBodyStore
     /// <summary>Answers the request, unless none of the sites has the collection and there are alternatives.</summary>
     /// <param name="request">The request.</param>
     /// <param name="sites">The sites.</param>
-    /// <param name="last">Deletes what this site has once the others have, and answers the client; null to do as at the others.</param>
-    public async ValueTask<bool> TryAsync(PlannedRequest request, SitesAsked sites, Func<PlannedRequest, ValueTask>? last = null)
+    /// <param name="here">Deletes what this site has, with its replicants; null to do as at the others.</param>
+    public async ValueTask<bool> TryAsync(PlannedRequest request, SitesAsked sites, Func<PlannedRequest, ValueTask>? here = null)
     {
         // 1.
         var exchange = request.Exchange;
@@ -31,22 +33,29 @@ internal sealed class CollectionDeletions(string site, Places places, IBodyStore
         var having = asked.All.Where(one => one.Has).Select(one => one.Site).ToHashSet();
         var missing = asked.Missing.Any() ? asked.WhoIsMissing() : "";
         if (having.Count == 0 || missing.Length > 0) asked.AddTo(sites.Trail);
+        var isRefused = asked.Missing.Any(static one => one.IsRefusing);
         asked.Release();
         if (exchange.ClientGone || (having.Count == 0 && !sites.IsLast)) return exchange.ClientGone;
         if (missing.Length > 0)
         {
-            await exchange.RespondAsync(SpreadProblems.NotWhole(missing, sites.Trail.ToString()));
+            // Repeating the request cures no refusal.
+            var problem = SpreadProblems.NotWhole(missing, sites.Trail.ToString());
+            await exchange.RespondAsync(isRefused ? problem with { Status = 403, RetryAfter = default } : problem);
             return true;
         }
 
         // 2. The first answer waits on its connection. Where no site has the collection, the nearest says so.
-        if (last is not null && sites.Names.Contains(site) && !having.Contains(site)) last = null;
+        if (sites.Shown is not null) having.Add(site);
         await using var body = exchange.Request.Framing == BodyFraming.None ? null : new ReplayableBody(exchange.Body, bodies);
+        var order = sites.Shown is null ? sites.NearestFirst() : sites.NearestFirst().Prepend(site);
+        request = request with { Kept = body };
         Call? first = null;
         var done = new List<string>();
-        foreach (var name in sites.NearestFirst().Where(name => (having.Count == 0 || having.Contains(name)) && (last is null || name != site)))
+        foreach (var name in order.Where(name => having.Count == 0 || having.Contains(name)))
         {
-            var call = await places.TryAsync(request with { Kept = body }, name);
+            var call = name == site && here is not null
+                ? await Places.TryWithinAsync(request, new Within(request, here))
+                : await places.TryAsync(request, name);
             sites.Trail.Add(new SitePlan(name, IsLocal: false), call.Outcome);
             var one = new AskedSite(name, call);
             if (done.Count > 0 && (!one.Has || body?.NotKept is not null))
@@ -60,7 +69,14 @@ internal sealed class CollectionDeletions(string site, Places places, IBodyStore
 
             if (first is not null)
             {
+                PassWarnings(call.Answer, exchange);
                 call.Release();
+            }
+            else if (one.HasNone && name == site && having.Count > 1)
+            {
+                // Without a scope this site was not asked before, and need not have the collection.
+                call.Release();
+                continue;
             }
             else
             {
@@ -72,14 +88,23 @@ internal sealed class CollectionDeletions(string site, Places places, IBodyStore
         }
 
         exchange.ResponseEdits.Added.Add("Cheops-Plan"u8, sites.Trail.ToString());
-        if (last is null || (first is not null && !new AskedSite("", first).Has))
-        {
-            await first!.AnswerClientAsync();
-            return true;
-        }
-
-        first?.Release();
-        await last(request with { Kept = body });
+        await first!.AnswerClientAsync();
         return true;
+    }
+
+    private static void PassWarnings(ResponseHead response, Exchange exchange)
+    {
+        foreach (ref readonly var line in response.Fields)
+        {
+            var fits = exchange.ResponseEdits.Added.Written.Length < Bounds.WarningsSizeMax;
+            if (fits && Ascii.EqualsIgnoreCase(response.Name(line), "warning"u8))
+                exchange.ResponseEdits.Added.Add("Warning"u8, response.Value(line));
+        }
+    }
+
+    // A collaboration responds to its exchange, and the client's response must wait for the other sites.
+    private sealed class Within(PlannedRequest outer, Func<PlannedRequest, ValueTask> run) : IExchangeHandler
+    {
+        public ValueTask HandleAsync(Exchange exchange) => run(outer with { Exchange = exchange, Kept = null, Edit = null });
     }
 }

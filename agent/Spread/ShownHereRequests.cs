@@ -40,6 +40,7 @@ internal sealed class ShownHereRequests(
     private readonly ResourceOfSites _resources = new(site, places, replicants);
     private readonly CollectionDeletions _deletions = new(site, places, bodies);
     private readonly NewInPlace _new = new(site, places, bodies);
+    private readonly UnreadResources _unread = new(site, places, bodies);
 
     /// <inheritdoc/>
     public ValueTask RunAsync(PlannedRequest request, Plan plan)
@@ -73,6 +74,7 @@ internal sealed class ShownHereRequests(
         if (kind == ReadKind.Unknown) kind = others.IsList ? ReadKind.List : ReadKind.One;
 
         // 3. What this site has is meant first, so that nobody else is asked for it; and where it does not say, it answers itself.
+        var isUnread = false;
         if (kind == ReadKind.One)
         {
             // A 404 of something below it says nothing of the resource.
@@ -87,7 +89,8 @@ internal sealed class ShownHereRequests(
             }
 
             own.Call.Release();
-            if (!isElsewhere)
+            isUnread = own.Status == 403 && !RequestPlanner.MayCreate(request.Exchange, request.Profile.Paths.Match(request.Exchange.Path));
+            if (!isElsewhere && !isUnread)
             {
                 await RunHereAsync(request, plan);
                 return;
@@ -97,7 +100,9 @@ internal sealed class ShownHereRequests(
         // 1. Whoever the service does not know, it says so itself.
         var (user, problem) = await users.FindAsync(request.Exchange, request.Profile, Together);
         var all = new SitesAsked([site, .. others.Sites], known, new PlanTrail(), IsLast: true) { Shown = others };
-        if (problem is not null || request.Profile.IsOfSite(user?.Name) || !await TryAsync(request with { User = user }, kind, all, own => next.RunAsync(own with { User = request.User }, plan)))
+        if (problem is not null || request.Profile.IsOfSite(user?.Name)) await RunHereAsync(request, plan);
+        else if (isUnread) await _unread.RunAsync(request with { User = user }, all with { Names = others.Sites }, ItemOf(request));
+        else if (!await TryAsync(request with { User = user }, kind, all, own => next.RunAsync(own with { User = request.User }, plan)))
             await RunHereAsync(request, plan);
     }
 

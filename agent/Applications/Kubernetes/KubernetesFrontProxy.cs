@@ -73,6 +73,16 @@ internal sealed class KubernetesFrontProxy : IFrontProxy
         }
     }
 
+    /// <inheritdoc/>
+    public async Task<bool> MayCreateAsync(IServiceClient client, ServiceRequest create)
+    {
+        if (AccessReview.AskToCreate(create.Target) is not { } review) return true;
+        var response = await client.CallAsync(create with { Target = AccessReview.Target, Json = review }, CancellationToken.None);
+        return response.Status is 429 or >= 500
+            ? throw new IOException($"the API server answered the review of an access with {response.Status}")
+            : response.Status == 404 || AccessReview.IsAllowed(response.Body);
+    }
+
     // Like client-go, escape the percent sign and every byte that a header's name cannot have.
     private static string Escaped(string key)
     {

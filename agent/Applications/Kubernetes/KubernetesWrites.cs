@@ -59,5 +59,12 @@ internal sealed class KubernetesWrites(IWriteRules others) : IWriteRules
     /// <inheritdoc/>
     public bool MayLackCapacity(string errorBody, bool isNamedByClient) => others.MayLackCapacity(errorBody, isNamedByClient);
 
+    /// <summary>The authorizer says <c>User "a" cannot patch resource "b" in API group "c"</c>. Admission has other words.</summary>
+    public bool LacksRole(string errorBody) =>
+        errorBody.Contains("\" cannot ", StringComparison.Ordinal) && errorBody.Contains("\" in API group ", StringComparison.Ordinal);
+
+    /// <summary>Readiness includes the check <c>informer-sync</c>, which covers the caches of RBAC.</summary>
+    public string RolesProbe => "/readyz";
+
     private static string Quoted(string text) => $"\"{JsonEncodedText.Encode(text)}\"";
 }

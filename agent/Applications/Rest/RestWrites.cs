@@ -45,4 +45,10 @@ internal sealed class RestWrites : IWriteRules
         if (isNamedByClient && errorBody.Contains("already exists", StringComparison.OrdinalIgnoreCase)) return false;
         return CapacityWords.Any(word => errorBody.Contains(word, StringComparison.OrdinalIgnoreCase));
     }
+
+    /// <inheritdoc/>
+    public bool LacksRole(string errorBody) => false;
+
+    /// <inheritdoc/>
+    public string? RolesProbe => null;
 }

@@ -20,4 +20,7 @@ internal sealed record AskedSite(string Site, Call Call, bool IsLate = false)
 
     /// <summary>Whether nobody knows what the site has.</summary>
     public bool IsMissing => !Has && !HasNone;
+
+    /// <summary>Whether the site's service refuses the user, or its agent refuses this site.</summary>
+    public bool IsRefusing => !IsLate && (Call.HasAnswer ? Call.Answer.Status : Call.Problem?.Status) == 403;
 }

@@ -94,6 +94,10 @@ internal sealed class KnownLooks(string site, KnownThings things, KnownReaders r
             asked.Call.Release();
             if (isGone) things.Remove(thing);
 
+            // A role may allow a create or a deletion without the read.
+            if (isChange && asked.Status == 403 && (thing.IsEnding || !thing.Maker.IsEmpty))
+                return things.PutOwn(thing with { HeardUnixMs = NowMs, Readers = KnownReaders.After(client, before) });
+
             // It is no longer for anybody, whoever has noticed that.
             if (before != thing.Readers && !isGone) things.PutOwn(thing with { Readers = before });
             return false;

@@ -21,12 +21,11 @@ internal sealed class KnownParts : IDisposable
     /// <exception cref="IOException">It cannot be read.</exception>
     public KnownParts(string site, ProfileSet profiles, IMesh mesh, SmallFiles files, TokenUsers tokens, Deadlines deadlines, TimeProvider time, Action<string> warn)
     {
-        var things = new KnownThings(site, profiles, files, time, warn);
+        var things = Things = new KnownThings(site, profiles, files, time, warn);
         var readers = new KnownReaders(tokens);
         Shown = new KnownShown(site, things, readers, new KnownVerdicts(time), mesh);
         Looks = new KnownLooks(site, things, readers, Shown, time);
         Sender = new KnownSender(mesh, things, deadlines, time);
-        Receiver = new KnownReceiver(things, mesh);
     }
 
     /// <summary>Notices what becomes of this site's.</summary>
@@ -38,8 +37,8 @@ internal sealed class KnownParts : IDisposable
     /// <summary>Sends this site's resources to other sites.</summary>
     public KnownSender Sender { get; }
 
-    /// <summary>Stores those that other sites send.</summary>
-    public KnownReceiver Receiver { get; }
+    /// <summary>This site's, and those that other sites have sent.</summary>
+    public KnownThings Things { get; }
 
     /// <summary>Tells nothing more.</summary>
     public void Dispose() => Sender.Dispose();

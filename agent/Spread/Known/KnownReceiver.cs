@@ -1,16 +1,25 @@
 using System.Text;
+using Cheops.Agent.Applications;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Profiles;
 using Cheops.Agent.Support;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Spread.Known;
 
 /// <summary>Stores what another site's <see cref="KnownSender"/> sends of that site's own resources.</summary>
-internal sealed class KnownReceiver(KnownThings things, IMesh mesh) : IAgentService
+internal sealed class KnownReceiver(
+    string site, KnownThings things, IMesh mesh, ProfileSet profiles, ForeignUsers users, IServiceClient client) : IAgentService
 {
     public const string ServiceName = "cheops.known";
+
+    /// <summary>The response's body for a resource that its <see cref="KnownMaker"/> could not have created here.</summary>
+    public const string Refused = "refused";
+
+    /// <summary>The response's body when the service cannot be asked now.</summary>
+    public const string Later = "later";
 
     /// <inheritdoc/>
     public string Name => ServiceName;
@@ -32,14 +41,49 @@ internal sealed class KnownReceiver(KnownThings things, IMesh mesh) : IAgentServ
             return;
         }
 
-        var wanted = hasStates ? Compare(from, Encoding.ASCII.GetString(body.Span).Split('\n', StringSplitOptions.RemoveEmptyEntries)) : "";
+        var result = hasStates ? Compare(from, Encoding.ASCII.GetString(body.Span).Split('\n', StringSplitOptions.RemoveEmptyEntries)) : "";
         if (!hasStates && KnownThing.Read(body) is { } thing && thing.Site == from
             && things.IsAllowed(thing, Grant.All, mesh.GrantTo(from)))
         {
-            things.Put(thing);
+            result = await TakeAsync(thing);
         }
 
-        await exchange.RespondAsync(200, "text/plain", Encoding.ASCII.GetBytes(wanted));
+        await exchange.RespondAsync(200, "text/plain", Encoding.ASCII.GetBytes(result));
+    }
+
+    // The maker is judged once. A resource outlives its maker's rights.
+    private async Task<string> TakeAsync(KnownThing thing)
+    {
+        var stored = things.Stored(thing);
+        if (stored is null || !stored.Maker.Span.SequenceEqual(thing.Maker.Span))
+        {
+            if (stored is not null) things.Remove(stored);
+            try
+            {
+                if (!await CouldBeMadeHereAsync(thing)) return Refused;
+            }
+            catch (IOException)
+            {
+                return Later;
+            }
+        }
+
+        things.Put(thing);
+        return "";
+    }
+
+    // Earlier releases name no maker. Without a prefix, their sites could name any user anyway.
+    private async Task<bool> CouldBeMadeHereAsync(KnownThing thing)
+    {
+        var service = thing.Service;
+        if (profiles.For(service).FrontProxy is not { } proxy) return true;
+        if (thing.Maker.IsEmpty && !mesh.Policy.Prefixed.Contains(service)) return true;
+        if ((thing.Maker.IsEmpty ? KnownMaker.Unnamed : KnownMaker.Read(thing.Maker, proxy)) is not { } maker) return false;
+        var via = Via.To(maker.Via, thing.Site);
+        if (mesh.WhyNot(Access.Write, service, via, site) is not null) return false;
+        var collection = thing.Path[..Math.Max(0, thing.Path.LastIndexOf('/'))];
+        var user = users.For(service, proxy, maker.User, via);
+        return await proxy.MayCreateAsync(client, new(service, "POST", collection) { User = user, Headers = maker.Headers });
     }
 
     // Removes the copies that the site no longer names, and returns the states that this site lacks.

@@ -47,6 +47,9 @@ internal sealed class KnownSender : IDisposable
 
         /// <summary>Whether the site may have a copy, also of a resource that is gone.</summary>
         public bool MayHaveCopies { get; set; } = true;
+
+        /// <summary>The states that the site has refused, by name. They are offered again once a period, since rights may change.</summary>
+        public ConcurrentDictionary<string, string> Refused { get; } = new(StringComparer.Ordinal);
     }
 
     /// <summary>Brings a site up to date without waiting for the next tick.</summary>
@@ -67,6 +70,9 @@ internal sealed class KnownSender : IDisposable
     public bool MayTell(KnownThing thing, string site) =>
         _things.IsAllowed(thing, _mesh.GrantTo(site), _mesh.Sites.FirstOrDefault(other => other.Name == site)?.Grant ?? Grant.All);
 
+    /// <summary>Whether a site has refused to know one of this site's resources, for the rights of its maker there.</summary>
+    public bool IsRefused(KnownThing thing, string site) => PeerOf(site).Refused.ContainsKey(thing.Name);
+
     private Peer PeerOf(string site) => _peers.GetOrAdd(site, static _ => new Peer());
 
     private bool IsUpToDate(Peer peer) =>
@@ -78,6 +84,7 @@ internal sealed class KnownSender : IDisposable
         if (_time.GetElapsedTime(_expiredAt) > ResendPeriod)
         {
             _expiredAt = _time.GetTimestamp();
+            foreach (var peer in _peers.Values) peer.Refused.Clear();
             _things.RemoveExpired(name => sites.Any(site => site.Name == name));
         }
 
@@ -126,9 +133,20 @@ internal sealed class KnownSender : IDisposable
         peer.MayHaveCopies = true;
         var states = string.Join('\n', own.Select(static thing => thing.State));
         var wanted = Encoding.ASCII.GetString((await PostAsync(site, "/states", Encoding.ASCII.GetBytes(states))).Span).Split('\n');
-        foreach (var thing in own.Where(thing => wanted.Contains(thing.State)))
-            await PostAsync(site, "/thing", (thing with { Others = [], Text = _things.TextOf(thing) }).Write());
+        var judgesMakers = _mesh.Sites.Any(other => other.Name == site && other.Has(PeerFeature.KnownMakers));
+        var unanswering = new List<string>();
+        foreach (var thing in own.Where(thing => wanted.Contains(thing.State) && peer.Refused.GetValueOrDefault(thing.Name) != thing.State))
+        {
+            if (unanswering.Contains(thing.Service) || _things.Stored(thing) is not { } stored) continue;
+            var sent = thing with { Others = [], Text = stored.Text, Maker = judgesMakers ? stored.Maker : default };
+            var result = Encoding.ASCII.GetString((await PostAsync(site, "/thing", sent.Write())).Span);
+            if (result == KnownReceiver.Later) unanswering.Add(thing.Service);
+            if (result == KnownReceiver.Refused) peer.Refused[thing.Name] = thing.State;
+            else peer.Refused.TryRemove(thing.Name, out _);
+        }
+
         peer.MayHaveCopies = own.Length > 0;
+        if (unanswering is [var service, ..]) throw new IOException($"{service} at {site} does not respond");
     }
 
     private async Task<ReadOnlyMemory<byte>> PostAsync(string site, string path, ReadOnlyMemory<byte> body)

@@ -14,6 +14,7 @@ namespace Cheops.Agent.Spread.Known;
 internal sealed record KnownThing(string Site, string Service, string Path)
 {
     private const byte Version = 1;
+    private const byte VersionWithMaker = 2;
 
     /// <summary>The other sites that are to know it; told to none of them.</summary>
     public ImmutableArray<string> Others { get; init; } = [];
@@ -33,6 +34,9 @@ internal sealed record KnownThing(string Site, string Service, string Path)
     /// <summary>What it was when it was heard last, in JSON; empty when that is not kept.</summary>
     public ReadOnlyMemory<byte> Text { get; init; }
 
+    /// <summary>Its encoded <see cref="KnownMaker"/>; empty for none. Like <see cref="Text"/>, it is kept on the disk alone.</summary>
+    public ReadOnlyMemory<byte> Maker { get; init; }
+
     /// <summary>Its name among all that are known.</summary>
     public string Name { get; } = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{Site}\n{Service}\n{Path}")).AsSpan(0, 16));
 
@@ -46,14 +50,19 @@ internal sealed record KnownThing(string Site, string Service, string Path)
     public string State => string.Create(CultureInfo.InvariantCulture, $"{Name} {Changed}");
 
     /// <summary>Writes it.</summary>
-    public ReadOnlyMemory<byte> Write() => new EntryWriter().Byte(Version).Text(Site).Text(Service).Text(Path).Texts(Others).Number(Changed).Number(HeardUnixMs)
-        .Byte(IsEnding ? (byte)1 : (byte)0).Text(Readers).Bytes(Text.Span).Written;
+    public ReadOnlyMemory<byte> Write()
+    {
+        var writer = new EntryWriter().Byte(Maker.IsEmpty ? Version : VersionWithMaker).Text(Site).Text(Service).Text(Path).Texts(Others)
+            .Number(Changed).Number(HeardUnixMs).Byte(IsEnding ? (byte)1 : (byte)0).Text(Readers).Bytes(Text.Span);
+        return (Maker.IsEmpty ? writer : writer.Bytes(Maker.Span)).Written;
+    }
 
     /// <summary>Reads what <see cref="Write"/> wrote; null when it is none, or of a version that is not known.</summary>
     public static KnownThing? Read(ReadOnlyMemory<byte> written)
     {
         var reader = new EntryReader(written);
-        if (reader.Byte() != Version) return null;
+        var version = reader.Byte();
+        if (version is not (Version or VersionWithMaker)) return null;
         var thing = new KnownThing(reader.Text(Bounds.SiteNameLengthMax), reader.Text(Bounds.TargetSizeMax), reader.Text(Bounds.TargetSizeMax))
         {
             Others = [.. reader.Texts(Bounds.SiteCountMax, Bounds.SiteNameLengthMax)],
@@ -62,6 +71,7 @@ internal sealed record KnownThing(string Site, string Service, string Path)
             IsEnding = reader.Byte() != 0,
             Readers = reader.Text(Bounds.LocalIdSizeMax),
             Text = reader.Bytes(Bounds.KnownTextSizeMax),
+            Maker = version == VersionWithMaker ? reader.Bytes(Bounds.RecordedUserSizeMax) : default,
         };
         return reader.IsWhole ? thing : null;
     }

@@ -41,7 +41,7 @@ internal sealed class KnownThings
         (_site, _profiles, _files, _time, _warn) = (site, profiles, files, time, warn);
         foreach (var name in files.Names)
         {
-            if (KnownThing.Read(files.Read(name)) is { } thing && thing.Name == name) Replace(thing, thing with { Text = default });
+            if (KnownThing.Read(files.Read(name)) is { } thing && thing.Name == name) Replace(thing, thing);
         }
     }
 
@@ -121,16 +121,19 @@ internal sealed class KnownThings
     }
 
     /// <summary>What was heard of it last, in JSON; empty for nothing.</summary>
-    public ReadOnlyMemory<byte> TextOf(KnownThing thing)
+    public ReadOnlyMemory<byte> TextOf(KnownThing thing) => Stored(thing)?.Text ?? default;
+
+    /// <summary>All that the disk has under its name; null for nothing.</summary>
+    public KnownThing? Stored(KnownThing thing)
     {
         try
         {
-            return KnownThing.Read(_files.Read(thing.Name))?.Text ?? default;
+            return KnownThing.Read(_files.Read(thing.Name));
         }
         catch (IOException e)
         {
             _warn($"what {thing.Site} has told of {thing.Path} cannot be read: {e.Message}");
-            return default;
+            return null;
         }
     }
 
@@ -139,8 +142,10 @@ internal sealed class KnownThings
     public bool PutOwn(KnownThing thing)
     {
         var before = OwnAt(thing.Service, Encoding.ASCII.GetBytes(thing.Path));
-        if (before is not null && before.IsEnding == thing.IsEnding && before.Readers == thing.Readers
-            && before.Others.SequenceEqual(thing.Others) && TextOf(before).Span.SequenceEqual(thing.Text.Span))
+        var (stored, isMadeAnew) = (before is null ? null : Stored(before), !thing.Maker.IsEmpty);
+        if (!isMadeAnew) thing = thing with { Maker = stored?.Maker ?? default };
+        if (before is not null && stored is not null && !isMadeAnew && before.IsEnding == thing.IsEnding && before.Readers == thing.Readers
+            && before.Others.SequenceEqual(thing.Others) && stored.Text.Span.SequenceEqual(thing.Text.Span))
         {
             Replace(before, before with { HeardUnixMs = thing.HeardUnixMs });
             return true;
@@ -161,7 +166,7 @@ internal sealed class KnownThings
                 throw new IOException($"{Bounds.KnownThingsMax} are known already");
             if (AddressOf(thing.Service, Encoding.ASCII.GetBytes(thing.Path)) is null) return false;
             _files.Write(thing.Name, thing.Write().Span);
-            Replace(thing, thing with { Text = default });
+            Replace(thing, thing);
             return true;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -221,7 +226,7 @@ internal sealed class KnownThings
         {
             var things = _all.GetValueOrDefault(address, []);
             var others = things.RemoveAll(one => one.Name == before.Name);
-            var all = now is null ? others : others.Add(now);
+            var all = now is null ? others : others.Add(now with { Text = default, Maker = default });
             if (all.IsEmpty) _all.TryRemove(address, out _);
             else _all[address] = all;
             if (before.Site == _site) _ownCount += all.Length - things.Length;

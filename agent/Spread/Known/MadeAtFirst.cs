@@ -89,12 +89,30 @@ internal sealed class MadeAtFirst(string site, Places places, IMesh mesh, KnownP
     // Who is away is told later.
     private async Task<ImmutableArray<string>> TellAsync(PlannedRequest request, BufferedResponse answer, ImmutableArray<string> others)
     {
-        if (PathOf(request, answer) is not { } path) return others;
-        var thing = new KnownThing(site, request.Service, path) { Others = others };
+        var maker = KnownMaker.Write(request);
+        if (PathOf(request, answer) is not { } path || maker.Length > Bounds.RecordedUserSizeMax) return others;
+        var there = others.RemoveAll(other => !mesh.Sites.Any(one => one.Name == other && one.State == SiteState.Up));
+        var refusing = maker.IsEmpty ? await FindRefusingAsync(request, there, path) : [];
+        var thing = new KnownThing(site, request.Service, path) { Others = others.RemoveRange(refusing), Maker = maker };
         if (!await known!.Looks.LookAsync(places, request, thing)) return others;
-        var there = others.Where(other => mesh.Sites.Any(one => one.Name == other && one.State == SiteState.Up)).ToArray();
         var isKnown = await Task.WhenAll(there.Select(known.Sender.SendNowAsync));
-        return [.. there.Where((other, i) => !isKnown[i] || !known.Sender.MayTell(thing, other))];
+        refusing = refusing.AddRange(there.Where(other => known.Sender.IsRefused(thing, other)));
+        if (!refusing.IsEmpty)
+        {
+            var text = $"this is at {site} alone, and not known at {string.Join(" and ", refusing)}, where you may not create it";
+            request.Exchange.ResponseEdits.Added.Add("Warning"u8, WarningHeader.Of(site, text));
+        }
+
+        return [.. there.Where((other, i) => !refusing.Contains(other) && (!isKnown[i] || !known.Sender.MayTell(thing, other)))];
+    }
+
+    // Only the client has its credential, and no harmless request asks for the right to create. A read shows who has no access at all.
+    private async Task<ImmutableArray<string>> FindRefusingAsync(PlannedRequest request, ImmutableArray<string> sites, string path)
+    {
+        var question = new Question(Encoding.ASCII.GetBytes(path)) { TimeMaxMs = Bounds.NameAskedTimeMaxMs };
+        var asked = await AskedSites.AskAsync(places, request, sites, mesh.Sites, _ => question, mayBeNone: true);
+        asked.Release();
+        return sites.RemoveAll(name => !asked.All.Any(one => one.Site == name && one.Status is 401 or 403));
     }
 
     private static string? PathOf(in PlannedRequest request, BufferedResponse answer)

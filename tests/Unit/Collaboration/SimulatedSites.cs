@@ -123,6 +123,9 @@ internal sealed class SimulatedSites : IAsyncDisposable
 
     public Site this[string name] => _sites[name];
 
+    /// <summary>What the sites announce that are not old.</summary>
+    public byte EntryVersion { get; set; } = GroupEntry.Newest;
+
     public HashSet<string> Down { get; } = [];
 
     /// <summary>Sites that were removed from the mesh for good, as a site has heard it.</summary>
@@ -277,6 +280,9 @@ internal sealed class SimulatedSites : IAsyncDisposable
 
         public string Name { get; }
 
+        /// <summary>Its API server's verdict on an access review.</summary>
+        public Func<Asked, bool> MayCreate { get; set; } = static _ => true;
+
         public SitePolicy Policy { get; set; } = SitePolicy.Open;
 
         public Grant GrantTo(string site) => site == Name ? Grant.All : Policy.GrantTo(site, isProven: true);
@@ -305,6 +311,13 @@ internal sealed class SimulatedSites : IAsyncDisposable
             await using var ending = channel;
             while (await RawHttp.ReadAsync(channel, headOnly: AnswerHeads.Contains(service)) is { } asked)
             {
+                if (asked.FirstLine.Contains("/selfsubjectaccessreviews", StringComparison.Ordinal))
+                {
+                    var review = Answer(201, $$$"""{"status":{"allowed":{{{(MayCreate(asked) ? "true" : "false")}}}}}""");
+                    await channel.Output.WriteAsync(Encoding.UTF8.GetBytes(review));
+                    continue;
+                }
+
                 lock (Log) Log.Add((service, asked));
                 if (await Services[service](asked) is not { } answer) return;
                 var isBinary = answer.Contains("Content-Encoding: gzip\r\n", StringComparison.Ordinal);
@@ -370,7 +383,7 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 SealingKey = _all.Unheard.Contains(site) || _all.Idle.Contains(site) ? "" : _all._sites[site]._sealingKey,
                 Grant = _all.HearsGrants ? _all._sites[site].GrantTo(Name) : Grant.All,
                 IsOccasional = _all.Idle.Contains(site),
-                EntryVersion = _all.Old.Contains(site) ? (byte)1 : GroupEntry.Newest,
+                EntryVersion = _all.Old.Contains(site) ? (byte)1 : _all.EntryVersion,
                 HoldsReplicants = _all._sites[site].Replication?.Index.Any == true,
                 Services = _pools.Keys.ToImmutableDictionary(service => service, _ => ""),
             }),

@@ -157,6 +157,9 @@ public sealed class AgentCallTests : RecordedSites
         Golden.Name(web, "web");
         Golden.Name(other, "other");
         var tap = Tap("cheops.known");
+
+        // As between the sites of 0.1.0.
+        Sites.EntryVersion = 3;
         await CreateAsync(Maps, Map("web"), "Site1 % Site2");
         Golden.AddSet("it is created for both sites", tap.Take());
 
@@ -173,6 +176,17 @@ public sealed class AgentCallTests : RecordedSites
         await CallAsync("two states, of which it has the first", "cheops.known", "POST /states", Raw($"{other} 5\n{web} 6"));
         await CallAsync("an oversized body", "cheops.known", "POST /states", new byte[(256 * 1024) + 1]);
         Golden.Check("calls-known");
+    }
+
+    [Fact]
+    public async Task A_known_resource_names_its_maker_to_a_site_that_reads_that()
+    {
+        Golden.Name(Convert.ToHexStringLower(SHA256.HashData(Raw($"Site1\nkube\n{Web}"))[..16]), "web");
+        var tap = Tap("cheops.known");
+        Sites["Site2"].MayCreate = static _ => false;
+        await CreateAsync(Maps, Map("web"), "Site1 % Site2");
+        Golden.AddSet("the other site refuses its maker; what is unread is the maker", tap.Take());
+        Golden.Check("calls-known-maker");
     }
 
     [Fact]
