@@ -258,6 +258,9 @@ public interface IGroupTransport
     /// <summary>Whether any site is known to allow another less than everything.</summary>
     bool IsNarrowed => false;
 
+    /// <summary>Whether one other site was heard to bar another.</summary>
+    bool Bars(string at, string other) => false;
+
     /// <summary>Whether a site may be the witness of the sites that are left of a pair.</summary>
     bool MayWitness(string witness, ImmutableArray<string> sites) => true;
 

@@ -23,10 +23,14 @@ internal static class Via
     public static string? WhyNot(this IMesh mesh, Access needed, string service, string via, string here)
     {
         if (!mesh.Policy.Narrows) return null;
-        foreach (var hop in Hops(via))
+        var hops = Hops(via);
+        for (var at = 0; at < hops.Length; at++)
         {
-            var site = SiteOf(hop);
-            if (site != here && mesh.GrantTo(site).WhyNot(needed, service, site, here) is { } reason) return reason;
+            // Another site may be linked with one that is no member here, and whose name nothing proves.
+            var site = SiteOf(hops[at]);
+            var isStranger = at < hops.Length - 1 && !mesh.Sites.Any(known => known.Name == site);
+            var grant = isStranger ? mesh.Policy.GrantTo(site, isProven: false) : mesh.GrantTo(site);
+            if (site != here && grant.WhyNot(needed, service, site, here) is { } reason) return reason;
         }
 
         return null;

@@ -112,22 +112,30 @@ internal sealed class GroupMembers
     // ---- the others -----------------------------------------------------------------------------------------------------
 
     /// <summary>Whether a site is reached.</summary>
-    public bool IsReachable(string site) => _site.Post.IsUp(site) && !IsUnfitWitness(site);
+    public bool IsReachable(string site) => _site.Post.IsUp(site) && !IsUnheard(site);
 
-    /// <summary>Whether a site is the witness, and may not be any more. It gets nothing, and is not heard.</summary>
+    /// <summary>Whether a member gets nothing of this group and is not heard in it, although this site does not bar it.</summary>
+    public bool IsUnheard(string site) => IsWitness ? IsBarredByPartner(site) : IsUnfitWitness(site);
+
+    // A site that does not know of the bar would go on with the witness, and its partner would get those changes later. Two that bar each
+    // other are both heard, or a stolen site could keep its partner from removing it.
+    private bool IsBarredByPartner(string site) => _site.Transport is { IsNarrowed: true } transport
+        && Remaining.Remove(site) is [var partner] && transport.Bars(partner, site) && !transport.Bars(site, partner);
+
+    /// <summary>Whether a site is the witness, and may not be any more.</summary>
     /// <remarks>A partner that this site bars has no say in that: only with the witness can this site remove it.</remarks>
     public bool IsUnfitWitness(string site) =>
         site == Founding.Witness && _site.Transport.IsNarrowed && !IsWitness && !_site.Transport.MayWitness(site, Remaining)
         && !_site.Transport.MayWitness(site, Remaining.RemoveAll(other => _site.Transport.Peer(other) is { IsBarred: true }));
 
     /// <summary>Whether no message passes between this site and a member, since one of them does not allow it.</summary>
-    public bool IsShutOut(string site) => _site.Transport.Peer(site) is { IsBarred: true } or { Bars: true } || IsUnfitWitness(site);
+    public bool IsShutOut(string site) => _site.Transport.Peer(site) is { IsBarred: true } or { Bars: true } || IsUnheard(site);
 
     /// <summary>Whether a majority is reached.</summary>
     public bool ReachesMajority => IsAlone || Others.Count(IsReachable) >= (Others.Length + 1) / 2;
 
     /// <summary>Whether a majority is known to be away. Waiting for one is worth it only while it may come back in a moment.</summary>
-    public bool IsMajorityAway => !IsAlone && Others.Count(v => !_site.Post.IsAway(v) && !IsUnfitWitness(v)) < (Others.Length + 1) / 2;
+    public bool IsMajorityAway => !IsAlone && Others.Count(v => !_site.Post.IsAway(v) && !IsUnheard(v)) < (Others.Length + 1) / 2;
 
     /// <summary>Who is not reached.</summary>
     public string Unreached =>
@@ -170,7 +178,7 @@ internal sealed class GroupMembers
     public async Task<GroupMessage> AskAnyAsync(
         string site, GroupFrame question, ReadOnlyMemory<byte> body, TimeSpan timeout, CancellationToken token)
     {
-        if (IsUnfitWitness(site)) throw new IOException($"{site} may not be the witness any more");
+        if (IsUnheard(site)) throw new IOException($"{site} may not take part in group {Id} now");
         var frame = question with { Group = Id, Generation = (uint)Record.Generation };
         var answer = await _site.Post.AskAsync(site, frame, body, timeout, token);
         // Who says that this site is no member knows less of the members than this site, or more.

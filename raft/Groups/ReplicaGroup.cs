@@ -198,7 +198,7 @@ internal sealed class ReplicaGroup : IReplicaGroup
             return;
         }
 
-        if (_members.IsUnfitWitness(from))
+        if (_members.IsUnheard(from))
         {
             await _members.RefuseAsync(from, question.Frame, GroupRefusal.Unable);
             return;

@@ -59,6 +59,9 @@ internal sealed class MeshGroupTransport : IGroupTransport
     public bool IsNarrowed => _mesh.IsNarrowed();
 
     /// <inheritdoc/>
+    public bool Bars(string at, string other) => IsBar(_mesh.GrantAt(at, other));
+
+    /// <inheritdoc/>
     public bool MayWitness(string witness, ImmutableArray<string> sites) => _mesh.MayWitness(witness, sites);
 
     /// <inheritdoc/>

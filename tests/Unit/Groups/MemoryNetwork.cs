@@ -126,7 +126,9 @@ public sealed class MemoryNetwork
         }
 
         public bool IsNarrowed => network.UnfitWitness is not null
-            || network._transports.Keys.Any(other => network.Bars(site, other) || network.Bars(other, site));
+            || network._transports.Keys.Any(at => network._transports.Keys.Any(other => network.Bars(at, other)));
+
+        public bool Bars(string at, string other) => network.Bars(at, other);
 
         public bool MayWitness(string witness, ImmutableArray<string> sites) => witness != network.UnfitWitness;
 

@@ -46,6 +46,23 @@ public sealed class RaftRightsTests
     }
 
     [Fact]
+    public async Task A_witness_makes_no_majority_with_a_site_that_its_partner_bars()
+    {
+        await using var cluster = new RaftCluster(9);
+        var id = await LedByAsync(cluster, "B", "A", "B");
+        await cluster.StartAsync("W");
+        await cluster.GiveWitnessAsync(id, "W");
+        await cluster.UntilAsync(() => cluster.Host("W").Find(id) is not null && cluster.Machine("W", id).Entries is [_, ..], "W has all");
+        cluster.Network.Bars = static (at, site) => (at, site) is ("A", "B");
+        await Assert.ThrowsAsync<GroupException>(() => cluster.RunAsync(cluster.Host("B").Find(id)!.BarrierAsync().AsTask()));
+        await cluster.InsistAsync(() => cluster.Host("A").Find(id)!, "after");
+        Assert.DoesNotContain("after", cluster.Machine("B", id).Entries);
+
+        cluster.Network.Bars = static (_, _) => false;
+        await cluster.InsistAsync(() => cluster.Host("B").Find(id)!, "back");
+    }
+
+    [Fact]
     public async Task An_unfit_witness_gets_no_further_entry_and_is_removed()
     {
         await using var cluster = new RaftCluster(4);
