@@ -134,7 +134,22 @@ internal static partial class AgentCommands
             $"{service.Name}: requests at {one.Address}{(service.Tls is null ? "" : " (TLS)")} have the scope {one.Scope}\n")));
         var proxies = settings.TrustedProxies.Equals(TrustedProxies.Loopback) ? "" : $"proxies that are believed what they say of clients: {(settings.TrustedProxies.ToString() is { Length: > 0 } some ? some : "none")}\n";
         var table = TextTable.Format(["SERVICE", "LISTEN", "INSTANCE"], rows);
-        return $"site {settings.Site}: the settings are right\n{table}{links}\n{paths}{scoped}{defaults}{proxies}";
+        return $"site {settings.Site}: the settings are right\n{table}{links}\n{paths}{scoped}{defaults}{proxies}{PolicyOf(settings)}";
+    }
+
+    // Each service has a line, since a variable with a suffix may leave one open.
+    private static string PolicyOf(AgentSettings settings)
+    {
+        var (policy, text) = (settings.Policy, "");
+        foreach (var service in settings.Services)
+        {
+            if (policy.Narrows) text += $"{service.Name}: {policy.Describe(service.Name)}\n";
+            if (policy.Prefixed.Contains(service.Name)) text += $"{service.Name}: asserted users of other sites are cheops:SITE:NAME\n";
+        }
+
+        return policy.Admins is { } admins
+            ? $"{text}invitations and removals are honoured from {string.Join(", ", admins.Prepend(settings.Site).Distinct())}\n"
+            : text;
     }
 
     private static string LinksOf(MeshSettings mesh, int invited)

@@ -42,10 +42,12 @@ internal static class RemoveSiteCommand
         try
         {
             using var document = JsonDocument.Parse(reply.Body);
-            var (text, isDone) = Tell(document.RootElement);
+            var names = document.RootElement.TryGetProperty("forGood", out var forGood) && forGood.GetBoolean()
+                ? Dissenting(await client.GetAsync(AgentApi.SitesPath))
+                : "";
+            var (text, isDone) = Tell(document.RootElement, isDisputed: names.Length > 0);
             await invocation.Out.WriteAsync(invocation.WantsJson ? reply.Body : text);
-            if (document.RootElement.TryGetProperty("forGood", out var forGood) && forGood.GetBoolean()
-                && Dissenting(await client.GetAsync(AgentApi.SitesPath)) is { Length: > 0 } names)
+            if (names.Length > 0)
             {
                 await invocation.Error.WriteLineAsync(
                     $"{invocation.Positionals[0]} stays a member at {names}, where this site's removals do not count "
@@ -70,7 +72,7 @@ internal static class RemoveSiteCommand
     }
 
     /// <summary>What is said for people, and whether all was done.</summary>
-    internal static (string Text, bool IsDone) Tell(JsonElement root)
+    internal static (string Text, bool IsDone) Tell(JsonElement root, bool isDisputed = false)
     {
         var (site, isDone) = (root.GetProperty("site").GetString(), root.GetProperty("done").GetBoolean());
         var isForGood = root.TryGetProperty("forGood", out var told) && told.GetBoolean();
@@ -87,6 +89,7 @@ internal static class RemoveSiteCommand
         var table = rows.Length == 0 ? "" : TextTable.Format(["GROUP", "RESULT", "REASON"], rows);
         var end = (isForGood, isDone) switch
         {
+            (true, _) when isDisputed => $"{site} is removed for good at this site, and at those that honour its removals",
             (true, true) => $"{site} is removed for good, and counts in no group any more",
             (true, false) => $"{site} is removed for good; who has not heard of it, or cannot decide yet, takes it out of its groups by itself",
             (false, true) => $"{site} counts in no group any more",

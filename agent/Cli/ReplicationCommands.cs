@@ -412,6 +412,9 @@ internal static class ReplicationCommands
         if (step.TryGetProperty("waits", out var waits)) return $"{word} ({waits.GetString()})";
         if (!step.TryGetProperty("answer", out var answer) || answer.GetString() is not { Length: > 0 } text) return word;
         var said = string.Concat(ResponseText.MessageIn(text).Select(c => Printable.IsControl(c) || c == '\uFFFD' ? ' ' : c));
-        return $"{word} ({Number(step, "status")}: {(said.Length > AnswerLengthMax ? said[..AnswerLengthMax] + "…" : said)})";
+
+        // A command that is cut would name another resource.
+        if (said.Length > AnswerLengthMax && !said.Contains("cheops ", StringComparison.Ordinal)) said = said[..AnswerLengthMax] + "…";
+        return $"{word} ({Number(step, "status")}: {said})";
     }
 }

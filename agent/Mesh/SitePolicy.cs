@@ -56,6 +56,11 @@ public sealed record SitePolicy
     public bool Honours(string site, bool isProven) =>
         Admins?.Contains(site) ?? (!Narrows || GrantTo(site, isProven).Least == Access.Write);
 
+    /// <summary>What other sites may do at a service, for a person.</summary>
+    public string Describe(string service) => ServiceRules.GetValueOrDefault(service, Rules) is { } rules
+        ? $"allows {string.Join(", ", rules.Keys.Order(StringComparer.Ordinal).Select(site => $"{site}={rules[site]}"))}, and no other site"
+        : "all sites may write";
+
     /// <summary>The rules of <c>CHEOPS_ALLOW</c> as heartbeats carry them.</summary>
     /// <param name="unproven">The sites whose links do not prove their names. Each gets a rule, so that no pattern matches it.</param>
     public string WriteRules(IEnumerable<string> unproven)

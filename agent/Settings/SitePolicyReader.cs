@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Cheops.Agent.Membership.State;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Translation.Text;
 using Cheops.Proto.Scopes;
@@ -38,6 +39,8 @@ internal sealed class SitePolicyReader(Func<string, string, (string Name, string
                 mistake(variable.Name, $"'{Shown.Of(entry)}' is not SITE=write, SITE=read or SITE=none, as in Site2=write, edge-*=read");
             else if (site != "*" && !ScopeParser.IsName(site.EndsWith('*') ? site[..^1] : site))
                 mistake(variable.Name, $"'{Shown.Of(site)}' is neither a site's name nor the beginning of names and *, such as edge-*");
+            else if (SiteNames.WhyUnlinkable(site) is { } reason)
+                mistake(variable.Name, reason);
             else if (rules.ContainsKey(site))
                 mistake(variable.Name, $"'{site}' is named twice");
             else
@@ -60,6 +63,8 @@ internal sealed class SitePolicyReader(Func<string, string, (string Name, string
         var sites = variable.Value?.Split(',', StringSplitOptions.TrimEntries);
         if (sites?.FirstOrDefault(site => !ScopeParser.IsName(site)) is { } wrong)
             mistake(variable.Name, $"'{Shown.Of(wrong)}' is no site's name; expected names between commas, such as Site1,Site2");
+        else if (sites?.Select(SiteNames.WhyUnlinkable).FirstOrDefault(static reason => reason is not null) is { } unlinkable)
+            mistake(variable.Name, unlinkable);
         return sites;
     }
 }

@@ -169,6 +169,18 @@ public sealed class CommandLineTests : IDisposable
     }
 
     [Fact]
+    public async Task Check_says_what_other_sites_may_do()
+    {
+        _environment["CHEOPS_ALLOW"] = "edge-*=read, Site2=write";
+        _environment["CHEOPS_ADMINS"] = "Site2";
+        Assert.Equal(0, await RunAsync("check"));
+        Assert.EndsWith(
+            ": allows Site2=write, edge-*=read, and no other site\ninvitations and removals are honoured from Site1, Site2\n",
+            _out.ToString(),
+            StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Check_says_that_all_is_right_or_every_mistake()
     {
         Assert.Equal(0, await RunAsync("check"));
