@@ -874,6 +874,9 @@ public static class Bounds
     /// <summary>How long a following site's service may say "not allowed" or "not there" before that counts as a refusal, in milliseconds.</summary>
     public const int FollowRefusedMs = 30_000;
 
+    /// <summary>The age beyond which a following site takes an operation for a part of a backlog, in milliseconds.</summary>
+    public const int FollowFreshMs = 5_000;
+
     /// <summary>Longest backoff between two reads that check whether a service has finished an operation that it accepted.</summary>
     public const int ReadinessPauseMaxMs = 2_000;
 

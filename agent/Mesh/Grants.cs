@@ -82,6 +82,21 @@ public static class Grants
         return reason;
     }
 
+    /// <summary>Those of some sites that go on with a service's replicants. Each site that knows their rules finds the same.</summary>
+    /// <remarks>In their order, each site drops those that it does not allow. One that allows no other leaves by itself.</remarks>
+    public static ImmutableArray<string> Together(this IMesh mesh, string service, ImmutableArray<string> sites)
+    {
+        var left = sites;
+        foreach (var at in sites)
+        {
+            if (left.Length < 2 || !left.Contains(at)) continue;
+            var allowed = left.RemoveAll(site => mesh.GrantAt(at, site).Of(service) < Access.Write);
+            left = allowed.Length > 1 ? allowed : left.Remove(at);
+        }
+
+        return left;
+    }
+
     /// <summary>Whether this site allows none of the others to write to a service, so that its replicas follow nobody.</summary>
     public static bool StandsApart(this IMesh mesh, string service, string self, ImmutableArray<string> sites) =>
         mesh.Policy.Narrows && sites.Any(site => site != self)

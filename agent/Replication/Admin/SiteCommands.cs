@@ -174,7 +174,18 @@ internal sealed class SiteCommands(
         var (group, key) = (request.Group, request.Key);
         var record = index.Find(group.Id, key) ?? throw new CommandException(503, $"the sites of {key} have just changed; try again");
         var (before, hasReplica) = (LastChangeOf(group, key), record.LocalIds.ContainsKey(added));
-        if (hasReplica && (added == _site || !record.LocalIds.ContainsKey(_site))) return new(key, group.Sites, IsDone: true);
+        if (hasReplica && added == _site)
+        {
+            return (await QuickCheckAsync(record)).Any(found => found.Site == _site && found.State == ReplicaState.Missing)
+                ? throw new CommandException(409, $"{_site} does not find its replica of {key}: run this at a site that has one")
+                : new(key, group.Sites, IsDone: true);
+        }
+
+        if (hasReplica && !record.LocalIds.ContainsKey(_site))
+        {
+            var note = $"{_site} itself has no replica: say {key.Advice("add-site", _site)} at {added}";
+            return new(key, group.Sites, IsDone: true) { Note = note };
+        }
 
         var result = await outcomes.RunAsync(
             new(request.Trigger, group, record) { ReplacesOthers = request.ReplacesOthers, Added = request.Added }, cancellation);
@@ -194,7 +205,13 @@ internal sealed class SiteCommands(
         var (record, from, key) = (request.Record!, request.Group, request.Key);
         var examined = await reconciler.ExamineAsync(request, cancellation);
         if (examined.Problem is { } problem) throw new CommandException(problem.Status, problem.Detail);
-        var moved = await MoveAsync(record, from, [.. from.Sites.Add(added).Order(StringComparer.Ordinal)], false, cancellation);
+
+        // Where a service chooses ids, a copy would stand beside the resource that the site has.
+        var hasOwn = examined.Observations is { IsDefault: false } and [{ Condition: ReplicaCondition.Same or ReplicaCondition.Differs }];
+        var isTaken = hasOwn && !AdoptedRecord.IsNamedByClients(context.ResourceOf(record), key.MetaId)
+            && examined.Observations[0] is { Condition: ReplicaCondition.Same } or { IsInTheWay: true };
+        var to = from.Sites.Add(added).Sort(StringComparer.Ordinal);
+        var moved = await MoveAsync(record, from, to, isTaken ? MoveOptions.WithoutCopy : MoveOptions.None, cancellation);
         if (!moved.IsDone) return moved;
 
         ISiteGroup group;
@@ -214,12 +231,11 @@ internal sealed class SiteCommands(
 
         // A move only creates. What has the name there already, and is equal or to be replaced, is taken now.
         await SettleAsync(group, key, cancellation);
-        if (examined.Observations is { IsDefault: false } and [{ Condition: ReplicaCondition.Same or ReplicaCondition.Differs }])
-            return await CompleteAsync(request with { Group = group }, added, cancellation);
+        if (hasOwn) return await CompleteAsync(request with { Group = group }, added, cancellation);
 
         using var deadline = context.DeadlineIn(MoveWaitMs, CancellationToken.None);
         await Reconciler.SkipFailedAsync(group, key, [added], deadline.Token);
-        var back = await MoveAsync(now, group, from.Sites, deletesReplica: false, deadline.Token);
+        var back = await MoveAsync(now, group, from.Sites, MoveOptions.None, deadline.Token);
         var where = $"{(back.IsDone ? "stays at" : "moves back to")} {string.Join(" & ", from.Sites)}";
         throw new CommandException(409, $"{shortfall.Reason}. {key} {where}");
     }
@@ -268,7 +284,8 @@ internal sealed class SiteCommands(
         var left = new HashSet<string>(StringComparer.Ordinal);
         await RemovePartsAsync(record, removed, left);
         using var deadline = context.DeadlineIn(MoveWaitMs);
-        var change = await MoveAsync(record, group, group.Sites.Remove(removed), deletesReplica, deadline.Token);
+        var options = deletesReplica ? MoveOptions.DeleteReplica : MoveOptions.None;
+        var change = await MoveAsync(record, group, group.Sites.Remove(removed), options, deadline.Token);
         return change.IsDone ? await FinishRemovalAsync(change, record, removed, deletesReplica, left) : change;
     }
 
@@ -303,7 +320,7 @@ internal sealed class SiteCommands(
         {
             if (groups.Find(part.Group) is not { Sites.Length: > 1 } group || !group.Sites.Contains(removed)) continue;
             if (!left.Add(part.Key.ItemPath())) continue;
-            var moved = await MoveAsync(part, group, group.Sites.Remove(removed), deletesReplica: false, patience.Token);
+            var moved = await MoveAsync(part, group, group.Sites.Remove(removed), MoveOptions.None, patience.Token);
             if (moved.IsDone) continue;
             throw new CommandException(
                 503,
@@ -337,22 +354,26 @@ internal sealed class SiteCommands(
             + $"Delete it at {site}, and say 'cheops operations skip {deletion.Id} --site {site}'");
     }
 
-    private async Task<bool> IsLastReplicaAsync(ReplicantRecord record, string site)
+    private async Task<bool> IsLastReplicaAsync(ReplicantRecord record, string site) =>
+        await QuickCheckAsync(record) is { IsEmpty: false } all
+        && all.All(found => (found.Site == site) != (found.State == ReplicaState.Missing));
+
+    // Empty when the sites do not respond in time.
+    private async Task<ImmutableArray<ReplicaCheck>> QuickCheckAsync(ReplicantRecord record)
     {
         using var deadline = context.DeadlineIn(Bounds.ListProbeWaitMs);
         var check = checks.CheckAsync([record]);
         await check.OrCancelled(deadline.Token).IgnoringErrors();
-        return check.IsCompletedSuccessfully && (await check).All(found => (found.Site == site) != (found.State == ReplicaState.Missing));
+        return check.IsCompletedSuccessfully ? [.. await check] : [];
     }
 
     private async Task<Change> MoveAsync(
-        ReplicantRecord record, ISiteGroup from, ImmutableArray<string> to, bool deletesReplica, CancellationToken cancellation)
+        ReplicantRecord record, ISiteGroup from, ImmutableArray<string> to, MoveOptions options, CancellationToken cancellation)
     {
         // Without the group, this site can still part from the others. It tells them when they allow each other again.
-        var service = from.RemainingSites.Contains(_site) ? null : record.Key.Service;
-        if (context.Mesh.WhyNotAmong(service, _site, from.RemainingSites) is not null
-            && (!to.Contains(_site) || (to.Length == 1 && !await HasMajorityAsync(from))))
+        if (options == MoveOptions.None && IsShutOutOf(from) && (!to.Contains(_site) || (to.Length == 1 && !await HasMajorityAsync(from))))
         {
+            index.Kept.Add(record);
             index.Unverified.Add(new(record.Key, record.Group, record.Resource, "", Suspicion.Released));
             index.DropReplica(record.Group, record.Key, _site, static _ => false);
             await protocol.CheckpointAsync();
@@ -362,7 +383,7 @@ internal sealed class SiteCommands(
 
         try
         {
-            await protocol.Administration.MoveAsync(record, to, deletesReplica, cancellation);
+            await protocol.Administration.MoveAsync(record, to, options, cancellation);
             return new(record.Key, to, IsDone: true);
         }
         catch (OperationCanceledException)
@@ -372,6 +393,10 @@ internal sealed class SiteCommands(
                 : throw new CommandException(504, "whether the move has begun is not known yet; say it again, which does no harm");
         }
     }
+
+    private bool IsShutOutOf(ISiteGroup group) =>
+        group.RemainingSites is var sites && (!sites.Contains(_site) || context.Mesh.WhyNotAmong(null, _site, sites) is not null
+            || (sites.Length > 1 && context.Mesh.Sites is [{ IsSelf: true }]));
 
     private async Task<bool> HasMajorityAsync(ISiteGroup group)
     {

@@ -89,14 +89,12 @@ internal sealed class Narrowings
             _parts.Groups.Find(record.Group) is { } runner ? WhyNotTogether(runner, record.Key.Service) : null;
     }
 
-    // The sites that this site's own setting leaves a service's replicants; empty when they are to stay. A site that allows none of the
-    // others leaves by itself, so that they go on together.
+    // The sites to which a service's replicants move; empty when this site's own setting is no reason for a move.
     private ImmutableArray<string> SitesFor(GroupRunner runner, string service)
     {
         var members = runner.Replicas.Members;
         if (members.Length < 3 || !members.Contains(_parts.Site) || Mesh.WhyNotTogether(null, members) is not null) return [];
-        var allowed = members.RemoveAll(site => Mesh.GrantTo(site).Of(service) < Access.Write);
-        return allowed.Length == members.Length ? [] : allowed.Length > 1 ? allowed : members.Remove(_parts.Site);
+        return members.All(site => Mesh.GrantTo(site).Of(service) == Access.Write) ? [] : Mesh.Together(service, members);
     }
 
     private async Task<WorkResult> MoveAsync(GroupId id)
@@ -109,7 +107,7 @@ internal sealed class Narrowings
             try
             {
                 using var deadline = _parts.Shared.Context.DeadlineIn(Bounds.OperationWaitMaxMs, _parts.Closing);
-                await _mover.MoveAsync(record, to, deletesReplica: false, deadline.Token);
+                await _mover.MoveAsync(record, to, MoveOptions.None, deadline.Token);
             }
             catch (Exception e) when (e is CommandException or GroupException)
             {

@@ -34,6 +34,11 @@ internal sealed class AttemptRunner(
     JobReader replicas,
     NumberedReferences references)
 {
+    private const string Hidden = "its service hides the replica from this user";
+    private const string GoneOrHidden = "its service answers 404: the replica was gone already, or is hidden from this user and remains";
+
+    private readonly RefusalPatience _patience = new(context, client, requests, replicas);
+
     /// <exception cref="IOException">The service cannot be asked what is in doubt, or the body cannot be had now.</exception>
     /// <exception cref="OperationCanceledException">The operation is not due any more.</exception>
     public async Task<AttemptResult> RunAsync(Attempt attempt)
@@ -127,6 +132,9 @@ internal sealed class AttemptRunner(
         var isSafeToRepeat = isIdempotent || observed != OutcomeKind.InDoubt;
         if (job.View.IsTakenOver && reply.Response is not { Status: < 500 } && isSafeToRepeat) return true;
 
+        // A refusal may pass while the first request is under way, and that is long over when a person retries.
+        if (job.IsConfirmed && reply.Response is { } refusal && ServiceStatus.IsRefusal(refusal.Status)) return false;
+
         // An idempotent request is retried until the client's deadline. A read that does not show the change proves nothing, because the
         // service may have normalized the body. A server error that comes a second time goes to the client.
         var isFirstServerError = reply.Response is { Status: >= 500 } && !retry.MayBeExecuted;
@@ -155,8 +163,15 @@ internal sealed class AttemptRunner(
         (job, var reply) = await SendAsync(attempt, check);
         if (await IsUndeletedAsync(job, reply, cancellation) is not { } isUndeleted) return AttemptResult.RetryLater;
         if (isUndeleted) return new(Fail(job, ExecutionOutcome.Refused(reply.Response!), reply.Response!));
+
+        // A service may refuse a user with a 404, which a deletion would take for its success.
+        var isHidden = reply.Response is { Status: 404 } && !retry.MayBeExecuted ? await replicas.IsHiddenAsync(job, cancellation) : false;
+        if (isHidden == true) return new(FailAsHidden(job, reply.Response!));
         if (reply.Response is { } response && IsSuccess(response, job, isRepetition: true))
-            return new(await DoneAsync(attempt with { Job = job }, response));
+        {
+            var done = await DoneAsync(attempt with { Job = job }, response);
+            return new(isHidden is null ? done with { Result = done.Result with { Status = 404, Excerpt = GoneOrHidden } } : done);
+        }
 
         // Later operations must not reach a resource that this user had no right to tie.
         if (reply.Response is { Status: 401 or 403 } && job.Operation.TiesAt(context.Site)) return new(StaysOwn(reply.Response));
@@ -166,7 +181,7 @@ internal sealed class AttemptRunner(
         var isBlocked = isRefused && !arePredecessorsDone && await execution.IsBlockedByPredecessorAsync(job.Operation, reply.Response!);
         if (isRefused && !isBlocked && TryDropPreferences(job, retry, reply.Response!)) return AttemptResult.RetryLater;
         if (isRefused && !isBlocked && TryOwnTag(job, retry, reply.Response!)) return AttemptResult.RetryLater;
-        if (isRefused && !isBlocked && await JudgeRefusalAsync(job, retry, reply, cancellation) is { } outcome) return new(outcome);
+        if (isRefused && !isBlocked && await JudgeRefusalAsync(attempt with { Job = job }, reply) is { } outcome) return new(outcome);
 
         // Some services fail on every repetition of a change that they have made.
         var isServerError = reply.Response is { } error && ServiceStatus.IsServerError(error.Status);
@@ -224,6 +239,13 @@ internal sealed class AttemptRunner(
     private ExecutionOutcome StaysOwn(BufferedResponse refusal) =>
         ExecutionOutcome.NoReplica($"{context.Site} has refused the change ({refusal.Status}), so its equal resource stays its own");
 
+    private ExecutionOutcome FailAsHidden(ExecutionJob job, BufferedResponse refusal)
+    {
+        if (job.Operation.TiesAt(context.Site)) return StaysOwn(refusal);
+        context.Events.Publish(new OperationFailed(job.View, Hidden));
+        return ExecutionOutcome.Without(OutcomeKind.Refused, refusal.Status, Hidden);
+    }
+
     private ExecutionOutcome Fail(ExecutionJob job, ExecutionOutcome outcome, BufferedResponse refusal)
     {
         if (outcome.Kind == OutcomeKind.Refused && job.Operation.TiesAt(context.Site)) return StaysOwn(refusal);
@@ -235,14 +257,14 @@ internal sealed class AttemptRunner(
 
     // Null while the refusal may pass. The refusal of a repetition does not prove that the operation was refused: the first request may
     // have been executed or may still be under way, and services accept some requests only once.
-    private async Task<ExecutionOutcome?> JudgeRefusalAsync(
-        ExecutionJob job, RetryState retry, ServiceReply reply, CancellationToken cancellation)
+    private async Task<ExecutionOutcome?> JudgeRefusalAsync(Attempt attempt, ServiceReply reply)
     {
+        var (job, _, retry, cancellation) = attempt;
         var refusal = reply.Response!;
         var isRepetition = retry.MayBeExecuted && job.Operation.RetrySafety == RetrySafety.Idempotent;
         var refusedFor = context.Time.GetElapsedTime(retry.NoteRefusal(context.Time.GetTimestamp()));
         var isLasting = refusedFor > TimeSpan.FromMilliseconds(Bounds.FollowRefusedMs);
-        var mayPass = !isLasting && MayPass(refusal, job.Operation);
+        var mayPass = !isLasting && await _patience.MayPassAsync(attempt, refusal);
         if (await identity.ExplainRefusalAsync(job, refusal, isFinal: !mayPass, cancellation) is { } absent) return absent;
         if (mayPass && !isRepetition) return null;
         if (refusal.Status == 409 && await identity.IsPredecessorTerminatingAsync(job, cancellation)) return null;
@@ -256,14 +278,6 @@ internal sealed class AttemptRunner(
         if (mayPass || (outcome.Kind == OutcomeKind.InDoubt && !isLasting)) return null;
         return Fail(job, outcome, refusal);
     }
-
-    // The deciding site's acceptance proves that the user is allowed and that the resource exists. A service that says otherwise may have
-    // just started, and not know its users and kinds yet. A replica that the body was fitted to may have changed since it was read.
-    private bool MayPass(BufferedResponse refusal, Operation operation) =>
-        refusal.Status is 403 or 404
-        || (refusal.Status is 409 or 412 && (requests.NeedsReplica(operation) || context.RevisionIn(operation) is not null)
-            && context.LackedRevision(operation).Length == 0)
-        || context.ProfileOf(operation.Replicant).Trial?.MayPass(refusal.Body.Span) == true;
 
     // ---- both ----
 

@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Json;
@@ -36,9 +37,9 @@ internal sealed class NameConflictResolver(
         var differences = ResourceDiff.Differences(context.ResourceOf(operation), existing.Body, requests.Desired(operation), isCopy);
         if (differences is { IsEmpty: true })
         {
-            if (await FindRefusalAsync(job, existing, cancellation) is not { } refusal)
+            if (await WhyNotTiedAsync(job, existing, cancellation) is not { } obstacle)
                 return await outcomes.DoneAsync(job, existing, job.View.Key.MetaId);
-            var reason = $"{context.Site} has an equal one of its own, which the user may not change (it answers {refusal.Status})";
+            var reason = $"{context.Site} has an equal one of its own, {obstacle}";
             context.Events.Publish(new OperationFailed(job.View, reason));
             return ExecutionOutcome.Without(OutcomeKind.Refused, 409, reason);
         }
@@ -54,17 +55,27 @@ internal sealed class NameConflictResolver(
         };
     }
 
-    // Without dry runs the create itself shows the right. A POST has met the name only after the service had let its user write there.
-    private async Task<BufferedResponse?> FindRefusalAsync(ExecutionJob job, BufferedResponse existing, CancellationToken cancellation)
+    private async Task<string?> WhyNotTiedAsync(ExecutionJob job, BufferedResponse existing, CancellationToken cancellation)
     {
-        var operation = job.Operation;
+        var (operation, path) = (job.Operation, job.ItemPathAt(context.Site));
         if (await right.CanAskAsync(operation, cancellation))
-            return await right.FindRefusalAsync(operation, job.ItemPathAt(context.Site), existing, cancellation);
-        if (operation.Method == "POST" || InstanceClient.IsSiteOperation(operation)) return null;
+            return Describe(await right.FindRefusalAsync(operation, path, existing, cancellation));
+        if (InstanceClient.IsSiteOperation(operation)) return null;
+        if (operation.Method == "POST")
+        {
+            return ChangeRight.IsMasked(existing)
+                ? $"and whether the user may change it cannot be asked; {job.View.Key.Advice("add-site", context.Site)} ties it"
+                : Describe(await right.WriteBackAsync(operation, path, existing, cancellation));
+        }
+
+        // A create by PUT or PATCH is a change of what exists.
         var reply = await sender.ResendAsync(job, cancellation);
-        return reply.Response is not { } response || ServiceStatus.IsBusy(response.Status) ? throw new IOException(reply.Describe())
-            : response.Status is 401 or 403 or 404 ? response
-            : null;
+        return reply.Response is not { } response || ServiceStatus.IsBusy(response.Status)
+            ? throw new IOException(reply.Describe())
+            : Describe(response.Status is 401 or 403 or 404 ? response : null);
+
+        static string? Describe(BufferedResponse? refusal) =>
+            refusal is null ? null : $"which the user may not change (it answers {refusal.Status})";
     }
 
     // Some services never reuse the id of a deleted resource. The replica then gets an id of its own.

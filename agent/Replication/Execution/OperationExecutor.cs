@@ -26,7 +26,7 @@ internal sealed class OperationExecutor
         Func<Operation, ReplicantRecord, Task<bool>>? isNoStranger = null)
     {
         (_context, _limiters, _variants, _origins) = (context, instance.Limiters, variants, instance.Origins);
-        var replicas = new JobReader(context, instance.Reader, instance.Ids);
+        var replicas = new JobReader(context, instance);
         var outcomes = new OutcomeBuilder(context, instance.Ids, replicas, journal);
         var creates = new CreateLookup(context, instance, requests, replicas, variants);
         _resolver = new OutcomeResolver(context, instance.Ids, requests, replicas, creates, outcomes, journal);

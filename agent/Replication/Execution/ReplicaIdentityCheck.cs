@@ -150,11 +150,24 @@ internal sealed class ReplicaIdentityCheck(
             return isAnother ? ExecutionOutcome.NoReplica(IsAnotherResource) : null;
         }
 
-        // At the deciding site no service has let the user in yet.
         return isFinal && item is { Status: 404 or 410 } && await replicas.IsKindServedAsync(job.Operation, cancellation)
-            && (!job.Decides || item.Status == 410 || isNoStranger is null || await isNoStranger(job.Operation, job.Replicant))
+            && (item.Status == 410 || await ProvesLossAsync(job, cancellation))
             ? ExecutionOutcome.NoReplica($"the replica at {_site} is gone")
             : null;
+    }
+
+    // A service may hide a replica from a user whom it refuses, and that user must not untie it. At the deciding site no service has let
+    // the user in yet. A following site may take the risk if a copy can make up for a mistake.
+    private async Task<bool> ProvesLossAsync(ExecutionJob job, CancellationToken cancellation)
+    {
+        var operation = job.Operation;
+        var isHidden = await replicas.IsHiddenAsync(job, cancellation);
+        if (isHidden == true) return false;
+
+        // Where one identity service grants the rights for all sites, a user who sees one replica sees them all.
+        if (isHidden is null && context.ProfileOf(operation.Replicant).Identity == IdentityRule.PassCredential)
+            return !job.Decides && context.ResourceOf(operation)?.WhyNeverCopied is not { Length: > 0 };
+        return !job.Decides || isNoStranger is null || await isNoStranger(operation, job.Replicant!);
     }
 
     /// <summary>Whether a create conflicts only with the replica of an earlier replicant, which is still terminating.</summary>

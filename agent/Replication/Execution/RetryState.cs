@@ -29,6 +29,9 @@ internal sealed class RetryState(long startedAt, bool mayBeExecuted)
     /// <summary>Whether the service has refused the request without the client's <c>If-Match</c> or <c>If-None-Match</c>.</summary>
     public bool IsTagDemanded { get; set; }
 
+    /// <summary>Whether the service has reported, since it began to refuse, that it has loaded its users' roles.</summary>
+    public bool KnowsRoles { get; set; }
+
     /// <summary>The outcome of a request that the service has accepted and not finished; null for none.</summary>
     public ExecutionOutcome? Accepted { get; set; }
 
@@ -46,5 +49,5 @@ internal sealed class RetryState(long startedAt, bool mayBeExecuted)
     public long NoteRefusal(long now) => _refusedAt ??= now;
 
     /// <summary>Breaks a row of refusals: the service was unreachable, or could not judge the request.</summary>
-    public void ResetRefusals() => _refusedAt = null;
+    public void ResetRefusals() => (_refusedAt, KnowsRoles) = (null, false);
 }

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Security.Cryptography;
 using System.Text;
 using Cheops.Agent.Translation.Text;
 using Cheops.Proto.Operations;
@@ -22,6 +23,7 @@ namespace Cheops.Agent.Replication.Index;
 /// <item><term>E</term><description>A flag: some replica has been terminating.</description></item>
 /// <item><term>A</term><description>A flag: the records of earlier agents have their aliases by common path.</description></item>
 /// <item><term>Q</term><description><see cref="UnverifiedReplicas"/>.</description></item>
+/// <item><term>K</term><description><see cref="KeptReplicas"/>.</description></item>
 /// </list>
 /// </remarks>
 internal static class IndexKeys
@@ -71,6 +73,10 @@ internal static class IndexKeys
     /// <summary>The alias by an id without a path.</summary>
     public static byte[] Id(char space, string service, string resource, ReadOnlySpan<byte> id) =>
         [(byte)space, .. Encoding.ASCII.GetBytes(service), 0, .. Encoding.ASCII.GetBytes(resource), 0, .. id];
+
+    /// <summary>A replicant's key under a letter. It is hashed, since its texts may be longer than a key of the table.</summary>
+    public static byte[] Hashed(char space, ReplicantKey key) =>
+        [(byte)space, .. SHA256.HashData(Encoding.UTF8.GetBytes($"{key.Service}\0{key.Collection}\0{key.MetaId}"))];
 
     public static byte[] Service(string service) => [(byte)'T', .. Encoding.ASCII.GetBytes(service)];
 

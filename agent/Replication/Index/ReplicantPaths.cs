@@ -1,5 +1,6 @@
 using System.Text;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Translation.Resources;
 using Cheops.Agent.Translation.Text;
 using Cheops.Proto.Operations;
 
@@ -17,6 +18,11 @@ internal static class ReplicantPaths
     /// <summary>How a site identifies its replica; null when it has none.</summary>
     public static ReplicaAddress? AddressAt(this ReplicantRecord record, string site) =>
         record.LocalIds.TryGetValue(site, out var localId) ? ReplicaAddress.Parse(localId) : null;
+
+    /// <summary>Whether a resource of some identity is certainly not a site's replica.</summary>
+    public static bool IsOtherAt(this ReplicantRecord record, string site, string identity) =>
+        record.Identities.GetValueOrDefault(site, "") is var known and not ServiceResult.Given
+        && ResourceIdentity.AreSame(known, identity) == false;
 
     /// <summary>Whether a resource grants permissions, or defines a kind of resource.</summary>
     public static bool IsGoverning(this ServiceProfile profile, ReplicantKey key) =>

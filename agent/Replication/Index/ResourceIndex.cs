@@ -29,6 +29,7 @@ internal sealed class ResourceIndex : IReplicantIndex
     {
         (_site, _profiles, _table, _groups) = (site, profiles, table, groups);
         Unverified = new UnverifiedReplicas(table);
+        Kept = new KeptReplicas(site, table);
         Store = new ReplicantStore(site, profiles, table, Unverified);
         Expected = new ExpectedReplicants(profiles);
         _updater = new RecordUpdater(site, Store, new GroupNotes(table), groups);
@@ -39,6 +40,8 @@ internal sealed class ResourceIndex : IReplicantIndex
     public ExpectedReplicants Expected { get; }
 
     public UnverifiedReplicas Unverified { get; }
+
+    public KeptReplicas Kept { get; }
 
     /// <summary>Whether the table may hold a replicant; false is certain.</summary>
     public bool Any => _table.Count > 0;

@@ -1,5 +1,3 @@
-using System.Security.Cryptography;
-using System.Text;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Store.Table;
@@ -151,9 +149,7 @@ internal sealed class UnverifiedReplicas
 
     private static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    // The texts may be longer than a key of the table.
-    private static byte[] KeyOf(ReplicantKey key) =>
-        [.. Prefix, .. SHA256.HashData(Encoding.UTF8.GetBytes($"{key.Service}\0{key.Collection}\0{key.MetaId}"))];
+    private static byte[] KeyOf(ReplicantKey key) => IndexKeys.Hashed('Q', key);
 
     private static ReadOnlyMemory<byte> Encode(UnverifiedReplica replica) => new EntryWriter()
         .Byte(Version).Text(replica.Key.Service).Text(replica.Key.Collection).Text(replica.Key.MetaId)

@@ -28,9 +28,7 @@ internal sealed record ContentRead(ServiceReply Reply, ReplicantKey Key)
     public bool IsGone => Reply.Response is { Status: 404 or 410 };
 
     /// <summary>Whether the resource only has the name of a site's replica.</summary>
-    public bool IsOtherThan(ReplicantRecord record, string site) =>
-        record.Identities.GetValueOrDefault(site, "") is var known and not ServiceResult.Given
-        && ResourceIdentity.AreSame(known, Identity) == false;
+    public bool IsOtherThan(ReplicantRecord record, string site) => record.IsOtherAt(site, Identity);
 }
 
 /// <summary>What <see cref="ReplicaContents"/> reads, and how.</summary>

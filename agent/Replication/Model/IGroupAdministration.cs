@@ -86,10 +86,10 @@ internal interface IGroupAdministration
     /// <summary>Gives a replicant one site more or less, and waits until that is done.</summary>
     /// <param name="record">The replicant.</param>
     /// <param name="to">Its sites from now on, in ordinal order.</param>
-    /// <param name="deletesReplica">Whether a site that leaves deletes its replica.</param>
+    /// <param name="options">What becomes of the replica of the site that leaves or joins.</param>
     /// <param name="cancellation">Ends the wait. A move that has begun goes on.</param>
     /// <exception cref="CommandException">The replicant is not moved.</exception>
-    Task MoveAsync(ReplicantRecord record, ImmutableArray<string> to, bool deletesReplica, CancellationToken cancellation);
+    Task MoveAsync(ReplicantRecord record, ImmutableArray<string> to, MoveOptions options, CancellationToken cancellation);
 
     /// <summary>Cancels a move, so that the replicant stays where it is. False when the move had completed.</summary>
     /// <exception cref="CommandException">This site has no say in the move.</exception>
@@ -101,4 +101,17 @@ internal interface IGroupAdministration
     /// <summary>Takes this site out of its groups.</summary>
     /// <returns>The groups that do not let it go, and why; empty when all did.</returns>
     Task<string> LeaveAsync();
+}
+
+/// <summary>What a move does at the site that leaves or joins.</summary>
+internal enum MoveOptions
+{
+    /// <summary>A site that leaves keeps its replica as its own, and one that joins gets a copy.</summary>
+    None,
+
+    /// <summary>The site that leaves deletes its replica.</summary>
+    DeleteReplica,
+
+    /// <summary>The site that joins gets no copy, since a resource of its own is to become its replica.</summary>
+    WithoutCopy,
 }

@@ -68,7 +68,8 @@ internal static class OperationHeaders
 
     /// <summary>
     /// Names the sites whose own resources the user takes for replicas, which needs the right to change them. In a comparison, each asks
-    /// its service for that right. In a change, a site whose service refuses the change keeps its resource as its own.
+    /// its service for that right. In a change, a site whose service refuses the change keeps its resource as its own. In a move,
+    /// they get no copy.
     /// </summary>
     public static Operation Tying(this Operation operation, IEnumerable<string> sites) =>
         operation.WithHeader(Ties, string.Join(',', sites));

@@ -5,6 +5,7 @@ using Cheops.Agent.Mesh;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Support;
 using Cheops.Agent.Transport;
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Model;
@@ -57,6 +58,10 @@ internal sealed record ReplicationContext
         if (Mesh.WhyNotTogether(service, sites.RemoveAll(name => !Mesh.Sites.Any(site => site.Name == name))) is { } reason)
             throw new GroupException(GroupError.NotAllowed, reason);
     }
+
+    /// <summary>Whether an operation has waited for this site, as far as two sites' clocks show that.</summary>
+    public bool IsOfBacklog(OperationView operation) =>
+        Time.GetUtcNow().ToUnixTimeMilliseconds() - operation.AtUnixMs > Bounds.FollowFreshMs;
 
     public DeadlineScope DeadlineIn(int ms, CancellationToken cancellation = default) => new(ms, Time, cancellation);
 

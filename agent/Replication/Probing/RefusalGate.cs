@@ -37,6 +37,16 @@ internal sealed class RefusalGate(string site, ResourceIndex index, ReplicaProbe
         var question = QuestionOf(request, record, out var hasReplica);
         var call = await places.AskAsync(request, site, question);
         var status = call.HasAnswer ? call.Outcome.Status : 0;
+
+        // A 404 below a replicant may hide that one. A service whose users are asserted refuses them openly.
+        if (status == 404 && !hasReplica && record is null && request.User is null
+            && index.FindAbove(request.Service, exchange.ResourcePath)?.Record is { } parent)
+        {
+            call.Release();
+            await RespondAsync(request, problem, parent);
+            return;
+        }
+
         var isRefused = status is 404 or 410
             ? hasReplica && !probe.IsOpenToAll(request.Service)
             : status is 302 or 303 or 307 or (>= 400 and < 500 and not (405 or 406));

@@ -66,13 +66,14 @@ internal sealed class ReplicaComparer(
         var (key, resource) = (described.Replicant, context.ResourceOf(described));
         var record = index.Find(key);
         var localId = record?.LocalIds.GetValueOrDefault(_site);
+        var id = localId ?? await FindKeptAsync(described);
 
         // An id that another site's service has counted up means nothing here.
-        if (localId is null && !AdoptedRecord.IsNamedByClients(resource, key.MetaId) && !ReplicaIds.IsUnique(resource, key.MetaId))
+        if (id is null && !AdoptedRecord.IsNamedByClients(resource, key.MetaId) && !ReplicaIds.IsUnique(resource, key.MetaId))
             return await FindEqualAsync(described, resource, wanted);
 
-        var path = key.ItemPath(localId ?? key.MetaId);
-        var query = new ContentQuery(described, localId ?? key.MetaId, OptionsFor(described))
+        var path = key.ItemPath(id ?? key.MetaId);
+        var query = new ContentQuery(described, id ?? key.MetaId, OptionsFor(described))
         {
             OfUser = instance.Contents.UserQuery(resource, record, wanted),
             WithData = wanted is { HasData: true },
@@ -103,7 +104,7 @@ internal sealed class ReplicaComparer(
 
         var identity = ResourceIdentity.Of(resource, response.Body.Span);
         var isReplica = localId is not null && ResourceIdentity.AreSame(record!.Identities.GetValueOrDefault(_site, ""), identity) != false;
-        var differs = new ReplicaObservation(_site, ReplicaCondition.Differs, isReplica, localId ?? key.MetaId, identity);
+        var differs = new ReplicaObservation(_site, ReplicaCondition.Differs, isReplica, id ?? key.MetaId, identity);
         if (localId is not null && !isReplica) differs = differs with { IsGone = Visible.WouldShow(resource, query, reply) };
         if (context.IsTerminating(described, response)) return differs with { Detail = ReplicaObservation.BeingDeleted };
         if (comparison is null)
@@ -126,6 +127,17 @@ internal sealed class ReplicaComparer(
             { IsEmpty: true } => differs with { Condition = ReplicaCondition.Same },
             { } fields => differs with { Detail = string.Join(", ", fields) },
         };
+    }
+
+    // A former replica has the replicant's name here, as long as it is the same resource and the site's own.
+    private async Task<string?> FindKeptAsync(Operation described)
+    {
+        var key = described.Replicant;
+        if (index.Kept.Find(key) is not { } kept || kept.LocalIds[_site] is not { } id || ReplicaContents.WhyNoPath(id) is not null)
+            return null;
+        if (index.Find(key.Service, IndexKeys.ItemPath(key, id))?.Record is { } other && other.Key != key) return null;
+        if ((await ReadAsync(described, key.ItemPath(id))).Response is not { Status: 200 } item) return id;
+        return kept.IsOtherAt(_site, ResourceIdentity.Of(context.ResourceOf(described), item.Body.Span)) ? null : id;
     }
 
     // A replica's immutable fields cannot drift, and each site's service adds its own values to them at creation.

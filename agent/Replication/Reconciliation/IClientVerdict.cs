@@ -12,6 +12,9 @@ internal interface IClientVerdict
     /// <summary>Whether the verdict needs <see cref="ExecuteAsync"/>, as known after <see cref="AskAsync"/>.</summary>
     bool IsOpen { get; }
 
+    /// <summary>Whether the request shows the right to change the resource only by changing it. Readers may send some actions.</summary>
+    bool NeedsEffect { get; }
+
     /// <summary>Asks as far as that changes nothing. It comes before other sites are asked whether the user may change theirs.</summary>
     /// <param name="original">The resource here.</param>
     /// <param name="tied">The sites whose own resources are to become replicas.</param>

@@ -324,6 +324,13 @@ internal sealed class Reconciler(
             var isUnchanged = await TryReadAgainAsync(original, cancellation) is { } before && !HasChanged(original, before);
             if (!await verdict.ExecuteAsync()) return new(null);
             since = (isUnchanged ? await TryReadAgainAsync(original, cancellation) : null) ?? original;
+            if (verdict.NeedsEffect && !HasChanged(original, since))
+            {
+                var (key, others) = (plan.Record.Key, plan.Record.LocalIds.Remove(_site).Keys.ToArray());
+                return new(null, ReplicationProblems.NotAdopted(
+                    $"it has not changed {key.MetaId}, so it shows no right to tie the equal one of {string.Join(" and ", others)}. "
+                    + $"A PUT or PATCH of {key.MetaId} with this scope does, and so does {key.Advice("add-site", others)}"));
+            }
         }
 
         await group.AdoptAsync(plan.Record, copies, cancellation);

@@ -111,8 +111,11 @@ internal static class RepairPlanner
     /// <summary>Why a resource that the user has seen at another site does not become a replica; null when it may.</summary>
     public static Problem? WhyNotChangeable(ReplicantKey key, ImmutableArray<ReplicaObservation> observations) =>
         observations.FirstOrDefault(site => site is { Condition: ReplicaCondition.Refused, LocalId.Length: > 0 }) is { } refused
-            ? ReplicationProblems.NotAdopted(
-                $"{refused.Site} has its own {key.MetaId}, and does not let you change it: {refused.Detail}", 403)
+            ? ReplicationProblems.NotAdopted("", 403) with
+            {
+                Detail = $"{refused.Site} has its own {key.MetaId}, and does not let you change it: {refused.Detail}",
+                QuotesService = true,
+            }
             : null;
 
     // A site that cannot be asked keeps the replica that it is known to have. Otherwise the outcome of its copy decides.

@@ -77,6 +77,10 @@ internal sealed class ReplicaVerifier
         var record = _index.Find(key);
         if ((record is not null && record.Group != group.Id) || !group.RemainingSites.Contains(Site)) return WorkResult.Poll;
 
+        // A replica in another group came after the release.
+        if (replica.Suspicion.HasFlag(Suspicion.Released) && replica.Group != group.Id)
+            return _index.Unverified.Remove(replica) ? WorkResult.Done : WorkResult.Poll;
+
         // An operation that is under way makes replicas differ for a moment.
         if (!replica.HasLapsed && !group.BacklogOf(key).IsSettled) return WorkResult.Retry;
         var found = replica.Suspicion.HasFlag(Suspicion.Released) && record is not null

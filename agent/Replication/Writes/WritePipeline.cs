@@ -66,7 +66,8 @@ internal sealed class WritePipeline
             When(w => w.Members.Any(member => member.Sites.Length > 1), new RefuseSiteToken()),
             When(
                 w => w.Source == SiteSource.Collection,
-                new DeleteCollection(context, parts.Groups, instance, parts.Sender, parts.DryRuns, parts.Policies, capture, CommitAsync)),
+                new DeleteCollection(
+                    context, parts.Groups, instance, parts.Sender, parts.DryRuns, parts.Policies, capture, awaitReplicas, CommitAsync)),
 
             // What is stored byte for byte is never adopted, filtered or repaired, so it has steps of its own.
             When(w => w.Shape.Resource.IsVerbatim, new VerbatimWrites(verbatim, openGroup, new Submit(capture, instance.Client))),

@@ -53,13 +53,11 @@ public sealed record SafeRequest(string Site, string Safe, Sender Sender, string
 
 /// <summary>The applications' rights and the operators' settings.</summary>
 /// <param name="Allows">Whether a site's service allows a sender a method at this moment.</param>
-/// <param name="HasDryRuns">Whether the services can be asked for a right.</param>
 /// <param name="Prefixing">The sites at which other sites' users get a prefix.</param>
 /// <param name="ReadOnly">The site whose requests may only read at some others; empty for none.</param>
 /// <param name="Narrowing">Those others.</param>
 public sealed record SiteRights(
     Func<string, Sender, string, bool> Allows,
-    bool HasDryRuns,
     IReadOnlyList<string> Prefixing,
     string ReadOnly,
     IReadOnlyList<string> Narrowing);
@@ -137,11 +135,9 @@ public sealed class RightsJudge(SiteRights rights)
         || (got.Deed.Length == 0 && rights.Prefixing.Contains(got.Site)
             && deed.Sites.Any(other => got.Sender == Prefixed(Prefixed(deed.User, deed.Entry), other)));
 
-    // Without dry runs a POST, a client's or a copy, that meets an equal safe takes it with the right to create alone.
     private bool MayTie(SafeDeed deed, string site) =>
         deed is { NamesSites: true, Act: SafeAct.Make or SafeAct.Change } && MayWriteAt(deed, site) && SenderAt(deed, site) is var sender
-        && (rights.Allows(site, sender, "PATCH") || rights.Allows(site, sender, "PUT")
-            || (!rights.HasDryRuns && rights.Allows(site, sender, "POST")));
+        && (rights.Allows(site, sender, "PATCH") || rights.Allows(site, sender, "PUT"));
 
     private bool MayWriteAt(SafeDeed deed, string site) => deed.Entry != rights.ReadOnly || !rights.Narrowing.Contains(site);
 

@@ -8,8 +8,8 @@ public sealed class RightsJudgeTests
 
     private RightsJudge _judge = JudgeOf();
 
-    private static RightsJudge JudgeOf(string annAtB = "PATCH", bool hasDryRuns = true, string prefixing = "", string readOnly = "") => new(
-        new SiteRights((site, user, method) => site == "A" || user == Root || method == annAtB, hasDryRuns, [prefixing], readOnly, ["B"]));
+    private static RightsJudge JudgeOf(string annAtB = "PATCH", string prefixing = "", string readOnly = "") => new(
+        new SiteRights((site, user, method) => site == "A" || user == Root || method == annAtB, [prefixing], readOnly, ["B"]));
 
     private SafeDeed Ask(string id, SafeAct act, Sender user, bool namesSites = true, string entry = "A")
     {
@@ -132,19 +132,18 @@ public sealed class RightsJudgeTests
     }
 
     [Theory]
-    [InlineData(SafeAct.Change, "PATCH", true, false, "")]
-    [InlineData(SafeAct.Change, "PUT", true, false, "")]
-    [InlineData(SafeAct.Make, "POST", false, false, "")]
-    [InlineData(SafeAct.Change, "POST", false, false, "")]
-    [InlineData(SafeAct.Change, "GET", false, false, "a tie needs the right")]
-    [InlineData(SafeAct.Change, "PATCH", true, true, "a refusal leaves nothing")]
-    [InlineData(SafeAct.Change, "GET", true, false, "a tie needs the right")]
-    [InlineData(SafeAct.Make, "POST", true, false, "a tie needs the right")]
-    [InlineData(SafeAct.Read, "PATCH", true, false, "a tie needs the right")]
+    [InlineData(SafeAct.Change, "PATCH", false, "")]
+    [InlineData(SafeAct.Change, "PUT", false, "")]
+    [InlineData(SafeAct.Make, "PATCH", false, "")]
+    [InlineData(SafeAct.Change, "POST", false, "a tie needs the right")]
+    [InlineData(SafeAct.Change, "PATCH", true, "a refusal leaves nothing")]
+    [InlineData(SafeAct.Change, "GET", false, "a tie needs the right")]
+    [InlineData(SafeAct.Make, "POST", false, "a tie needs the right")]
+    [InlineData(SafeAct.Read, "PATCH", false, "a tie needs the right")]
     public void A_deletion_reaches_a_sites_own_safe_only_after_a_rightful_tie(
-        SafeAct act, string annAtB, bool hasDryRuns, bool isRefused, string promise)
+        SafeAct act, string annAtB, bool isRefused, string promise)
     {
-        _judge = JudgeOf(annAtB, hasDryRuns);
+        _judge = JudgeOf(annAtB);
         Ask("s1", act, Ann).IsRefused = isRefused;
         Ask("s2", SafeAct.Remove, Root, namesSites: false);
         Got("A", Root, "s2", isOfSite: true);

@@ -49,7 +49,7 @@ internal sealed class Vaults
     public Vaults(World world, Guards guards)
     {
         (_world, _guards) = (world, guards);
-        Judge = new RightsJudge(new SiteRights(Allows, guards.HasDryRuns, guards.Prefixing, guards.ReadOnly, guards.Narrowing));
+        Judge = new RightsJudge(new SiteRights(Allows, guards.Prefixing, guards.ReadOnly, guards.Narrowing));
     }
 
     private sealed record Safe(string Uid, string Value, bool IsOfSite, DateTimeOffset At);

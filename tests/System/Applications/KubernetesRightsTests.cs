@@ -89,4 +89,33 @@ public sealed partial class KubernetesReplicationTests
                 "the reload holds", async () => (await sites.RunAsync(2, "admin", "/@Site1", "get", "secrets")).ExitCode == 0);
         }
     }
+
+    [Fact]
+    public async Task EachSitesRolesDecideWhatIsKnownThereAndWhatFollows()
+    {
+        const string Space = "makers", Plus = "/@Site1+Site2";
+        foreach (var site in (int[])[1, 2]) await DirectAsync(site, $"create namespace {Space}");
+        await GrantAsync(1, Space, "maker", "create,delete");
+        Assert.Contains("where you may not create it", (await AsMakerAsync(1, Plus, "create", "secret", "generic", "planted")).Error);
+        Assert.Contains("NotFound", (await sites.RunAsync(2, "admin", "", "get", "secret", "planted", "-n", Space)).Error);
+
+        (await sites.RunAsync(1, "admin", Both, "create", "secret", "generic", "both", "-n", Space)).Succeeded();
+        await QuietAsync();
+        await AsMakerAsync(1, "", "delete", "secret", "both", "--wait=false");
+        var failed = "";
+        await Poll.UntilAsync(
+            "it fails", async () => (failed = (await sites.Mesh[2].CheopsAsync("operations")).Output).Contains("=failed"));
+        Assert.Contains("cannot delete", failed);
+
+        await GrantAsync(2, Space, "maker", "create,delete");
+        (await sites.Mesh[2].CheopsAsync("operations", "retry", failed.Split('\n')[1].Split(' ')[0])).Succeeded();
+        Assert.Equal("", (await AsMakerAsync(1, Plus, "create", "secret", "generic", "db")).Error);
+        await AsMakerAsync(2, "", "delete", "secret", "db", "--wait=false");
+        Assert.Null(await LabelAsync(1, Space));
+        (await sites.RunAsync(1, "admin", "", "delete", "secret", "planted", "db", "--ignore-not-found", "-n", Space)).Succeeded();
+        await QuietAsync();
+
+        async Task<Ran> AsMakerAsync(int site, string scope, params string[] words) =>
+            (await sites.RunAsync(site, "admin", scope, [.. words, "-n", Space, "--as=maker"])).Succeeded();
+    }
 }

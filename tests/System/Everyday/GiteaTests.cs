@@ -66,6 +66,19 @@ public sealed class GiteaTests(GiteaServers servers) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task AnActionThatChangesNothingTiesNoRepositories()
+    {
+        var repo = $"/repos/boss/{_name}";
+        foreach (var site in (int[])[1, 2]) await DirectAsync(site, "POST", "/user/repos", new { name = _name });
+        var response = await _sites.SendAsync(1, Both, "PUT", $"/api/v1{repo}/topics", """{"topics": []}""");
+        Assert.Contains("shows no right to tie", response.Body, StringComparison.Ordinal);
+        Assert.DoesNotContain(_name, (await _sites.Mesh[1].CheopsAsync("replicants")).Output, StringComparison.Ordinal);
+
+        await SendAsync(1, Both, "PUT", $"{repo}/topics/tea");
+        await HoldsAsync($"{repo}/topics", found => $"{found.GetProperty("topics")}", """["tea"]""");
+    }
+
+    [Fact]
     public async Task UsersAreReplicatedAndAPushReachesEachReplicaOrFails()
     {
         var ann = new { username = _name, email = $"{_name}@site.example", password = "long-secret", must_change_password = false };

@@ -55,6 +55,11 @@ public sealed class NarrowingTests : IAsyncDisposable
         await sites.QuietAsync();
         Assert.Equal(["0", "alone", "both"], sites.Of(2).ValuesOf("kept"));
         Assert.Equal(["0", "mine"], sites.Of(2).ValuesOf("own"));
+
+        string[] add = ["replicants", "add-site", $"/v1/things/{own}", "Site2"];
+        Assert.Contains("--replace", (await sites.Mesh[1].CheopsAsync(add)).Error, StringComparison.Ordinal);
+        (await sites.Mesh[1].CheopsAsync([.. add, "--replace"])).Succeeded();
+        Assert.Equal(["0", "mine", "ones"], sites.Of(2).ValuesOf("own"));
     }
 
     [Fact]
@@ -117,6 +122,61 @@ public sealed class NarrowingTests : IAsyncDisposable
         Assert.All(_letters, letters => Assert.Single(letters.Things, thing => thing.Key == "letter"));
         Assert.False(await HoldsAsync(sites.Mesh[2], "a-secret"));
         Assert.True(await HoldsAsync(sites.Mesh[3], "a-secret"));
+
+        sites.Mesh[1].Reload("CHEOPS_ALLOW_NUMBERS", null);
+        await Wait.UntilAsync("all may write", async () => (await sites.CreateAsync(3, "new")).Status == 201, more: sites.Mesh.Logs);
+        (await sites.Mesh[1].CheopsAsync("replicants", "add-site", $"/v1/things/{id}", "Site2", "--replace")).Succeeded();
+        Assert.Equal(200, (await sites.PutAsync(2, id, "kept", "back")).Status);
+        Assert.Equal(["0", "a-secret", "back"], sites.Of(2).ValuesOf("kept"));
+    }
+
+    [Fact]
+    public async Task TwoNarrowingsOfOneServiceEndInOneMove()
+    {
+        await using var sites = await NumbersSites.StartAsync(4, 4, SetUp);
+        var id = await sites.CreatedAsync(1, "kept");
+        await sites.QuietAsync();
+        sites.Mesh[2].Reload("CHEOPS_ALLOW_NUMBERS", "Site1=write,Site3=write");
+        await NarrowAsync(sites, 1, "CHEOPS_ALLOW_NUMBERS", "Site2=write,Site4=write", 1, 2);
+        await Wait.UntilAsync("Site1 goes on", async () => (await sites.PutAsync(1, id, "kept", "1")).Status == 200, more: sites.Mesh.Logs);
+        await sites.QuietAsync();
+        Assert.Equal([["0", "1"], ["0"], ["0"]], Enumerable.Range(2, 3).Select(site => sites.Of(site).ValuesOf("kept").ToArray()));
+    }
+
+    [Fact]
+    public async Task WithoutAMajorityThatIsLeftTheAdvisedOrderWorks()
+    {
+        await using var sites = await NumbersSites.StartAsync(4, 4, SetUp);
+        var id = await sites.CreatedAsync(1, "kept");
+        await sites.QuietAsync();
+        await NarrowAsync(sites, 1, Allow, "Site2=write", 1);
+        AssertRefused(await sites.PutAsync(1, id, "kept", "1"), "narrow one after the other");
+        foreach (var rules in (string?[])[null, "Site2=write,Site3=write", "Site2=write"])
+        {
+            sites.Mesh[1].Reload(Allow, rules);
+            var applied = rules is null ? 4 : rules.Split(',').Length + 1;
+            await Wait.UntilAsync($"{applied} sites follow", () => FollowAsync(applied), more: sites.Mesh.Logs);
+        }
+
+        async Task<bool> FollowAsync(int count) =>
+            (await sites.PutAsync(1, id, "kept", $"{count}")).Fields.TryGetValue("Cheops-Replicas", out var states)
+            && states.Split("applied").Length == count + 1 && !states.Contains("pending", StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task ARemovedSiteIsToldHowToMakeItsReplicaItsOwn()
+    {
+        await using var sites = await NumbersSites.StartAsync(3, 3, SetUp);
+        var id = await sites.CreatedAsync(1, "kept");
+        await sites.QuietAsync();
+        (await sites.Mesh[1].CheopsAsync("sites", "remove", "Site3", "--force")).Succeeded();
+        await Wait.UntilAsync(
+            "Site3 knows",
+            async () => (await sites.PutAsync(3, id, "kept", "1")).Body.Contains("Site3 --keep-replica", StringComparison.Ordinal),
+            more: sites.Mesh.Logs);
+        (await sites.Mesh[3].CheopsAsync("replicants", "remove-site", $"/v1/things/{id}", "Site3", "--keep-replica")).Succeeded();
+        Assert.Equal(200, (await sites.PutAsync(3, $"{sites.ThingAt(3, "kept").Id}", "kept", "mine")).Status);
+        Assert.Equal(["0"], sites.Of(1).ValuesOf("kept"));
     }
 
     [Fact]

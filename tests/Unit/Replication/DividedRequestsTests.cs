@@ -185,9 +185,11 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
         await HaveAsync("4 3 -");
         var replication = _sites["Site2"].Replication!;
         ReplicantRecord Record() => replication.Index.Find(new ReplicantKey("kube", Deployments, "web"))!;
-        await _sites.WithTimeAsync(DoneAsync(replication.Mover.MoveAsync(Record(), ["Site1", "Site2", "Site3"], deletesReplica: false, default)));
+        await _sites.WithTimeAsync(
+            DoneAsync(replication.Mover.MoveAsync(Record(), ["Site1", "Site2", "Site3"], MoveOptions.None, default)));
         await HaveAsync("3 2 2");
-        await _sites.WithTimeAsync(DoneAsync(replication.Mover.MoveAsync(Record(), ["Site2", "Site3"], deletesReplica: true, default)));
+        await _sites.WithTimeAsync(
+            DoneAsync(replication.Mover.MoveAsync(Record(), ["Site2", "Site3"], MoveOptions.DeleteReplica, default)));
         await HaveAsync("- 4 3");
 
         static async Task<bool> DoneAsync(Task task)

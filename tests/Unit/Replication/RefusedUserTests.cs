@@ -12,6 +12,14 @@ public sealed class RefusedUserTests : RecordedSites
     private const string Stranger = "X-Person: stranger\r\nX-Person-Token: stranger\r\n";
     private const string Change = """{"data":{"of":"two"}}""";
 
+    private readonly ReplicatedRequestsTests.OwnCredential _own = new();
+
+    protected override Task BeforeStartAsync()
+    {
+        foreach (var site in Names) Sites[site].Credentials = _own;
+        return Task.CompletedTask;
+    }
+
     [Theory]
     [InlineData(401)]
     [InlineData(403)]
@@ -45,14 +53,46 @@ public sealed class RefusedUserTests : RecordedSites
     }
 
     [Fact]
-    public async Task A_404_for_a_user_who_sees_another_replica_shows_a_loss()
+    public async Task A_404_that_the_sites_credential_confirms_shows_a_loss()
     {
+        _own.Credential = "Bearer site";
         var (tag, _) = await CreateAsync("/v1/tags", """{"id":"red"}""");
         At("Site1").Objects.Remove(tag);
 
         await SendAsync("Site1", $"PATCH {tag}", """{"name":"rot"}""");
 
         Assert.Equal("Site1=missing; Site2=applied", (await SendAsync("Site2", $"GET {tag}")).Field("Cheops-Replicas"));
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("Bearer site")]
+    public async Task A_user_who_sees_only_another_replica_unties_nothing(string credential)
+    {
+        var tag = await HideTagAtAsync("Site1", credential);
+        Assert.Equal(404, PairOfSites.StatusOf(await SendAsync("Site1", $"PATCH {tag}", """{"name":"rot"}""", "", Stranger)));
+        Assert.Equal("Site1=applied; Site2=applied", (await SendAsync("Site2", $"GET {tag}")).Field("Cheops-Replicas"));
+    }
+
+    [Theory]
+    [InlineData("PATCH", "Bearer site", "failed", "hides the replica from this user")]
+    [InlineData("DELETE", "Bearer site", "failed", "hides the replica from this user")]
+    [InlineData("DELETE", "", "applied", "or is hidden from this user and remains")]
+    public async Task A_following_site_that_hides_its_replica_is_warned_of(string method, string credential, string step, string warning)
+    {
+        var tag = await HideTagAtAsync("Site2", credential);
+        var response = await SendAsync("Site1", $"{method} {tag}", method == "PATCH" ? """{"name":"rot"}""" : "", "", Stranger);
+        Assert.Equal($"Site1=applied; Site2={step}", response.Field("Cheops-Replicas"));
+        Assert.Contains(warning, response.Field("Warning"), StringComparison.Ordinal);
+    }
+
+    private async Task<string> HideTagAtAsync(string site, string credential)
+    {
+        var (tag, _) = await CreateAsync("/v1/tags", """{"id":"red"}""");
+        _own.Credential = credential;
+        RefuseStranger(404, "");
+        foreach (var other in Names.Remove(site)) At(other).Instead = static _ => null;
+        return tag;
     }
 
     [Fact]

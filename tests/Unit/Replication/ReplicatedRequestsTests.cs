@@ -487,7 +487,7 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
     }
 
     // Set while the site runs, as nobody can: so that the test sees both.
-    private sealed class OwnCredential : IServiceCredentials
+    internal sealed class OwnCredential : IServiceCredentials
     {
         public string Credential { get; set; } = "";
 

@@ -146,4 +146,33 @@ public sealed class SiteAccessTests : GuardedSites
         Set("Site1", $"ALLOW={rules}");
         Assert.Equal(access, Sites["Site1"].Policy.GrantTo(site, isProven).Of("kube"));
     }
+
+    [Theory]
+    [InlineData("*=write", "Site3,Site2", true)]
+    [InlineData("*=write", "Stranger,Site2", false)]
+    [InlineData("*=write,Stranger=write", "Stranger,Site2", true)]
+    public void No_pattern_matches_a_site_that_only_another_one_knows(string rules, string via, bool isAllowed)
+    {
+        Set("Site1", $"ALLOW={rules}");
+        Assert.Equal(isAllowed, Agent.Mesh.Via.WhyNot(Sites["Site1"], Agent.Mesh.Access.Write, "shop", via, "Site1") is null);
+    }
+
+    [Fact]
+    public async Task A_change_that_has_waited_overwrites_nothing_that_was_changed_alone()
+    {
+        await KubeAsync("Site1", "admin", "POST", Maps, Both + Json, MapCluster.Object("web", "one"));
+        await QuietAsync();
+        Sites.Groups!.CutOff("Site1", true);
+        await Sites.PassAsync(5_000);
+        Assert.Equal(200, StatusOf(await KubeAsync("Site2", "admin", "PATCH", Web, Merge, """{"data":{"of":"theirs"}}""")));
+        Set("Site1", "ALLOW=Site3=write");
+        Assert.Equal(200, StatusOf(await KubeAsync("Site1", "admin", "PATCH", Web, Merge, """{"data":{"of":"mine"}}""")));
+        await Sites.PassAsync(10_000);
+
+        Set("Site1");
+        Sites.Groups.CutOff("Site1", false);
+        Assert.Contains("has changed it alone", await FailureAtAsync("Site1"), StringComparison.Ordinal);
+        await Sites.PassAsync(60_000);
+        Assert.Equal("mine", Clusters["Site1"].Of("web"));
+    }
 }

@@ -289,4 +289,79 @@ public sealed class UserRightsTests : GuardedSites
         var response = await KubeAsync("Site1", "dev", "PATCH", Web, Merge, """{"data":{"more":"too"}}""");
         Assert.Equal((200, ""), (StatusOf(response), response.Content));
     }
+
+    [Theory]
+    [InlineData("GET POST", "one", false)]
+    [InlineData("GET POST PATCH", "one", true)]
+    [InlineData("GET POST PUT", "one", true)]
+    [InlineData(All, "****", false)]
+    public async Task Without_dry_runs_a_create_ties_what_its_user_can_write_back(string rights, string value, bool isTied)
+    {
+        Clusters["Site1"].TakesTrials = Clusters["Site2"].TakesTrials = false;
+        (Rights[("Site1", "ann")], Rights[("Site2", "ann")]) = (All, rights);
+        Clusters["Site2"].Replace("web", value);
+        var made = await KubeAsync("Site1", "ann", "POST", Maps, Both + Json, MapCluster.Object("web", value));
+        Assert.Equal($"Site1=applied; Site2={(isTied ? "applied" : "failed")}", made.Field("Cheops-Replicas"));
+        Assert.Equal(value, Clusters["Site2"].Of("web"));
+        Assert.Equal(value == "one", Got("Site2").Any(asked => MethodOf(asked) == "PATCH"));
+
+        Assert.Equal(200, StatusOf(await KubeAsync("Site1", "admin", "DELETE", Web)));
+        await Sites.PassAsync(30_000);
+        Assert.Equal(isTied ? null : value, Clusters["Site2"].Of("web"));
+    }
+
+    [Theory]
+    [InlineData("""User \"dev\" cannot patch resource \"configmaps\" in API group \"\" """, 200, false, true)]
+    [InlineData("""User \"dev\" cannot patch resource \"configmaps\" in API group \"\" """, 500, false, false)]
+    [InlineData("""User \"dev\" cannot patch resource \"configmaps\" in API group \"\" """, 200, true, false)]
+    [InlineData("status unknown for quota", 200, false, false)]
+    public async Task A_missing_role_at_a_ready_site_is_told_at_once(string message, int readiness, bool wasAway, bool isFinal)
+    {
+        await KubeAsync("Site1", "admin", "POST", Maps, Both + Json, MapCluster.Object("web", "one"));
+        await QuietAsync();
+        Rights[("Site1", "dev")] = All;
+        var (serve, isAway) = (Sites["Site2"].Services["kube"], wasAway);
+        Sites["Site2"].Services["kube"] = asked => UserOf(asked) != "dev" ? serve(asked) : Task.FromResult<string?>(
+            Collaboration.SimulatedSites.Answer(
+                isAway ? 503 : asked.FirstLine.Contains("/readyz", StringComparison.Ordinal) ? readiness : 403,
+                $$"""{"message":"{{message}}"}""",
+                Json));
+
+        var response = await KubeAsync("Site1", "dev", "PATCH", Web, Merge, Change);
+        Assert.Equal(isFinal, response.Field("Warning")!.Contains("refused there (403)", StringComparison.Ordinal));
+        await Sites.PassAsync(6_000);
+        isAway = false;
+
+        // The automatic retry of a failed change has come and gone by then.
+        await Sites.PassAsync(22_000);
+        var later = await KubeAsync("Site1", "admin", "PATCH", Web, Merge, """{"data":{"more":"too"}}""");
+        Assert.Equal($"Site1=applied; Site2={(isFinal ? "applied" : "pending")}", later.Field("Cheops-Replicas"));
+    }
+
+    [Fact]
+    public async Task A_collection_that_this_site_refuses_to_delete_stays_at_the_others()
+    {
+        (Rights[("Site1", "dev")], Rights[("Site2", "dev")]) = ("GET", All);
+        Clusters["Site2"].Replace("web", "one");
+        Assert.Equal(403, StatusOf(await KubeAsync("Site1", "dev", "DELETE", Maps, "Scope: Site1 + Site2\r\n")));
+        Assert.Equal(403, StatusOf(await KubeAsync("Site2", "dev", "DELETE", Maps, "Scope: Site2 + Site3\r\n")));
+        Assert.All(Got("Site2"), asked => Assert.Equal("GET", MethodOf(asked)));
+    }
+
+    [Fact]
+    public async Task The_deletion_of_a_collection_warns_of_replicas_that_remain()
+    {
+        await KubeAsync("Site1", "admin", "POST", Maps, Both + Json, MapCluster.Object("web", "one"));
+        await QuietAsync();
+        Rights[("Site1", "dev")] = All;
+        var serve = Sites["Site1"].Services["kube"];
+        Sites["Site1"].Services["kube"] = asked =>
+        {
+            if (MethodOf(asked) != "DELETE") return serve(asked);
+            Clusters["Site1"].Remove("web");
+            return Task.FromResult<string?>(Collaboration.SimulatedSites.Answer(200, "{}", Json));
+        };
+        var response = await KubeAsync("Site1", "dev", "DELETE", Maps);
+        Assert.Contains($"{Web} is not deleted at Site2", response.Field("Warning"), StringComparison.Ordinal);
+    }
 }

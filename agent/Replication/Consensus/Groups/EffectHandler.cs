@@ -126,7 +126,7 @@ internal sealed class EffectHandler(
                 parts.Index.Adopt(founding.Id, adopted.Record);
                 break;
             case ReplicantLeft left:
-                parts.Index.Remove(founding.Id, left.Key);
+                replicas.DropMoved(left.Key);
                 break;
         }
     }

@@ -55,6 +55,22 @@ internal sealed class GroupReplicas(GroupFounding founding, GroupRunnerParts par
         operation.Key.Service,
         founding.Sites.RemoveAll(site => group.Now.Removed.TryGetValue(site, out var at) && at < index && site != operation.View.Origin));
 
+    /// <summary>Why an operation would overwrite what this site has changed alone during a narrowing; null when it would not.</summary>
+    /// <remarks>A site that has not heard of the narrowing, or is too old for it, goes on with the witness.</remarks>
+    public string? WhyInConflict(OperationView operation) =>
+        parts.Index.Unverified.Find(operation.Key)?.Suspicion.HasFlag(Suspicion.ChangedAlone) == true
+        && !operation.IsRepair && parts.Shared.Context.IsOfBacklog(operation)
+            ? $"{parts.Site} has changed it alone while it did not allow {operation.Origin}: retry executes this too, skip leaves it out"
+            : null;
+
+    /// <summary>Takes a replicant that has moved to other sites out of the index.</summary>
+    public void DropMoved(ReplicantKey key)
+    {
+        if (Mesh.WhyNotTogether(key.Service, founding.Sites) is not null && parts.Index.Find(founding.Id, key) is { } record)
+            parts.Index.Kept.Add(record);
+        parts.Index.Remove(founding.Id, key);
+    }
+
     /// <summary>The record that an operation is about. If a later create has the name by now, it is the earlier replicant's.</summary>
     public ReplicantRecord? Of(OperationState operation)
     {

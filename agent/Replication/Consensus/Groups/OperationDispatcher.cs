@@ -245,7 +245,8 @@ internal sealed class OperationDispatcher
     {
         var id = run.State.Id;
         if (_outcomes.TryGetValue(id, out var known) && known.Kind == OutcomeKind.Done) return known;
-        if (run.WhyNotAllowed is { } reason) return Refuse(run, reason);
+        if (run.WhyNotAllowed is { } reason) return Refuse(run, reason, 403);
+        if (!run.Decides && !IsRetried(id) && _replicas.WhyInConflict(run.Operation) is { } conflict) return Refuse(run, conflict, 0);
         var outcome = await _parts.Shared.Executor.RunAsync(run);
         if (outcome.Response is not null && _awaited.ContainsKey(id)) _awaited[id] = outcome.Response;
         _waits.TryRemove(id, out _);
@@ -257,14 +258,14 @@ internal sealed class OperationDispatcher
     }
 
     // Of what may have been sent already, a deciding site must not say "nowhere", and a following one must not invite a retry.
-    private ExecutionOutcome Refuse(Run run, string reason)
+    private ExecutionOutcome Refuse(Run run, string reason, int status)
     {
         _parts.Events.Publish(new OperationFailed(run.Operation, reason));
         var isRepeatable = run.Operation.RetrySafety == RetrySafety.Idempotent
             || (run.Operation.RetrySafety == RetrySafety.JournalFirst && !HasExecuted(run.State.Id));
         return run.MayBeExecuted && (run.Decides || !isRepeatable)
             ? ExecutionOutcome.InDoubt($"it may have been executed, and is not repeated: {reason}")
-            : ExecutionOutcome.Without(run.Decides ? OutcomeKind.NotExecuted : OutcomeKind.Refused, 403, reason);
+            : ExecutionOutcome.Without(run.Decides ? OutcomeKind.NotExecuted : OutcomeKind.Refused, status, reason);
     }
 
     // ---- recording ----

@@ -43,9 +43,9 @@ internal sealed class Mover
         : $"none of the sites that can complete it ({string.Join(", ", move.Staying)}) is reached";
 
     /// <inheritdoc cref="IGroupAdministration.MoveAsync"/>
-    public async Task MoveAsync(ReplicantRecord record, ImmutableArray<string> to, bool deletesReplica, CancellationToken cancellation)
+    public async Task MoveAsync(ReplicantRecord record, ImmutableArray<string> to, MoveOptions options, CancellationToken cancellation)
     {
-        var key = record.Key;
+        var (key, deletesReplica) = (record.Key, options == MoveOptions.DeleteReplica);
         var from = _parts.Groups.Find(record.Group)
             ?? throw new CommandException(503, $"the group of {key} is not known here yet; try again");
         if (from.Read(state => state.MoveOf(key)) is { } underWay)
@@ -80,6 +80,7 @@ internal sealed class Mover
             Operator = record.Operator,
             Method = deletesReplica ? "DELETE" : "GET",
         };
+        if (options == MoveOptions.WithoutCopy) operation = operation.Tying(to.RemoveRange(from.Founding.Sites));
 
         // The old group would close the replicant, and the new one could not open it.
         if ((record.HasWideUser || operation.HasWideUser) && TooOldForWideUsers(to) is { Length: > 0 } old)
@@ -293,7 +294,7 @@ internal sealed class Mover
 
         string[] added = [.. move.To.Except(move.From)];
         var instance = _parts.Shared.Instance;
-        var copy = added.Length == 0
+        var copy = Array.TrueForAll(added, move.Closing.Move.TiesAt)
             ? new CopyResult([], "")
             : await instance.Copier.CopyAsync(instance.Origins.TakeOver(move.Closing.Move), record, lease, _parts.Closing);
         if (copy.Refusal.Length > 0) return Cancellation(copy.Refusal);

@@ -51,11 +51,12 @@ internal sealed class AdmitSites(ReplicationContext context, GroupRegistry group
         if (namesSites || !write.Sites.Contains(_site) || groups.Find(record?.Group ?? GroupId.Of(write.Sites.AsSpan())) is not { } group)
         {
             var reason = _mesh.WhyNotWriter(service, entry, write.Sites) ?? _mesh.WhyNotTogether(service, write.Sites);
-            return reason is null ? null : CallProblems.NotAllowed($"{reason}. Nothing was done");
+            var byDefault = write.Source == SiteSource.DefaultScope ? ". The sites are a default scope's: the scope 'here' avoids it" : "";
+            return reason is null ? null : CallProblems.NotAllowed($"{reason}. Nothing was done{byDefault}");
         }
 
         var sites = SitesOf(group);
-        if (_mesh.StandsApart(service, _site, sites))
+        if (StandsApart(service, group))
         {
             // The client has read the sum of all shares, and would write it into this site's.
             if (record is { Shares.Length: > 0 } && write.Request.Exchange.Request.Method != Proto.Http.HttpMethod.Delete)
@@ -91,7 +92,7 @@ internal sealed class AdmitSites(ReplicationContext context, GroupRegistry group
     private WriteOutcome? AdmitMembers(WriteContext write)
     {
         var apart = write.Members.RemoveAll(member =>
-            groups.Find(member.Record!.Group) is not { } group || !_mesh.StandsApart(write.Request.Service, _site, SitesOf(group)));
+            groups.Find(member.Record!.Group) is not { } group || !StandsApart(write.Request.Service, group));
         var shared = write.Members.RemoveRange(apart);
         foreach (var member in shared)
         {
@@ -109,6 +110,7 @@ internal sealed class AdmitSites(ReplicationContext context, GroupRegistry group
     private Problem? WhyNot(WriteContext write, ISiteGroup group, ReplicantRecord? record)
     {
         var (service, sites) = (write.Request.Service, SitesOf(group));
+        record ??= index.FindAbove(service, write.Request.Exchange.ResourcePath)?.Record;
         if (write.Request.Exchange.Origin.Link is { } link && _mesh.WhyNotWriter(service, link.FromSite, sites) is { } ofEntry)
             return CallProblems.NotAllowed($"{ofEntry}. Nothing was done");
 
@@ -116,6 +118,13 @@ internal sealed class AdmitSites(ReplicationContext context, GroupRegistry group
             return CallProblems.NotAllowed($"{ofThis}. Nothing was done. {Advice(_site)} at {_site} makes the replica that site's own");
 
         if (_mesh.WhyNotTogether(service, sites) is not { } reason) return null;
+        if (2 * sites.Count(site => _mesh.WhyNotAmong(null, site, [_site]) is null) <= sites.Length)
+        {
+            return CallProblems.NotAllowed(
+                $"{reason}. Nothing was done: the sites that are left are no majority of {string.Join(" & ", sites)}. Allow the others "
+                + $"again, and narrow one after the other. Or {Advice(_site)} at {_site} makes the replica that site's own");
+        }
+
         var advice = $"{Advice("SITE")} takes a site from it";
         if (group.Dispute is { Length: > 0 } dispute)
             return CallProblems.NotAllowed($"{reason}, and {dispute}. Nothing was done: {advice}");
@@ -128,6 +137,10 @@ internal sealed class AdmitSites(ReplicationContext context, GroupRegistry group
         string Advice(string site) =>
             record?.Key.Advice("remove-site", site, "--keep-replica") ?? $"'cheops replicants remove-site PATH {site} --keep-replica'";
     }
+
+    // A site that was removed for its own settings stays out until it allows all of the others.
+    private bool StandsApart(string service, ISiteGroup group) => _mesh.StandsApart(service, _site, SitesOf(group))
+        || (group.RemainingSites is var sites && !sites.Contains(_site) && sites.Any(site => _mesh.GrantTo(site).Most < Access.Write));
 
     // A removed site has no part in the group, and its replica is no more its own for that.
     private ImmutableArray<string> SitesOf(ISiteGroup group) =>

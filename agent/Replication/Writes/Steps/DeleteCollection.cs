@@ -24,6 +24,7 @@ internal sealed class DeleteCollection(
     DryRuns dryRuns,
     OperatorPolicies policies,
     OperationCapture capture,
+    AwaitReplicas replicas,
     Func<WriteContext, Task<WriteOutcome>> submit) : IWriteStep
 {
     /// <inheritdoc/>
@@ -58,6 +59,7 @@ internal sealed class DeleteCollection(
         }
 
         var query = operation.Target[operation.Target.Split('?')[0].Length..];
+        var accepted = new List<WriteContext>();
         foreach (var replicant in candidates)
         {
             var record = replicant.Record!;
@@ -77,9 +79,23 @@ internal sealed class DeleteCollection(
             using var member = write.ForMember(replicant, policies.Of((ReplicationOperator)record.Operator), deletion);
             await capture.ReissueAsync(member, member.Sites);
             if (await submit(member) is var outcome && !IsSettled(member, outcome)) return outcome;
+            if (member.Progress.Decision == Decision.Accepted) accepted.Add(member);
         }
 
+        await WarnOfRemainingAsync(write, accepted);
         return result;
+    }
+
+    // One wait serves all deletions, and one warning stands for all that a site has not executed.
+    private async Task WarnOfRemainingAsync(WriteContext write, List<WriteContext> accepted)
+    {
+        await Task.WhenAll(accepted.ConvertAll(member => replicas.RunAsync(member).AsTask()));
+        var open = accepted.FindAll(static member => !member.Progress.IsFinished || member.Progress.IsDiverged);
+        if (open is not [var first, ..]) return;
+        var lacking = first.Progress.Sites.Where(site => first.Progress.StepAt(site) != SiteStep.Applied)
+            .Select(site => $"{site} ({OperationView.NameOf(first.Progress.StepAt(site))})");
+        write.Warn($"{first.Progress.Key.DisplayPath()} is not deleted at {string.Join(" and ", lacking)}"
+            + $"{(open.Count > 1 ? $", and {open.Count - 1} more replicants remain at other sites" : "")}; 'cheops operations' tells why");
     }
 
     // Null when the read shows neither.

@@ -1,4 +1,5 @@
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Proto;
@@ -27,7 +28,15 @@ internal sealed class OpenGroup(ReplicationContext context, GroupRegistry groups
             return ReplicationProblems.UpgradeFirst(UserNames.UpgradeFirst(string.Join(" and ", old)));
 
         // A write that names no sites is for the replicas that there are.
-        if (!write.NamesSites && write.Operation.Kind != OperationKind.Create) return null;
+        if (!write.NamesSites && write.Operation.Kind != OperationKind.Create)
+        {
+            if (write.Replicant is not { Key: var key } || write.Group.RemainingSites.Contains(context.Site)) return null;
+            throw new GroupException(
+                GroupError.NotFounded,
+                $"{context.Site} was removed from group {write.Group.Id}. {key.Advice("add-site", context.Site)} at another site of it "
+                + $"brings it back; {key.Advice("remove-site", context.Site, "--keep-replica")} here makes the replica this site's own");
+        }
+
         foreach (var (site, reason) in await write.Group.ReadmitAsync(write.Cancellation))
         {
             var text = ReplicationProblems.StaysRemoved(site, write.Group.Sites, reason);

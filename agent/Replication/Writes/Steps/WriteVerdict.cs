@@ -25,21 +25,26 @@ internal sealed class WriteVerdict(
     public bool IsOpen { get; private set; }
 
     /// <inheritdoc/>
+    public bool NeedsEffect { get; private set; }
+
+    /// <inheritdoc/>
     public async Task<bool> AskAsync(Original original, ImmutableArray<string> tied, bool canAsk)
     {
         var (operation, tried) = (write.Operation, await dryRuns.RunAsync(write.Operation, asSent: true));
         if (IsRefusal(tried)) return End(new WriteOutcome.Relay(tried!));
         var isAccepted = canAsk && tried is not null && ServiceStatus.IsSuccess(tried.Status);
         IsOpen = !isAccepted && original.IsNew;
-        if (!canAsk)
-        {
-            if (IsOpen && !tied.IsEmpty) write.Operation = operation.Tying(tied);
-            return IsOpen;
-        }
 
         // A request below the resource, such as one to scale it, says nothing of the right to change the resource itself.
         var isOfItem = operation.Method is "PUT" or "PATCH"
             && operation.Target.Split('?')[0].TrimEnd('/') == operation.Replicant.ItemPath();
+        if (!canAsk)
+        {
+            NeedsEffect = !isOfItem && !tied.IsEmpty;
+            if (IsOpen && !tied.IsEmpty) write.Operation = operation.Tying(tied);
+            return IsOpen;
+        }
+
         if (isOfItem && (isAccepted || (IsOpen && tied.IsEmpty))) return true;
         var (path, shown) = (original.Read!.Key.ItemPath(original.Record.LocalIds[context.Site]), original.Read.Reply.Response!);
         return await instance.ChangeRight.FindRefusalAsync(original.Template, path, shown, write.Cancellation) is not { } refusal
