@@ -27,13 +27,15 @@ internal static class QueryCredentials
     /// <summary>Restores the credentials of a redacted target. A parameter whose credential is missing is left out.</summary>
     /// <param name="target">A recorded target, perhaps with other ids.</param>
     /// <param name="credentials">The target's credentials; fewer when a fallback takes their place.</param>
+    /// <remarks>A target that the agent has made, such as a copy's, has no places for them, and gets them at its end.</remarks>
     public static string Restore(string target, ImmutableArray<string> credentials)
     {
         var next = 0;
-        return Rewrite(target, parameter =>
+        var restored = Rewrite(target, parameter =>
             !parameter.EndsWith($"={Redacted}", StringComparison.Ordinal) ? parameter
             : !credentials.IsDefault && next < credentials.Length ? credentials[next++]
             : null);
+        return next == 0 ? Add(restored, credentials) : restored;
     }
 
     /// <summary>Adds credentials to another target that is requested as the same user, in the place of any redacted ones.</summary>

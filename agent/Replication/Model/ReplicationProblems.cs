@@ -178,7 +178,9 @@ internal static class ReplicationProblems
         Title = decision == Decision.Accepted
             ? "Another site has carried the operation out"
             : "Another site's service has refused the operation",
-        Status = decision == Decision.Accepted ? 502 : status is >= 400 and < 500 ? StatusForClient(status) : 502,
+
+        // A client takes a 4xx for a request that has changed nothing.
+        Status = isNowhere && status is >= 400 and < 500 ? StatusForClient(status) : 502,
         Detail = $"{decider} decided it ({decision.ToString().ToLowerInvariant()}, status {status}), "
             + "and the answer itself is not known here",
         Stage = Stage.Apply,

@@ -29,6 +29,9 @@ internal sealed class ReplicaVerifier
     private readonly WorkQueue<ReplicantKey> _lapsed;
     private readonly WorkQueue<ReplicantKey> _others;
     private readonly ConcurrentDictionary<ReplicantKey, bool> _foundWrong = new();
+
+    // The replicas that this site has dropped from its index, and whose groups are still to be told.
+    private readonly ConcurrentDictionary<ReplicantKey, bool> _untold = new();
     private int _added;
 
     /// <summary>Makes the verifier. <paramref name="restoreShare"/> has all sites execute their shares of a divided replicant.</summary>
@@ -82,10 +85,13 @@ internal sealed class ReplicaVerifier
             return _index.Unverified.Remove(replica) ? WorkResult.Done : WorkResult.Poll;
 
         // An operation that is under way makes replicas differ for a moment.
-        if (!replica.HasLapsed && !group.BacklogOf(key).IsSettled) return WorkResult.Retry;
+        var isUntold = record is not null && !record.LocalIds.ContainsKey(Site) && _untold.ContainsKey(key);
+        if (isUntold) _index.Unverified.NoteLookedAt(replica);
+        if ((!replica.HasLapsed || isUntold) && !group.BacklogOf(key).IsSettled) return WorkResult.Retry;
         var found = replica.Suspicion.HasFlag(Suspicion.Released) && record is not null
             ? new ServiceResult(ServiceResult.NoReplica, "", $"the operator of {Site} has made the replica that site's own")
             : record?.LocalIds.GetValueOrDefault(Site) is { } localId ? await CompareAsync(group, replica, record, localId)
+            : isUntold ? NoReplica("its service does not have the replica")
             : await FindDeletedAsync(replica);
         if (found is not null && !replica.HasLapsed && (!group.BacklogOf(key).IsSettled || _foundWrong.TryAdd(key, true)))
             return WorkResult.Retry;
@@ -96,6 +102,7 @@ internal sealed class ReplicaVerifier
         if (replica.HasLapsed && found?.Status != ServiceResult.NoReplica && record is { Shares.Length: > 0 }) await _restoreShare(record);
 
         _foundWrong.TryRemove(key, out _);
+        _untold.TryRemove(key, out _);
         return _index.Unverified.Remove(replica) ? WorkResult.Done : WorkResult.Poll;
     }
 
@@ -177,7 +184,8 @@ internal sealed class ReplicaVerifier
     {
         var isMissing = found.Status == ServiceResult.NoReplica;
         if (!isMissing && group.BacklogOf(replica.Key).HasLapsedAt(Site)) return true;
-        if (group.MembersLacking(PeerFeature.Returns).Length == 0)
+        var lacking = group.MembersLacking(PeerFeature.Returns);
+        if (lacking.Length == 0)
         {
             await group.ReportLapseAsync(ReadOf(replica), found, _context.Closing);
             _context.Events.Publish(new ReplicaLapsed(replica.Key, found.Excerpt));
@@ -186,10 +194,12 @@ internal sealed class ReplicaVerifier
 
         // The group learns of a missing replica with its next operation.
         if (isMissing) _index.DropReplica(group.Id, replica.Key, Site, static _ => false);
-        if (!_index.Unverified.LookedAtAsync(replica.Key).IsCompleted || isMissing)
+        if (isMissing ? _untold.TryAdd(replica.Key, true) : !_index.Unverified.LookedAtAsync(replica.Key).IsCompleted)
             _context.Events.Publish(new ReplicaLapsed(replica.Key, found.Excerpt));
         _index.Unverified.NoteLookedAt(replica);
-        return isMissing;
+
+        // Just after a start, a member that has not been heard yet passes for an old one.
+        return isMissing && _context.Mesh.Sites.Any(site => site.EntryVersion > 0 && lacking.Contains(site.Name));
     }
 
     private Operation ReadOf(UnverifiedReplica replica) =>

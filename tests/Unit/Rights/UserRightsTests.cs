@@ -364,4 +364,14 @@ public sealed class UserRightsTests : GuardedSites
         var response = await KubeAsync("Site1", "dev", "DELETE", Maps);
         Assert.Contains($"{Web} is not deleted at Site2", response.Field("Warning"), StringComparison.Ordinal);
     }
+
+    [Fact]
+    public async Task A_copy_has_the_impersonation_of_the_query()
+    {
+        Put(Tea, "Site1");
+        await ShopAsync("Site1", "admin", "PATCH", $"{Tea}?sudo=tenant", Both + Json, """{"price":5}""");
+        await QuietAsync();
+        Assert.Equal(5, PriceAt("Site2"));
+        Assert.All(Got("Site1").Concat(Got("Site2")), asked => Assert.Contains("?sudo=tenant ", asked.FirstLine, StringComparison.Ordinal));
+    }
 }
