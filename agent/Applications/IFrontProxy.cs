@@ -34,7 +34,7 @@ public interface IFrontProxy
     /// <exception cref="IOException">The service is unreachable, or its response is invalid.</exception>
     Task<UserIdentity?> FindUserAsync(IServiceClient client, string service, string token, CancellationToken cancellation);
 
-    /// <summary>Asks a service whether it would authorize a create, without sending that. True where it cannot be asked so.</summary>
+    /// <summary>Asks a service whether a request's user may create the item at its target. True where it cannot be asked.</summary>
     /// <exception cref="IOException">The service is unreachable, or busy.</exception>
     Task<bool> MayCreateAsync(IServiceClient client, ServiceRequest create);
 }

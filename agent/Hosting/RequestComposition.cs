@@ -100,9 +100,8 @@ internal static class RequestComposition
             Refusals = parts.Replication?.GateOver(places) is { } gate ? (request, problem) => gate.RespondAsync(request, problem) : null,
         };
         var scopes = new ScopeCache();
-        var services = new LocalServiceClient(parts.Site, parts.Services);
         IAgentService[] receivers = parts.Known?.Things is { } things
-            ? [new KnownReceiver(parts.Site, things, parts.Mesh, parts.Profiles, places.Users, services)]
+            ? [new KnownReceiver(parts.Site, things, parts.Mesh, parts.Services, places.Users)]
             : [];
         return new RequestHandler(new RequestSteps
         {

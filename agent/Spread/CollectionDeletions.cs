@@ -5,6 +5,7 @@ using Cheops.Agent.Interception;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Spread.Fetching;
 using Cheops.Agent.Spread.Merging;
+using Cheops.Agent.Translation.Changes;
 using Cheops.Proto;
 using Cheops.Proto.Http;
 using Cheops.Store.Bodies;
@@ -33,6 +34,10 @@ internal sealed class CollectionDeletions(string site, Places places, IBodyStore
         var having = asked.All.Where(one => one.Has).Select(one => one.Site).ToHashSet();
         var missing = asked.Missing.Any() ? asked.WhoIsMissing() : "";
         if (having.Count == 0 || missing.Length > 0) asked.AddTo(sites.Trail);
+
+        // Without a scope this site goes on alone when no other one has the collection, or lets it be seen.
+        foreach (var warning in having.Count == 0 && sites.Shown is not null ? asked.Warnings(site, "deletion") : [])
+            exchange.ForAdmitted.Add("Warning"u8, warning);
         var isRefused = asked.Missing.Any(static one => one.IsRefusing);
         asked.Release();
         if (exchange.ClientGone || (having.Count == 0 && !sites.IsLast)) return exchange.ClientGone;
@@ -49,6 +54,8 @@ internal sealed class CollectionDeletions(string site, Places places, IBodyStore
         await using var body = exchange.Request.Framing == BodyFraming.None ? null : new ReplayableBody(exchange.Body, bodies);
         var order = sites.Shown is null ? sites.NearestFirst() : sites.NearestFirst().Prepend(site);
         request = request with { Kept = body };
+        var isDryRun = request.Profile.Paths.Match(exchange.Path).Resource is { } kind
+            && RequestMarks.AnyIn(kind, Encoding.ASCII.GetString(TargetParts.QueryOf(exchange.Target)));
         Call? first = null;
         var done = new List<string>();
         foreach (var name in order.Where(name => having.Count == 0 || having.Contains(name)))
@@ -58,6 +65,13 @@ internal sealed class CollectionDeletions(string site, Places places, IBodyStore
                 : await places.TryAsync(request, name);
             sites.Trail.Add(new SitePlan(name, IsLocal: false), call.Outcome);
             var one = new AskedSite(name, call);
+            if (isDryRun && one.IsMissing)
+            {
+                first?.Release();
+                first = call;
+                break;
+            }
+
             if (done.Count > 0 && (!one.Has || body?.NotKept is not null))
             {
                 var problem = SpreadProblems.PartlyDeleted(string.Join(", ", done), $"{name}: {body?.NotKept?.Message ?? asked.WhyMissing(one)}", sites.Trail.ToString());

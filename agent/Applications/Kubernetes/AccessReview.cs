@@ -9,18 +9,18 @@ internal static class AccessReview
     /// <summary>The collection in which reviews are created.</summary>
     public const string Target = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews";
 
-    /// <summary>The body that asks for the right to create in a collection; null for a path that is not of Kubernetes' API.</summary>
-    public static byte[]? AskToCreate(string collection)
+    /// <summary>The body that asks for the right to create an item; null for a path that is not of Kubernetes' API.</summary>
+    public static byte[]? AskToCreate(string item)
     {
-        var segments = Uri.UnescapeDataString(collection).Split('/', StringSplitOptions.RemoveEmptyEntries);
+        var segments = Uri.UnescapeDataString(item).Split('/', StringSplitOptions.RemoveEmptyEntries);
         var root = Array.FindIndex(segments, static segment => segment is "api" or "apis");
         return root < 0 ? null : segments[root..] switch
         {
-            ["api", _, var resource] => Ask("", "", resource),
-            ["api", _, "namespaces", var space, var resource] => Ask("", space, resource),
-            ["apis", var group, _, var resource] => Ask(group, "", resource),
-            ["apis", var group, _, "namespaces", var space, var resource] => Ask(group, space, resource),
-            _ => Ask("*", "", "*"),
+            ["api", _, var resource, var name] => Ask("", "", resource, name),
+            ["api", _, "namespaces", var space, var resource, var name] => Ask("", space, resource, name),
+            ["apis", var group, _, var resource, var name] => Ask(group, "", resource, name),
+            ["apis", var group, _, "namespaces", var space, var resource, var name] => Ask(group, space, resource, name),
+            _ => Ask("*", "", "*", ""),
         };
     }
 
@@ -38,9 +38,9 @@ internal static class AccessReview
         }
     }
 
-    private static byte[] Ask(string group, string space, string resource) => Encoding.UTF8.GetBytes($$"""
+    private static byte[] Ask(string group, string space, string resource, string name) => Encoding.UTF8.GetBytes($$"""
         {"apiVersion":"authorization.k8s.io/v1","kind":"SelfSubjectAccessReview","spec":{"resourceAttributes":{"verb":"create",
         "group":"{{JsonEncodedText.Encode(group)}}","namespace":"{{JsonEncodedText.Encode(space)}}",
-        "resource":"{{JsonEncodedText.Encode(resource)}}"} } }
+        "resource":"{{JsonEncodedText.Encode(resource)}}","name":"{{JsonEncodedText.Encode(name)}}"} } }
         """);
 }

@@ -46,7 +46,7 @@ internal sealed class NameConflictResolver(
 
         if (policy != NameConflictPolicy.Replace) return null;
 
-        var reply = await sender.ReplaceAsync(job, existing.Body, cancellation);
+        var reply = await sender.ReplaceAsync(job, existing.Body, "PUT", cancellation);
         return reply.Response switch
         {
             { Status: < 300 } response => await outcomes.DoneAsync(job, response, job.View.Key.MetaId),
@@ -61,22 +61,41 @@ internal sealed class NameConflictResolver(
         if (await right.CanAskAsync(operation, cancellation))
             return Describe(await right.FindRefusalAsync(operation, path, existing, cancellation));
         if (InstanceClient.IsSiteOperation(operation)) return null;
-        if (operation.Method == "POST")
-        {
-            return ChangeRight.IsMasked(existing)
-                ? $"and whether the user may change it cannot be asked; {job.View.Key.Advice("add-site", context.Site)} ties it"
-                : Describe(await right.WriteBackAsync(operation, path, existing, cancellation));
-        }
+        if (operation.Method == "POST") return await WhyNotPatchedAsync(job, existing, cancellation);
 
         // A create by PUT or PATCH is a change of what exists.
         var reply = await sender.ResendAsync(job, cancellation);
         return reply.Response is not { } response || ServiceStatus.IsBusy(response.Status)
             ? throw new IOException(reply.Describe())
             : Describe(response.Status is 401 or 403 or 404 ? response : null);
-
-        static string? Describe(BufferedResponse? refusal) =>
-            refusal is null ? null : $"which the user may not change (it answers {refusal.Status})";
     }
+
+    // A POST shows no right to change, so the service judges its body as a PATCH. The resource has those values already. Some services
+    // reset the fields that a PATCH omits, so an unknown one gets it only if the resource shows no others. A client that is not signed
+    // in, or whose rights one identity service grants for all sites, is taken at its create.
+    private async Task<string?> WhyNotPatchedAsync(ExecutionJob job, BufferedResponse existing, CancellationToken cancellation)
+    {
+        var operation = job.Operation;
+        var unknown = $"and whether the user may change it cannot be asked; {job.View.Key.Advice("add-site", context.Site)} ties it";
+        if (operation.User.Length > 0)
+            job = job with { Operation = operation.WithHeader("Content-Type", "application/merge-patch+json") };
+        else if (operation.Credentials.IsEmpty || context.ProfileOf(operation.Replicant).Identity != IdentityRule.PassCredential)
+            return null;
+        else if (ResourceDiff.Differences(context.ResourceOf(operation), existing.Body, requests.Desired(operation), true) is not [])
+            return unknown;
+
+        var reply = await sender.ReplaceAsync(job, existing.Body, "PATCH", cancellation);
+        return reply.Response switch
+        {
+            { Status: < 300 } => null,
+            { Status: 401 or 403 } refusal => Describe(refusal),
+            { Status: var status } when status is 500 or 501 || !ServiceStatus.IsBusy(status) => unknown,
+            _ => throw new IOException(reply.Describe()),
+        };
+    }
+
+    private static string? Describe(BufferedResponse? refusal) =>
+        refusal is null ? null : $"which the user may not change (it answers {refusal.Status})";
 
     // Some services never reuse the id of a deleted resource. The replica then gets an id of its own.
     private async Task<ExecutionOutcome?> CreateWithNewIdAsync(ExecutionJob job, CancellationToken cancellation)

@@ -104,12 +104,14 @@ internal sealed class OperationSender(
         }
     }
 
-    /// <summary>Overwrites an existing resource with a create's body. A PUT is idempotent, so it needs no note.</summary>
-    public Task<ServiceReply> ReplaceAsync(ExecutionJob create, ReadOnlyMemory<byte> existing, CancellationToken cancellation) =>
+    /// <summary>Writes a create's body to an existing resource, by PUT or PATCH. That is idempotent, so it needs no note.</summary>
+    public Task<ServiceReply> ReplaceAsync(
+        ExecutionJob create, ReadOnlyMemory<byte> existing, string method, CancellationToken cancellation) =>
         instance.Client.SendAsync(
             create.Operation,
             mayFallBack: true,
-            caller => Task.FromResult((requests.BuildReplacement(create, existing, caller), (IAsyncDisposable?)null)),
+            caller => Task.FromResult(
+                (requests.BuildReplacement(create, existing, caller) with { Method = method }, (IAsyncDisposable?)null)),
             cancellation);
 
     /// <summary>Sends a create whose name is in use, or another form of it. It is idempotent, or a look-up verifies it.</summary>

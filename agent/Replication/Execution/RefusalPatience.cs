@@ -30,12 +30,12 @@ internal sealed class RefusalPatience(ReplicationContext context, InstanceClient
     }
 
     // A denial counts when the service was ready before the request. A site that catches up may still get the user's role from another
-    // group's log, and a controller may be about to bind roles in a new container. So old operations and creates are retried.
+    // group's log, so old operations are retried. So are all but the changes to which the agents come back by themselves.
     private async ValueTask<bool> IsDeniedAsync(Attempt attempt, BufferedResponse refusal)
     {
         var (job, operation) = (attempt.Job, attempt.Operation);
         var isOld = !job.IsConfirmed && context.IsOfBacklog(job.View);
-        if (isOld || operation.User.Length == 0 || operation.Kind == OperationKind.Create) return false;
+        if (isOld || operation is not { Kind: OperationKind.Update, RetrySafety: RetrySafety.Idempotent, User.Length: > 0 }) return false;
         var rules = context.RulesOf(operation).Writes;
         if (rules.RolesProbe is not { } probe || !rules.LacksRole(Encoding.UTF8.GetString(refusal.Body.Span))) return false;
         if (attempt.Retry.KnowsRoles) return true;

@@ -12,16 +12,11 @@ namespace Cheops.Agent.Replication.Instance;
 /// that says nothing new.
 /// </summary>
 /// <remarks>
-/// Without dry runs, the user's own request decides if it is a change (<see cref="OperationHeaders.Tying"/>). A POST that creates is none,
-/// so the resource is written back, and as a whole: at some services a PATCH resets the fields that it omits.
+/// Without dry runs no made-up change is harmless: an empty PATCH empties the resource at some services, and a resource that is written
+/// back loses what its read has masked. There the user's own request decides (<see cref="OperationHeaders.Tying"/>).
 /// </remarks>
 internal sealed class ChangeRight(ReplicationContext context, InstanceClient client, ReplicaReader reader, DryRunCatalog catalog)
 {
-    private static readonly string[] Methods = ["PATCH", "PUT"];
-
-    private static readonly string[] Masks =
-        ["***", "•••", "\\u2022\\u2022", "xxxxx", "redacted", "[filtered]", "$encrypted$", "secret>", "secret\\u003e", "hidden>", "masked"];
-
     /// <summary>Whether the service has a dry run for a change of an operation's resource.</summary>
     public async Task<bool> CanAskAsync(Operation operation, CancellationToken cancellation)
     {
@@ -48,38 +43,17 @@ internal sealed class ChangeRight(ReplicationContext context, InstanceClient cli
         if (!await CanAskAsync(user, cancellation)) throw new IOException($"the service at {context.Site} has no dry run for {path}");
         var (support, mark) = (await catalog.SupportOfAsync(user), context.ProfileOf(user.Replicant).Trial!.Mark);
         var target = $"{reader.WithLocalParents(user.Replicant, path)}?{mark.Name}={mark.Value}";
-        var methods = Array.FindAll(Methods, method => support.Supports(method, user.Replicant.ItemPath()));
-        return await SendAsync(user, target, shown, methods, isDryRun: true, cancellation);
-    }
 
-    /// <summary>Whether a read seems to show a mask, which would take the place of its value if it were written back.</summary>
-    public static bool IsMasked(BufferedResponse shown)
-    {
-        var text = Encoding.UTF8.GetString(shown.Body.Span);
-        return Array.Exists(Masks, mask => text.Contains(mask, StringComparison.OrdinalIgnoreCase));
-    }
-
-    /// <summary>Writes a resource back as its user has read it. Returns the service's refusal of the user; null for none.</summary>
-    /// <exception cref="IOException">The service does not respond now.</exception>
-    public Task<BufferedResponse?> WriteBackAsync(Operation user, string path, BufferedResponse shown, CancellationToken cancellation) =>
-        SendAsync(user, reader.WithLocalParents(user.Replicant, path), shown, Methods, isDryRun: false, cancellation);
-
-    // A role may allow one of the methods only.
-    private async Task<BufferedResponse?> SendAsync(
-        Operation user, string target, BufferedResponse shown, string[] methods, bool isDryRun, CancellationToken cancellation)
-    {
+        // A role may allow one of the two methods only.
         BufferedResponse? refusal = null;
-        var condition = !isDryRun && shown.Header("ETag") is ['"', ..] tag ? $"If-Match: {tag}\r\n" : "";
-        foreach (var method in methods)
+        foreach (var (method, mediaType) in (ValueTuple<string, string>[])[("PATCH", "merge-patch+json"), ("PUT", "json")])
         {
-            var mediaType = isDryRun && method == "PATCH" ? "merge-patch+json" : "json";
-            var added = Encoding.Latin1.GetBytes($"Accept: application/json\r\nContent-Type: application/{mediaType}\r\n{condition}");
+            if (!support.Supports(method, user.Replicant.ItemPath())) continue;
+            var added = Encoding.ASCII.GetBytes($"Accept: application/json\r\nContent-Type: application/{mediaType}\r\n");
             var reply = await client.SendAsync(user, mayFallBack: true, Build, cancellation);
-
-            // A service may fail on a real request that it does not expect, and would do so at each retry.
-            if (reply.Response is { Status: 401 or 403 } || (reply.Response is { Status: 500 } && !isDryRun)) refusal ??= reply.Response;
-            else if (reply.Response is not { } response || (response.Status != 501 && ServiceStatus.IsBusy(response.Status)))
-                throw new IOException($"whether the user may change {target.Split('?')[0]} cannot be told: {reply.Describe()}");
+            if (reply.Response is not { } response || (response.Status != 501 && ServiceStatus.IsBusy(response.Status)))
+                throw new IOException($"whether the user may change {path} cannot be told: {reply.Describe()}");
+            if (response.Status is 401 or 403) refusal ??= response;
             else if (response.Status is not (404 or 405 or 415 or 501)) return null;
 
             Task<(InstanceRequest, IAsyncDisposable?)> Build(Caller caller) => Task.FromResult((

@@ -1,9 +1,8 @@
+using System.Collections.Frozen;
 using System.Text;
-using Cheops.Agent.Applications;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
-using Cheops.Agent.Profiles;
 using Cheops.Agent.Support;
 using Cheops.Proto;
 
@@ -11,7 +10,7 @@ namespace Cheops.Agent.Spread.Known;
 
 /// <summary>Stores what another site's <see cref="KnownSender"/> sends of that site's own resources.</summary>
 internal sealed class KnownReceiver(
-    string site, KnownThings things, IMesh mesh, ProfileSet profiles, ForeignUsers users, IServiceClient client) : IAgentService
+    string site, KnownThings things, IMesh mesh, FrozenDictionary<string, LocalService> services, ForeignUsers users) : IAgentService
 {
     public const string ServiceName = "cheops.known";
 
@@ -20,6 +19,8 @@ internal sealed class KnownReceiver(
 
     /// <summary>The response's body when the service cannot be asked now.</summary>
     public const string Later = "later";
+
+    private readonly LocalServiceClient _client = new(site, services);
 
     /// <inheritdoc/>
     public string Name => ServiceName;
@@ -76,14 +77,13 @@ internal sealed class KnownReceiver(
     private async Task<bool> CouldBeMadeHereAsync(KnownThing thing)
     {
         var service = thing.Service;
-        if (profiles.For(service).FrontProxy is not { } proxy) return true;
+        if (services.GetValueOrDefault(service)?.Profile.FrontProxy is not { } proxy) return true;
         if (thing.Maker.IsEmpty && !mesh.Policy.Prefixed.Contains(service)) return true;
         if ((thing.Maker.IsEmpty ? KnownMaker.Unnamed : KnownMaker.Read(thing.Maker, proxy)) is not { } maker) return false;
         var via = Via.To(maker.Via, thing.Site);
         if (mesh.WhyNot(Access.Write, service, via, site) is not null) return false;
-        var collection = thing.Path[..Math.Max(0, thing.Path.LastIndexOf('/'))];
         var user = users.For(service, proxy, maker.User, via);
-        return await proxy.MayCreateAsync(client, new(service, "POST", collection) { User = user, Headers = maker.Headers });
+        return await proxy.MayCreateAsync(_client, new(service, "POST", thing.Path) { User = user, Headers = maker.Headers });
     }
 
     // Removes the copies that the site no longer names, and returns the states that this site lacks.

@@ -96,7 +96,7 @@ public sealed class RightsJudge(SiteRights rights)
         SafeDeed[] causes = [.. _deeds.Where(deed => deed.Safe == got.Safe && MayCause(deed, got) && IsSentAs(deed, got))];
         if (causes.Length == 0) _broken.Add(new("as exactly that user", $"{what} as {got.Sender}, who has not caused it"));
 
-        // A repeated create may meet what it has made itself, which the site then writes back like any equal safe.
+        // A repeated create may meet what it has made itself, which the site then patches like any equal safe.
         if (!got.Changes && causes is [{ Act: SafeAct.Make }]) _done.Remove((got.Site, got.Deed));
         if (causes.Length == 0 || !got.Changes) return;
 

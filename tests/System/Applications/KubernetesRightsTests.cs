@@ -95,20 +95,21 @@ public sealed partial class KubernetesReplicationTests
     {
         const string Space = "makers", Plus = "/@Site1+Site2";
         foreach (var site in (int[])[1, 2]) await DirectAsync(site, $"create namespace {Space}");
-        await GrantAsync(1, Space, "maker", "create,delete");
+        await GrantAsync(1, Space, "maker", "create,delete,update");
         Assert.Contains("where you may not create it", (await AsMakerAsync(1, Plus, "create", "secret", "generic", "planted")).Error);
         Assert.Contains("NotFound", (await sites.RunAsync(2, "admin", "", "get", "secret", "planted", "-n", Space)).Error);
 
         (await sites.RunAsync(1, "admin", Both, "create", "secret", "generic", "both", "-n", Space)).Succeeded();
         await QuietAsync();
-        await AsMakerAsync(1, "", "delete", "secret", "both", "--wait=false");
+        var (whole, path) = ("""{"metadata":{"name":"both","labels":{"by":"maker"}}}""", $"/api/v1/namespaces/{Space}/secrets/both");
+        (await sites.RunWithAsync(whole, 1, "admin", "", "replace", "--raw", path, "-f-", "--as=maker")).Succeeded();
         var failed = "";
         await Poll.UntilAsync(
             "it fails", async () => (failed = (await sites.Mesh[2].CheopsAsync("operations")).Output).Contains("=failed"));
-        Assert.Contains("cannot delete", failed);
+        Assert.Contains("cannot update", failed);
 
-        await GrantAsync(2, Space, "maker", "create,delete");
-        (await sites.Mesh[2].CheopsAsync("operations", "retry", failed.Split('\n')[1].Split(' ')[0])).Succeeded();
+        await GrantAsync(2, Space, "maker", "create,delete,update");
+        (await sites.RunAsync(1, "admin", "", "delete", "secret", "both", "-n", Space)).Succeeded();
         Assert.Equal("", (await AsMakerAsync(1, Plus, "create", "secret", "generic", "db")).Error);
         await AsMakerAsync(2, "", "delete", "secret", "db", "--wait=false");
         Assert.Null(await LabelAsync(1, Space));

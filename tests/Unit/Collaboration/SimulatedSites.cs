@@ -311,7 +311,8 @@ internal sealed class SimulatedSites : IAsyncDisposable
             await using var ending = channel;
             while (await RawHttp.ReadAsync(channel, headOnly: AnswerHeads.Contains(service)) is { } asked)
             {
-                if (asked.FirstLine.Contains("/selfsubjectaccessreviews", StringComparison.Ordinal))
+                if (asked.FirstLine.Contains("/selfsubjectaccessreviews", StringComparison.Ordinal)
+                    && asked.Field("User-Agent") == "cheops")
                 {
                     var review = Answer(201, $$$"""{"status":{"allowed":{{{(MayCreate(asked) ? "true" : "false")}}}}}""");
                     await channel.Output.WriteAsync(Encoding.UTF8.GetBytes(review));

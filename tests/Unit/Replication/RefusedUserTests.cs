@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.Json.Nodes;
 using Cheops.Agent.Api;
 using Cheops.Agent.Interception;
 using Cheops.Tests.Unit.Collaboration;
@@ -84,6 +85,19 @@ public sealed class RefusedUserTests : RecordedSites
         var response = await SendAsync("Site1", $"{method} {tag}", method == "PATCH" ? """{"name":"rot"}""" : "", "", Stranger);
         Assert.Equal($"Site1=applied; Site2={step}", response.Field("Cheops-Replicas"));
         Assert.Contains(warning, response.Field("Warning"), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("""{"id":"red"}""", "DELETE", "applied", 1)]
+    [InlineData("""{"id":"red"}""", "PATCH", "failed", 1)]
+    [InlineData("""{"id":"red","owner":"ann"}""", "DELETE", "failed", 0)]
+    public async Task A_create_ties_by_a_patch_that_omits_nothing(string existing, string refused, string step, int patches)
+    {
+        At("Site2").Objects["/v1/tags/red"] = JsonNode.Parse(existing)!.AsObject();
+        RefuseStranger(403, refused);
+        var response = await SendAsync("Site1", "POST /v1/tags", """{"id":"red"}""", Both, Stranger);
+        Assert.Equal($"Site1=applied; Site2={step}", response.Field("Cheops-Replicas"));
+        Assert.Equal(patches, Sites["Site2"].Log.Count(one => one.Asked.FirstLine.Split(' ')[0] is "PATCH" or "PUT"));
     }
 
     private async Task<string> HideTagAtAsync(string site, string credential)

@@ -105,7 +105,8 @@ public sealed class KnownMakerTests : GuardedSites
     [InlineData("/api/v1/namespaces/a/b/c", "*//*")]
     public void The_review_names_group_namespace_and_resource(string collection, string expected)
     {
-        var asked = JsonNode.Parse(Encoding.UTF8.GetString(AccessReview.AskToCreate(collection)!))!["spec"]!["resourceAttributes"]!;
+        var asked = JsonNode.Parse(Encoding.UTF8.GetString(AccessReview.AskToCreate($"{collection}/x")!))!["spec"]!["resourceAttributes"]!;
         Assert.Equal(expected, $"{asked["group"]}/{asked["namespace"]}/{asked["resource"]}");
+        Assert.Equal(expected[0] == '*' ? "" : "x", $"{asked["name"]}");
     }
 }

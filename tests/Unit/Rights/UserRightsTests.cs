@@ -293,9 +293,8 @@ public sealed class UserRightsTests : GuardedSites
     [Theory]
     [InlineData("GET POST", "one", false)]
     [InlineData("GET POST PATCH", "one", true)]
-    [InlineData("GET POST PUT", "one", true)]
-    [InlineData(All, "****", false)]
-    public async Task Without_dry_runs_a_create_ties_what_its_user_can_write_back(string rights, string value, bool isTied)
+    [InlineData(All, "****", true)]
+    public async Task Without_dry_runs_a_create_ties_what_its_user_may_patch(string rights, string value, bool isTied)
     {
         Clusters["Site1"].TakesTrials = Clusters["Site2"].TakesTrials = false;
         (Rights[("Site1", "ann")], Rights[("Site2", "ann")]) = (All, rights);
@@ -303,7 +302,7 @@ public sealed class UserRightsTests : GuardedSites
         var made = await KubeAsync("Site1", "ann", "POST", Maps, Both + Json, MapCluster.Object("web", value));
         Assert.Equal($"Site1=applied; Site2={(isTied ? "applied" : "failed")}", made.Field("Cheops-Replicas"));
         Assert.Equal(value, Clusters["Site2"].Of("web"));
-        Assert.Equal(value == "one", Got("Site2").Any(asked => MethodOf(asked) == "PATCH"));
+        Assert.DoesNotContain(Got("Site2"), asked => MethodOf(asked) == "PUT");
 
         Assert.Equal(200, StatusOf(await KubeAsync("Site1", "admin", "DELETE", Web)));
         await Sites.PassAsync(30_000);
@@ -346,6 +345,7 @@ public sealed class UserRightsTests : GuardedSites
         Assert.Equal(403, StatusOf(await KubeAsync("Site1", "dev", "DELETE", Maps, "Scope: Site1 + Site2\r\n")));
         Assert.Equal(403, StatusOf(await KubeAsync("Site2", "dev", "DELETE", Maps, "Scope: Site2 + Site3\r\n")));
         Assert.All(Got("Site2"), asked => Assert.Equal("GET", MethodOf(asked)));
+        Assert.Equal(403, StatusOf(await KubeAsync("Site2", "dev", "DELETE", $"{Maps}?dryRun=All", "Scope: Site1 + Site2\r\n")));
     }
 
     [Fact]

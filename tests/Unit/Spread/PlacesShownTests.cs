@@ -150,6 +150,22 @@ public sealed class PlacesShownTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_collection_stays_at_a_site_that_the_scope_does_not_name()
+    {
+        const string Others = "/api/v1/namespaces/default/configmaps";
+        Assert.Equal(200, await DoAsync("Site1", "DELETE", Others, fields: "Scope: Site2 + Site3\r\n"));
+        Assert.Equal([1, 0, 0], Names.Select(name => _clusters[name].CountIn(Others)));
+    }
+
+    [Fact]
+    public async Task The_deletion_of_a_collection_warns_of_a_site_that_is_away()
+    {
+        _sites.Down.Add("Site2");
+        var response = await AskAsync("Site1", "DELETE", Maps);
+        Assert.Contains("Site2 is missing from this deletion", response.Field("Warning"), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task What_names_an_owner_is_made_where_that_is()
     {
         var owned = $$""","ownerReferences":[{"apiVersion":"v1","kind":"ConfigMap","name":"site2","uid":"{{_clusters["Site2"].UidOf($"{Maps}/site2")}}"}]""";
