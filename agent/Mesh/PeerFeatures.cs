@@ -32,6 +32,9 @@ public enum PeerFeature
 
     /// <summary>Reads who has made a resource that it is to know, and judges that user.</summary>
     KnownMakers,
+
+    /// <summary>Replicates with <c>&amp;&amp;</c> and <c>&amp;~</c>, and changes a replicant's operator.</summary>
+    Operators,
 }
 
 /// <summary>Agents announce one number, the newest version of log entries that they read. This table says what it implies.</summary>
@@ -45,6 +48,7 @@ public static class PeerFeatures
         PeerFeature.Shares or PeerFeature.KnownResources => 3,
         PeerFeature.Verbatim or PeerFeature.Returns => 4,
         PeerFeature.WideUsers or PeerFeature.Signatures or PeerFeature.KnownMakers => Proto.Operations.GroupEntry.WideUsers,
+        PeerFeature.Operators => Proto.Operations.GroupEntry.Operators,
         _ => throw new ArgumentOutOfRangeException(nameof(feature)),
     };
 

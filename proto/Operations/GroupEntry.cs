@@ -30,10 +30,13 @@ public enum SiteResult : byte
 public abstract record GroupEntry
 {
     /// <summary>The newest version that this agent reads; older ones it reads too. Each site tells its own in its heartbeats.</summary>
-    public const byte Newest = 5;
+    public const byte Newest = 6;
 
     /// <summary>The first version whose readers assert every user as it is (<see cref="UserNames"/>).</summary>
     public const byte WideUsers = 5;
+
+    /// <summary>The first version whose readers know the operators <c>&amp;&amp;</c> and <c>&amp;~</c>.</summary>
+    public const byte Operators = 6;
 
     private protected GroupEntry()
     {

@@ -27,6 +27,10 @@ public readonly record struct GroupId(UInt128 Value) : IComparable<GroupId>
         return Read(digest);
     }
 
+    /// <summary>The id of the group that has a set of sites' replicants of one operator. Only <c>&amp;~</c> has its own groups.</summary>
+    public static GroupId Of(ReadOnlySpan<string> sites, byte replicationOperator) =>
+        replicationOperator == Operation.Mergeable ? Of(["&~", .. sites]) : Of(sites);
+
     /// <summary>Writes the id, least significant byte first.</summary>
     public void Write(Span<byte> to) => BinaryPrimitives.WriteUInt128LittleEndian(to, Value);
 

@@ -36,6 +36,9 @@ public sealed record Operation
     /// <summary>The operator of what several sites have shares of (<c>%</c>).</summary>
     public const byte Divided = 3;
 
+    /// <summary>The operator whose changes each site accepts alone (<c>&amp;~</c>).</summary>
+    public const byte Mergeable = 2;
+
     private const int MethodSizeMax = 32;
 
     /// <summary>Its id.</summary>

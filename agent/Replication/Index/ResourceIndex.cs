@@ -150,7 +150,7 @@ internal sealed class ResourceIndex : IReplicantIndex
 
     /// <summary>Finds a replicant that is missing here only if its sites are exactly those of a scope.</summary>
     public ReplicantRecord? FindMissingHere(string service, ReadOnlySpan<byte> path, ImmutableArray<string> sites) =>
-        FindMissingHere(service, path) is { } record && record.Group == GroupId.Of(sites.AsSpan()) ? record : null;
+        FindMissingHere(service, path) is { } record && record.Group == GroupId.Of(sites.AsSpan(), record.Operator) ? record : null;
 
     /// <inheritdoc/>
     public IEnumerable<string> SitesInstead(string service, ReadOnlySpan<byte> path) => FindMissingHere(service, path)?.LocalIds.Keys ?? [];
