@@ -1,3 +1,5 @@
+using Cheops.Proto.Scopes;
+
 namespace Cheops.Agent.Mesh;
 
 /// <summary>An ability that the agents of earlier releases lack.</summary>
@@ -54,4 +56,12 @@ public static class PeerFeatures
 
     /// <summary>Whether a site has announced a feature since this agent started.</summary>
     public static bool Has(this SiteStatus site, PeerFeature feature) => Includes(site.EntryVersion, feature);
+
+    /// <summary>What each site of a replicant must have for its operator; null for nothing. A witness needs none of it.</summary>
+    public static PeerFeature? NeededBy(ReplicationOperator replication) =>
+        replication is ReplicationOperator.Strong or ReplicationOperator.Mergeable ? PeerFeature.Operators : null;
+
+    /// <summary>Whether an agent that announces <paramref name="entryVersion"/> may hold a replica under an operator.</summary>
+    public static bool Knows(byte entryVersion, ReplicationOperator replication) =>
+        NeededBy(replication) is not { } feature || Includes(entryVersion, feature);
 }

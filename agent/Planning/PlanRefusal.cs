@@ -19,10 +19,14 @@ public enum PlanRefusalKind
     Apart,
     /// <summary>The scope would give one site two shares of what is divided.</summary>
     TwoShares,
+    /// <summary>The scope would make a replicant with several operators.</summary>
+    MixedOperators,
+    /// <summary>The scope has <c>&amp;&amp;</c>, and the replicant has another operator.</summary>
+    WeakerOperator,
 }
 
 /// <summary>Why a scope cannot be carried out. Answered before anything is executed, stage <c>plan</c>, safe to retry.</summary>
 /// <param name="Kind">The reason.</param>
 /// <param name="Detail">A sentence for the user: what, where, and what to do.</param>
-/// <param name="Status">The status that tells it: 422, since the scope was understood and cannot be carried out; 409 for <see cref="PlanRefusalKind.OtherSites"/>.</param>
+/// <param name="Status">The status that tells it: 422, since the scope was understood and cannot be carried out; 409 where it does not fit a replicant.</param>
 public sealed record PlanRefusal(PlanRefusalKind Kind, string Detail, int Status = 422);

@@ -70,6 +70,10 @@ public sealed class Planner
         // Alternatives of a change that have operators of their own are planned one by one, as they are tried.
         if (!request.IsRead && plan is FirstPlan && Composition.IsComposed(plan)) replicant = null;
         if (request.IsAlternative && replicant?.Sites.Intersect(Composition.SitesOf(plan!)).Any() == false) replicant = null;
+        var unfit = replicant is not null ? PlanOperators.WhyWeaker(plan!, replicant)
+            : request.IsRead ? null
+            : PlanOperators.WhyMixed(plan!);
+        if (unfit is not null) return new PlanResult(null, unfit, evaluation.Notes) { Asked = plan };
         return replicant is null ? new PlanResult(plan, null, evaluation.Notes) { Asked = plan } : PlanReplicantAsScoped(replicant, plan!, request.IsRead, table);
     }
 

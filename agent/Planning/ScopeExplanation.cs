@@ -40,9 +40,7 @@ public sealed record ScopeExplanation(bool IsPlanned, string Text, string Json)
             return Mistaken(text, error);
         var request = new PlanRequest { Service = service, Scope = scope, Origin = RequestOrigin.Client };
         var result = planner.Plan(request, sites);
-        var notes = result.Asked is { } asked && PlanOperators.NotBuilt(asked, isRead: false, mayReplicate: true) is { Length: > 0 } operators
-            ? result.Notes.Add($"this version does not carry out '{operators}': such a request is answered with 501")
-            : result.Notes;
+        var notes = result.Notes;
         if (result.Plan is { } whole && Composition.Chosen(whole, sites) is var chosen && Composition.WhyNotDivided(chosen) is { } why) notes = notes.Add($"new resources that a number divides are refused: {why.Detail}");
         if (result.Plan is { } plan && profile is not null) notes = [.. notes, .. new Companions(planner).Explain(profile, service, plan, scope, sites)];
         if (!defaults.IsDefaultOrEmpty) notes = notes.Add($"what is created in {service} without a scope has {string.Join(", ", defaults)}");

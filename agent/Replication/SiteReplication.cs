@@ -107,8 +107,10 @@ internal sealed class SiteReplication : IAsyncDisposable
             SiteBound = new SiteBoundValues(context),
             Deletions = new RecentDeletions(context, Index, instance),
             Blobs = parts.Blobs,
+            Versions = versions,
             Policies = new OperatorPolicies(
                 new OperatorPolicy(ReplicationOperator.Eventual, Protocol),
+                new OperatorPolicy(ReplicationOperator.Strong, Protocol),
                 new DividedPolicy(context, Protocol, Index, dryRuns, reporter)),
         };
         Guard = new ReplicantGuard(_writes);

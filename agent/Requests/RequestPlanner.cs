@@ -208,7 +208,7 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
         var mayBePath = isInPath && result.Refusal.Kind is (PlanRefusalKind.UnknownSite or PlanRefusalKind.UnknownService);
         return new Planned(null, null, mayBePath ? PathScopes.Explain(refused, request.Service) : refused)
         {
-            TellsOfReplicant = result.Refusal.Kind == PlanRefusalKind.OtherSites,
+            TellsOfReplicant = result.Refusal.Kind is PlanRefusalKind.OtherSites or PlanRefusalKind.WeakerOperator,
         };
     }
 

@@ -6,7 +6,7 @@ namespace Cheops.Agent.Settings;
 
 /// <summary>The scope of creates that come without one, as an operator says it.</summary>
 /// <param name="Place">The namespaces or projects for which it holds: a name, or what names begin with and <c>*</c>; empty for everything.</param>
-/// <param name="Scope">This site alone, or this site and others joined by <c>&amp;</c>.</param>
+/// <param name="Scope">This site alone, or this site and others joined by one operator that replicates.</param>
 public sealed record DefaultScope(string Place, Scope Scope)
 {
     /// <summary>Whether what is created stays here.</summary>
@@ -56,7 +56,7 @@ public sealed record DefaultScope(string Place, Scope Scope)
         if (!scope.IsBare) return false;
         var location = scope.Bindings[0].Location;
         return location is AllLocation all
-            ? all.Operator == ReplicationOperator.Eventual && all.Replicas.Any(IsHere) && all.Replicas.All(static part => part is SiteLocation { Name: not SiteLocation.EverywhereName })
+            ? all.Replicas.Any(IsHere) && all.Replicas.All(static part => part is SiteLocation { Name: not SiteLocation.EverywhereName })
             : IsHere(location);
 
         bool IsHere(Location part) => part is SiteLocation one && (one.MentionsHere || one.Name == site);

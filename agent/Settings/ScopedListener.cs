@@ -90,11 +90,7 @@ public sealed record ScopedListener(IPEndPoint Address, Scope Scope)
             return null;
         }
 
-        var listener = new ScopedListener(address, scope);
-        var unbuilt = listener.Parts().OfType<AllLocation>().FirstOrDefault(static all => all.Operator != ReplicationOperator.Eventual);
-        if (unbuilt is null) return wrong is null ? listener : null;
-        mistake($"'{Shown.Of(entry)}': this version does not execute '{ScopePrinter.PrintOperator(unbuilt.Operator)}'; replicate with '&'");
-        return null;
+        return wrong is null ? new ScopedListener(address, scope) : null;
     }
 
     private List<Location> Parts()

@@ -36,6 +36,9 @@ public sealed record Operation
     /// <summary>The operator of what several sites have shares of (<c>%</c>).</summary>
     public const byte Divided = 3;
 
+    /// <summary>The operator of what behaves as one copy (<c>&amp;&amp;</c>).</summary>
+    public const byte Strong = 1;
+
     /// <summary>The operator whose changes each site accepts alone (<c>&amp;~</c>).</summary>
     public const byte Mergeable = 2;
 

@@ -10,6 +10,7 @@ using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
+using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Replication.Admin;
 
@@ -156,6 +157,8 @@ internal sealed class SiteCommands(
         var site = group.Sites.Contains(added) ? context.Mesh.Sites.FirstOrDefault(known => known.Name == added) : RequireUp(added);
         if (record.Shares.Length > 0 && site is { IsSelf: false } && !site.Has(PeerFeature.Shares))
             throw new CommandException(503, $"{added} would not understand that {key} is divided between sites: upgrade it first");
+        if (site is { IsSelf: false, State: SiteState.Up } && !PeerFeatures.Knows(site.EntryVersion, (ReplicationOperator)record.Operator))
+            throw new CommandException(503, ReplicationProblems.LacksOperator([added], (ReplicationOperator)record.Operator));
         var request = new RepairRequest(RepairTrigger.AdoptCommand, group, record) { ReplacesOthers = replacesOthers, Added = [added] };
         if (!group.Sites.Contains(added)) return await MoveInAsync(request, added, cancellation);
 

@@ -3,6 +3,7 @@ using Cheops.Agent.Interception;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Proto.Problems;
+using Cheops.Proto.Scopes;
 using Cheops.Store.Contents;
 
 namespace Cheops.Agent.Replication.Model;
@@ -150,6 +151,10 @@ internal static class ReplicationProblems
         RetrySafe = true,
         RetryAfter = 1,
     };
+
+    /// <summary>Says why some sites get no replica under an operator.</summary>
+    public static string LacksOperator(IEnumerable<string> sites, ReplicationOperator replication) =>
+        $"{string.Join(" and ", sites)} has not said that it knows '{ScopePrinter.PrintOperator(replication)}': upgrade it first";
 
     public static Problem UpgradeFirst(string detail) => new()
     {

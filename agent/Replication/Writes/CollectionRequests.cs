@@ -89,7 +89,7 @@ internal sealed class CollectionRequests(
             Refusal = problem ?? placeProblem,
             Members = members,
             Original = request with { Kept = body },
-            DefaultSites = name => place is null ? default : defaults.SitesFor(asUser, place, name),
+            DefaultPlan = name => place is null ? default : defaults.PlanFor(asUser, place, name),
         });
     }
 }

@@ -61,18 +61,18 @@ internal sealed class DefaultScopes(
         return (mayReplicate && !await MayExistAsync(request) ? place : null, null);
     }
 
-    /// <summary>The sites at which a create makes the resource of a name. That resource may be the place itself.</summary>
-    /// <returns>No sites for this site alone; or the error that the default scope leads to.</returns>
-    public (ImmutableArray<string> Sites, Problem? Problem) SitesFor(PlannedRequest request, string[] place, string name)
+    /// <summary>The plan by which a create makes the resource of a name. That resource may be the place itself.</summary>
+    /// <returns>No plan for this site alone; or the error that the default scope leads to.</returns>
+    public (AllPlan? Plan, Problem? Problem) PlanFor(PlannedRequest request, string[] place, string name)
     {
         var found = DefaultScope.For(scopesOf(request.Service), PlaceIn(request).CreatesPlace ? [name] : place);
-        if (found is not { IsHere: false }) return ([], null);
+        if (found is not { IsHere: false }) return default;
         var scope = found.Scope.Resolve(request.Service, site);
         var (plan, _, problem) = planner.PlanForSite(request.Exchange, request.Service, request.Profile, scope);
-        if (problem is null) return (plan is AllPlan all ? planner.SitesOf(all) : [], null);
+        if (problem is null) return (plan as AllPlan, null);
 
         var origin = $"The request has no scope; '{found.Scope}' is the default that {Variables.DefaultScopes} gives it at this site";
-        return ([], problem with { Detail = $"{problem.Detail}. {origin}" });
+        return (null, problem with { Detail = $"{problem.Detail}. {origin}" });
     }
 
     // A PUT or PATCH of an existing resource is a change, and a default scope applies to creates only.

@@ -50,6 +50,8 @@ internal sealed record WriteParts
 
     public required BlobStore Blobs { get; init; }
 
+    public required PeerVersions Versions { get; init; }
+
     public required OperatorPolicies Policies { get; init; }
 
     /// <summary>Whether another site has a replicant. One that was taken from all others is changed like this site's own.</summary>

@@ -35,6 +35,7 @@ internal sealed class WritePipeline
         var repair = new ScopedRepair(parts.Reconciler, parts.Credentials);
         var moves = new MovesAndLocks(parts.Index);
         var admit = new AdmitSites(context, parts.Groups, parts.Index);
+        var requireOperator = new RequireOperator(context, parts.Versions);
         var awaitReplicas = new AwaitReplicas(context);
         var (openGroup, siteBound) = (new OpenGroup(context, parts.Groups), parts.SiteBound);
         (_responder, _bodies) = (responder, bodies);
@@ -43,6 +44,7 @@ internal sealed class WritePipeline
         [
             // Route: another site may have to decide. The body is still unread.
             When(w => !w.Sites.Contains(site) && admit.MayApply(w), admit),
+            When(RequireOperator.MayApply, requireOperator),
             When(Always, w => w.IsPlanned ? w.Policy.Route(w) : w.Refusal),
             When(w => !w.Sites.Contains(site), w => new WriteOutcome.Forward(context.Mesh.Sites.Nearest(w.Sites))),
             When(w => w.IsPlanned, new ClassifyRequest(site)),
@@ -63,6 +65,7 @@ internal sealed class WritePipeline
                 w => w.Source == SiteSource.Unresolved,
                 new ResolveSites(site, parts.Index, parts.Groups, deletions, parts.Policies, capture)),
             When(w => !w.IsPlanned && admit.MayApply(w), admit),
+            When(w => !w.IsPlanned && RequireOperator.MayApply(w), requireOperator),
             When(w => w.Members.Any(member => member.Sites.Length > 1), new RefuseSiteToken()),
             When(
                 w => w.Source == SiteSource.Collection,

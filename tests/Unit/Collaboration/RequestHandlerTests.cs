@@ -252,8 +252,8 @@ public sealed class RequestHandlerTests : IAsyncLifetime
     [InlineData("Site1 % (Site2 & Site3)", "&")]
     public async Task Replication_and_cross_are_named_and_nothing_is_executed(string scope, string operators)
     {
-        // These agents do not replicate, and carry out '&' only where it reads.
-        foreach (var method in operators == "&" ? (string[])["POST"] : ["POST", "PUT", "GET"])
+        // These agents do not replicate, and carry out these operators only where they read.
+        foreach (var method in (string[])["POST", "PUT"])
         {
             var answer = await _sites["Site1"].AskAsync("shop", method, "/", $"Scope: {scope}\r\n", method is "POST" or "PUT" ? "order" : "");
             Assert.Contains(" 501 ", answer.FirstLine, StringComparison.Ordinal);

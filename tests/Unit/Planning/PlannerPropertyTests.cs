@@ -30,7 +30,7 @@ public class PlannerPropertyTests
         {
             var scope = new Scope([new Binding(Binding.Addressed, location)]);
             var result = new Planner(here, ["s"], EmptyReplicantIndex.Instance)
-                .Plan(new PlanRequest { Service = "s", Scope = scope }, Mesh(here, roundTrips));
+                .Plan(new PlanRequest { Service = "s", Scope = scope, IsRead = true }, Mesh(here, roundTrips));
             var expected = PlanOracle.Evaluate(location.ToString(), here, roundTrips);
             return result.Plan?.ToString() == expected ? true : throw new InvalidOperationException($"{result.Plan} instead of {expected}");
         });

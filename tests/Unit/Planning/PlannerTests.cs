@@ -40,7 +40,7 @@ public class PlannerTests
     [InlineData("around(Site3, 1s)", "Site3")]
     [InlineData("Site1 & Site2", "Site1 & Site2")]
     [InlineData("Site1 & Site2 & (Site3 & here)", "Site1 & Site2 & Site3")]
-    [InlineData("Site1 & Site2 && Site3", "(Site1 & Site2) && Site3")]
+    [InlineData("Site1 && (Site2 && Site3)", "Site1 && Site2 && Site3")]
     [InlineData("Site1 &~ here", "Site1")]
     [InlineData("Site1 % Site2 % Site1", "Site1 % Site2")]
     [InlineData("Site1 & (Site2; Site3)", "Site1 & (Site2; Site3)")]

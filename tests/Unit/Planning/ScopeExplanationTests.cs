@@ -13,16 +13,18 @@ public class ScopeExplanationTests
         [Sites.Self("Site1", "glance", "nova"), Sites.Of("Site2", 3.25, "glance"), Sites.Of("Site3", 40, "glance").Reporting(("Site2", 5))];
 
     [Theory]
-    [InlineData("Site1 && Site3", "&&")]
-    [InlineData("Site1 ; (Site2 && Site3)", "&&")]
-    [InlineData("Site1 % (Site2 &~ Site3)", "&~")]
-    public void Says_what_is_not_carried_out(string scope, string operators)
+    [InlineData("Site1 && Site3", null)]
+    [InlineData("Site1 &~ (Site2 ; Site3)", null)]
+    [InlineData("(Site1 & Site2) ; (Site2 && Site3)", null)]
+    [InlineData("Site1 % (Site2 &~ Site3)", "has '&~' beside '%'")]
+    [InlineData("Site1 && everywhere", "has '&&' beside '%'")]
+    [InlineData("Site1 ; (Site1 & Site2 && Site3)", "has '&&' beside '&'")]
+    [InlineData("Site1 &~ Site2 && Site3", "has '&&' beside '&~'")]
+    public void Says_which_operators_do_not_go_together(string scope, string? refusal)
     {
         var explanation = ScopeExplanation.Explain(scope, "glance", Planner, Mesh, Sites.Now);
-        var note = $"this version does not carry out '{operators}': such a request is answered with 501";
-        Assert.Contains($"note     {note}\n", explanation.Text, StringComparison.Ordinal);
-        using var json = JsonDocument.Parse(explanation.Json);
-        Assert.Equal(note, json.RootElement.GetProperty("notes")[0].GetString());
+        Assert.Equal(refusal is null, explanation.IsPlanned);
+        Assert.Contains(refusal ?? "replicate", explanation.Text, StringComparison.Ordinal);
     }
 
     [Theory]

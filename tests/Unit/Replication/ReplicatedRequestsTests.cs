@@ -81,20 +81,18 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
     }
 
     // A weaker operator than the one that was asked for would be carried out without a word.
-    [Theory]
-    [InlineData("Site1 && Site2", "&&")]
-    [InlineData("Site1 &~ Site2", "&~")]
-    public async Task What_names_a_replicant_is_not_carried_out_by_another_operator_than_the_scope_says(string scope, string operators)
+    [Fact]
+    public async Task A_weaker_replicant_refuses_a_strong_scope()
     {
         Assert.Equal("201", Status(await AskAsync("Site1", "POST", Pods, Both + Json, Kept)));
         await QuietAsync();
-        foreach (var site in (string[])["Site1", "Site2", "Site3"])
+        foreach (var site in (string[])["Site1", "Site2"])
         {
             foreach (var method in (string[])["PUT", "GET", "DELETE"])
             {
-                var answer = await AskAsync(site, method, $"{Pods}/kept", $"Scope: {scope}\r\n" + Json, method == "PUT" ? Kept : "");
-                Assert.Equal("501", Status(answer));
-                Assert.Contains($"\"operator\":\"{operators}\"", answer.Body, StringComparison.Ordinal);
+                var answer = await AskAsync(site, method, $"{Pods}/kept", "Scope: Site1 && Site2\r\n" + Json, method == "PUT" ? Kept : "");
+                Assert.Equal("409", Status(answer));
+                Assert.Contains("WeakerOperator", answer.Body, StringComparison.Ordinal);
             }
         }
 
@@ -102,6 +100,33 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
         Assert.Single(Changes("Site1"));
         Assert.Single(Changes("Site2"));
         Assert.Equal("200", Status(await AskAsync("Site1", "GET", $"{Pods}/kept", Both)));
+    }
+
+    [Theory]
+    [InlineData("Site1 & Site2", "Site1 &~ Site2")]
+    [InlineData("Site1 && Site2", "Site1 & Site2")]
+    public async Task A_scope_chooses_the_operator_only_at_creation(string first, string later)
+    {
+        Assert.Equal(first, (await AskAsync("Site3", "POST", Pods, $"Scope: {first}\r\n" + Json, Kept)).Field("Cheops-Plan"));
+        Assert.Equal(first, (await AskAsync("Site2", "PUT", $"{Pods}/kept", $"Scope: {later}\r\n" + Json, Kept)).Field("Cheops-Plan"));
+    }
+
+    [Theory]
+    [InlineData("Site1", "Scope: Site1 && Site2\r\n")]
+    [InlineData("Site3", "Scope: Site1 && Site2\r\n")]
+    [InlineData("Site1", "")]
+    public async Task A_create_that_names_an_old_site_founds_no_group(string at, string scope)
+    {
+        _sites["Site1"].DefaultScopes = Cheops.Agent.Settings.DefaultScope.Read("here && Site2", "Site1", Assert.Fail);
+        _sites.Old.Add("Site2");
+        var refused = await AskAsync(at, "POST", Pods, scope + Json, Kept);
+        Assert.Equal("503", Status(refused));
+        Assert.Contains("upgrade-first", refused.Body, StringComparison.Ordinal);
+        Assert.Empty(_sites["Site1"].Replication!.Groups);
+        Assert.Empty(Changes("Site1"));
+
+        _sites.Old.Clear();
+        Assert.Equal("Site1 && Site2", (await AskAsync(at, "POST", Pods, scope + Json, Kept)).Field("Cheops-Plan"));
     }
 
     // Each of these made an entry that no site could read, its own among them.

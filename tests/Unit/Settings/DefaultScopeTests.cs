@@ -7,6 +7,8 @@ public class DefaultScopeTests
 {
     [Theory]
     [InlineData("Site1 & Site2", "", "Site1 & Site2")]
+    [InlineData("Site1 && Site2", "", "Site1 && Site2")]
+    [InlineData("here &~ Site2", "", "here &~ Site2")]
     [InlineData("Site1&Site2, shop=here", "shop", "here")]
     [InlineData("shop-*=here & Site2, shop-a*=Site1 & Site3, shop-ab=here", "shop-ab", "here")]
     [InlineData("shop-*=here & Site2, shop-a*=Site1 & Site3, shop-ab=here", "shop-ac", "Site1 & Site3")]
@@ -21,7 +23,7 @@ public class DefaultScopeTests
     [InlineData("Site2", "'Site2' cannot be a default")]
     [InlineData("Site2 & Site3", "Join this site and others by &, such as 'Site1 & Site2', or say here")]
     [InlineData("Site1 ; Site2", "cannot be a default")]
-    [InlineData("Site1 && Site2", "cannot be a default")]
+    [InlineData("Site1 && Site2 & Site3", "cannot be a default")]
     [InlineData("everywhere", "cannot be a default")]
     [InlineData("{glance: Site1, nova: Site2}", "cannot be a default")]
     [InlineData("shop=Site1 &", "'shop=Site1 &': ")]

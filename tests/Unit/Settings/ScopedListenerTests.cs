@@ -25,6 +25,7 @@ public class ScopedListenerTests
     [InlineData("127.0.0.1:5001=here ; Site1, 127.0.0.1:5002=Site1 & Site2", "127.0.0.1:5001=here; Site1|127.0.0.1:5002=Site1 & Site2")]
     [InlineData("[::1]:5001 = around(here, 10ms),[::]:5002=Site2", "[::1]:5001=around(here, 10ms)|[::]:5002=Site2")]
     [InlineData("0.0.0.0:1={registry: Site2, shop: here}, 0.0.0.0:2=here", "0.0.0.0:1=registry: Site2, shop: here|0.0.0.0:2=here")]
+    [InlineData("0.0.0.0:1=here&&Site2, 0.0.0.0:2=here&~Site2", "0.0.0.0:1=here && Site2|0.0.0.0:2=here &~ Site2")]
     [InlineData("", "")]
     public void Commas_separate_entries_only_outside_brackets(string text, string expected)
     {
@@ -40,7 +41,6 @@ public class ScopedListenerTests
     [InlineData("127.0.0.1:5001=here,", "an entry between commas is empty")]
     [InlineData("127.0.0.1:5001=Site1 &", "'127.0.0.1:5001=Site1 &': ")]
     [InlineData("127.0.0.1:5001=", "'127.0.0.1:5001=': ")]
-    [InlineData("127.0.0.1:5001=here ; (Site1 && Site2)", "does not execute '&&'")]
     [InlineData("localhost:5001=here", "is a host name")]
     [InlineData("127.0.0.1:5001=here, 0.0.0.0:5001=Site2", "for 'Site2' would listen at 0.0.0.0:5001, where the listener of 'registry'")]
     [InlineData("127.0.0.1:8080=here", "where the listener of 'shop' does")]

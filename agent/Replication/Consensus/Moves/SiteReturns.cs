@@ -5,6 +5,7 @@ using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
+using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Replication.Consensus.Moves;
 
@@ -82,6 +83,9 @@ internal sealed class SiteReturns
         if (!status.IsSelf && !status.Has(PeerFeature.WideUsers))
             _parts.Index.Visit(record => !(isTooOld |= record.Group == runner.Founding.Id && record.HasWideUser));
         if (isTooOld) return UserNames.UpgradeFirst(site);
+        if (!status.IsSelf && !status.Has(PeerFeature.Operators))
+            _parts.Index.Visit(record => !(isTooOld |= record.Group == runner.Founding.Id && record.Operator == Operation.Strong));
+        if (isTooOld) return ReplicationProblems.LacksOperator([site], ReplicationOperator.Strong);
 
         using var deadline = context.DeadlineIn(Bounds.ReturnTimeMaxMs, cancellation);
         try

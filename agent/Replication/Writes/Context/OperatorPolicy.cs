@@ -1,4 +1,5 @@
 using Cheops.Agent.Interception;
+using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto;
 using Cheops.Proto.Scopes;
@@ -15,6 +16,9 @@ internal class OperatorPolicy(ReplicationOperator replicationOperator, IReplicat
 
     /// <summary>The protocol that orders the operations of new replicants.</summary>
     public IReplicationProtocol Protocol => protocol;
+
+    /// <summary>What each site of a new replicant must have announced; null for nothing.</summary>
+    public virtual PeerFeature? Needs => PeerFeatures.NeededBy(Operator);
 
     /// <summary>How long the response waits for the other sites that are up to execute the write.</summary>
     public virtual int ReplicaWaitMs => Bounds.ReplicaWaitMaxMs;

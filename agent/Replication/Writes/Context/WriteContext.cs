@@ -77,8 +77,8 @@ internal sealed class WriteContext(PlannedRequest request, AllPlan plan, Operato
     /// <summary>Why the request's user, or its default scope, could not be determined; null when they could.</summary>
     public Problem? Refusal { get; init; }
 
-    /// <summary>The default scope's sites for a new resource of some name, or why it cannot be made. No sites mean here alone.</summary>
-    public Func<string, (ImmutableArray<string> Sites, Problem? Problem)> DefaultSites { get; init; } = static _ => default;
+    /// <summary>The default scope's plan for a new resource of some name, or why it cannot be made. No plan means here alone.</summary>
+    public Func<string, (AllPlan? Plan, Problem? Problem)> DefaultPlan { get; init; } = static _ => default;
 
     /// <summary>The replicants in the collection that the write deletes.</summary>
     public ImmutableArray<Replicant> Members { get; set; } = [];

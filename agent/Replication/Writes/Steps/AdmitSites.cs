@@ -48,7 +48,8 @@ internal sealed class AdmitSites(ReplicationContext context, GroupRegistry group
         var (service, record) = (write.Request.Service, write.Replicant);
         var entry = write.Request.Exchange.Origin.Link?.FromSite ?? _site;
         var namesSites = write.NamesSites || write.Source == SiteSource.DefaultScope || (write.IsPlanned && record is null);
-        if (namesSites || !write.Sites.Contains(_site) || groups.Find(record?.Group ?? GroupId.Of(write.Sites.AsSpan())) is not { } group)
+        var groupId = record?.Group ?? GroupId.Of(write.Sites.AsSpan(), (byte)write.Policy.Operator);
+        if (namesSites || !write.Sites.Contains(_site) || groups.Find(groupId) is not { } group)
         {
             var reason = _mesh.WhyNotWriter(service, entry, write.Sites) ?? _mesh.WhyNotTogether(service, write.Sites);
             var byDefault = write.Source == SiteSource.DefaultScope ? ". The sites are a default scope's: the scope 'here' avoids it" : "";

@@ -1,4 +1,5 @@
 using System.Text;
+using Cheops.Agent.Planning;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
@@ -34,10 +35,11 @@ internal sealed class ResolveSites(
         }
         else
         {
-            var (sites, problem) = write.DefaultSites(key.MetaId);
+            var (plan, problem) = write.DefaultPlan(key.MetaId);
             if (problem is not null) return problem;
-            if (sites.IsDefaultOrEmpty) return new WriteOutcome.RunLocally();
-            write.Place(SiteSource.DefaultScope, sites, write.Policy, site);
+            if (plan is null) return new WriteOutcome.RunLocally();
+            var sites = Composition.SitesOf(plan).Sort(StringComparer.Ordinal);
+            write.Place(SiteSource.DefaultScope, sites, policies.Of(plan.Operator), site);
         }
 
         await capture.ReissueAsync(write, write.Sites);
