@@ -796,6 +796,12 @@ public static class Bounds
     /// <summary>How long, after the decision, a client's response waits for the other sites that are up.</summary>
     public const int ReplicaWaitMaxMs = 500;
 
+    /// <summary>How long a read under <c>&amp;&amp;</c> waits for a majority and for earlier operations.</summary>
+    public const int StrongReadWaitMaxMs = 12_000;
+
+    /// <summary>How long an operation waits for the reads before it. A read that has no response by then fails.</summary>
+    public const int ReadHoldMaxMs = 2_000;
+
     /// <summary>Most characters of one warning to a client, as they are written.</summary>
     public const int WarningLengthMax = 256;
 

@@ -25,6 +25,9 @@ public interface IWriteRules
     /// </summary>
     string? DryRunOptionIgnoredInQuery(FieldPath? deletionGuard);
 
+    /// <summary>The version that a resource has, or that a change demands of it, where no profile names one; empty for none.</summary>
+    string VersionIn(ReadOnlySpan<byte> body) => "";
+
     /// <summary>Whether an error's body says that the resource to be created exists already.</summary>
     bool IsAlreadyExists(string errorBody);
 

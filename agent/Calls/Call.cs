@@ -91,6 +91,9 @@ internal sealed class Call : IForClient, ITimed
     /// <summary>The answer's head, where <see cref="HasAnswer"/>.</summary>
     public ResponseHead Answer => _connection!.Answer;
 
+    /// <summary>What the client is told of the version that the answer shows; null for nothing.</summary>
+    public ShownVersion? Version { get; set; }
+
     private Deadline Time => _deadline!;
 
     /// <summary>Begins a call on a connection that is free.</summary>
@@ -102,6 +105,7 @@ internal sealed class Call : IForClient, ITimed
     {
         (_exchange, _question, _rewriting, _pool, _asFrontProxy) = (request.Exchange, request.Question, rewriting, pool, asFrontProxy);
         (Outcome, Problem, HasAnswer, _isLate, _bodyRefusal) = (default, null, false, false, HttpRefusal.None);
+        Version = null;
         Edits.Clear();
     }
 
@@ -438,6 +442,7 @@ internal sealed class Call : IForClient, ITimed
         if (Answer.Status == 101) return await SwitchAsync(exchange, connection);
         var body = _rewriting?.Answer(Answer, connection.Body, exchange.ResponseEdits) ?? connection.Body;
         body = await exchange.FitAsync(Answer, body, isFromAgent: _pool is null);
+        Version?.AddTo(exchange.ResponseEdits);
         var framing = exchange.StartAnswer(Answer, body.Framing, isFromAgent: _pool is null);
         var output = exchange.Output;
         var fromService = true;

@@ -42,6 +42,7 @@ internal sealed class HeadPreparation(Passages passages)
         // Whoever sends these would be believed: only what the agent itself has verified may say who the user is.
         if (request.Profile.FrontProxy is { } proxy) AddUser(proxy, edits, request.User, asserted);
         if (request.Workflow is not null) AddWorkflow(exchange.Request, edits, request.Fields, request.Profile);
+        if (request.IsTagChecked) edits.RemovedNames.Add([.. "If-Match"u8]);
         if (request.Question is { } question) AddQuestion(edits, question, request.Profile);
         if (request.Question is { IsAnonymous: true }) RemoveAllButAddress(exchange.Request, edits);
     }

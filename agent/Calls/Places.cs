@@ -39,13 +39,19 @@ internal sealed class Places(
     /// <summary>Sees what the instances here answer clients; null for nobody.</summary>
     public ISeesAnswers? Sees { get; init; }
 
+    /// <summary>Stands before the instances here for replicants of <c>&amp;&amp;</c>; null at an agent that does not replicate.</summary>
+    public IStrongCalls? Strong { get; init; }
+
     /// <summary>Names the users of other sites.</summary>
     public ForeignUsers Users { get; init; } = new(site, mesh, signer: null);
 
     /// <summary>Sends a request to one place and reads its answer up to the head. Whoever calls releases the call.</summary>
     /// <param name="request">The request.</param>
     /// <param name="at">The site.</param>
-    public ValueTask<Call> TryAsync(in PlannedRequest request, string at) => at == site ? TryHereAsync(request) : TryThereAsync(request, at);
+    public ValueTask<Call> TryAsync(in PlannedRequest request, string at) =>
+        at != site ? TryThereAsync(request, at) : request.IsStrong && Strong is not null ? TryStrongAsync(request) : TryHereAsync(request);
+
+    private ValueTask<Call> TryStrongAsync(in PlannedRequest request) => new(Strong!.TryAsync(this, request with { IsStrong = false }));
 
     /// <summary>Asks one place something on behalf of the client: any number at once, beside each other.</summary>
     /// <param name="request">The client's request.</param>

@@ -40,6 +40,12 @@ internal readonly struct PlannedRequest
     /// <summary>Which of its scope's alternatives a change is carried out by, so that a site that it is handed to does not choose another; null where there is no choice.</summary>
     public Plan? Chosen { get; init; }
 
+    /// <summary>Whether its path names a replicant of <c>&amp;&amp;</c>, or its scope has that operator.</summary>
+    public bool IsStrong { get; init; }
+
+    /// <summary>Whether its <c>If-Match</c> has the agent's own tag, which holds, and which the service would not know.</summary>
+    public bool IsTagChecked { get; init; }
+
     /// <summary>Whether another site joins the list that is asked for with others, and must know which elements are shared.</summary>
     public bool ForJoining { get; init; }
 

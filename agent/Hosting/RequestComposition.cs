@@ -61,13 +61,14 @@ internal static class RequestComposition
 {
     public static RequestHandler Compose(RequestParts parts)
     {
+        var users = new UserFinder(parts.Site, parts.Tokens);
         var lending = new Lending(parts.Loans);
         var places = new Places(parts.Site, parts.Services, parts.Mesh, parts.Workflows, parts.Calls, parts.Replication?.Ids, lending)
         {
+            Strong = parts.Replication?.StrongCalls(users),
             Sees = parts.Known?.Looks,
             Users = parts.Replication?.ForeignUsers ?? new ForeignUsers(parts.Site, parts.Mesh, signer: null),
         };
-        var users = new UserFinder(parts.Site, parts.Tokens);
         var oneSite = new OneSite(places, parts.Tokens, users);
         IReplicants replicants = parts.Replication is { } known ? known.Replicants : new NoReplicants();
         var replicated = parts.Replication?.ReplicatedRequests(oneSite, places, parts.Bodies);

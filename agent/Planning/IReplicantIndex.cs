@@ -29,6 +29,9 @@ public interface IReplicantIndex
     /// </summary>
     IEnumerable<string> SitesInstead(string service, ReadOnlySpan<byte> path) => [];
 
+    /// <summary>Whether that replicant of <see cref="SitesInstead"/> has the operator <c>&amp;&amp;</c>. May read the disk.</summary>
+    bool IsStrongElsewhere(string service, ReadOnlySpan<byte> path) => false;
+
     /// <summary>Whether a service may have a resource of which several sites have shares; false is certain. Never blocks.</summary>
     bool HasDivided(string service) => false;
 

@@ -29,6 +29,22 @@ internal static class PlanOperators
         return false;
     }
 
+    /// <summary>The <c>&amp;&amp;</c> in a location, and of several the first that names a site itself; null for none.</summary>
+    public static AllLocation? StrongIn(Location? location, string site)
+    {
+        if (location is AllLocation { Operator: ReplicationOperator.Strong } all) return all;
+        AllLocation? found = null;
+        var parts = (location as FirstLocation)?.Alternatives ?? (location as SpreadLocation)?.Parts ?? (location as AllLocation)?.Replicas;
+        foreach (var part in parts ?? [])
+        {
+            if (StrongIn(part, site) is not { } inner) continue;
+            if (inner.Replicas.Contains(new SiteLocation(site))) return inner;
+            found ??= inner;
+        }
+
+        return found;
+    }
+
     /// <summary>Why a plan makes no replicant, which has one operator; null when it can. Each outer alternative counts alone.</summary>
     public static PlanRefusal? WhyMixed(Plan plan)
     {

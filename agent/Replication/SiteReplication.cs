@@ -11,6 +11,7 @@ using Cheops.Agent.Replication.Reads;
 using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Agent.Replication.Shares;
 using Cheops.Agent.Replication.Status;
+using Cheops.Agent.Replication.Strong;
 using Cheops.Agent.Replication.Writes;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Replication.Writes.Steps;
@@ -29,6 +30,7 @@ internal sealed class SiteReplication : IAsyncDisposable
     private readonly IReplicantTable _table;
     private readonly ReplicationContext _context;
     private readonly RemoteReplicantLocator _locator;
+    private readonly CurrentReplicas _current;
     private readonly WriteParts _writes;
     private readonly Housekeeping _housekeeping;
     private Task _running = Task.CompletedTask;
@@ -88,6 +90,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         var divider = new ShareDivider(context, groups, instance.Operations);
         var reporter = new LocalShareReporter(context, groups, Index, instance, divider);
         var credentials = new SealedCredentials(context, instance.Signer, parts.SiteKeys);
+        _current = new CurrentReplicas(context, groups, Protocol, Index, Ids);
         _writes = new WriteParts
         {
             Context = context,
@@ -110,7 +113,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             Versions = versions,
             Policies = new OperatorPolicies(
                 new OperatorPolicy(ReplicationOperator.Eventual, Protocol),
-                new OperatorPolicy(ReplicationOperator.Strong, Protocol),
+                new StrongPolicy(context, Protocol, _current, instance.Reader),
                 new DividedPolicy(context, Protocol, Index, dryRuns, reporter)),
         };
         Guard = new ReplicantGuard(_writes);
@@ -180,7 +183,7 @@ internal sealed class SiteReplication : IAsyncDisposable
     public ICollaboration ReplicatedRequests(ICollaboration oneSite, Places places, IBodyStore bodies) => new ReplicatedRequests(
         _writes,
         PipelineOver(oneSite, places, bodies),
-        new ApplyReads(_context, Index, _writes.Instance, _writes.Credentials, _writes.Probe, oneSite),
+        new ApplyReads(_context, Index, _writes.Instance, _writes.Credentials, _writes.Probe, oneSite, places),
         new ContentProbes(VerbatimOver(places), _writes.SiteBound, oneSite));
 
     /// <summary>The collaboration for requests that may concern replicants although their plans name none.</summary>
@@ -191,6 +194,9 @@ internal sealed class SiteReplication : IAsyncDisposable
     /// <summary>The collaboration for requests that may name a replicant of other sites.</summary>
     public ICollaboration RemoteReplicantRequests(ICollaboration oneSite, Places places, UserFinder users, IBodyStore bodies) =>
         new RemoteReplicantRequests(places, oneSite, _locator, bodies, users);
+
+    /// <summary>What stands before this site's services for replicants of <c>&amp;&amp;</c>.</summary>
+    public IStrongCalls StrongCalls(UserFinder users) => new StrongCalls(_context, _writes.Groups, Index, _current, _writes.Versions, users);
 
     /// <summary>What responds with the errors that tell of replicants.</summary>
     public RefusalGate GateOver(Places places) => new(_context.Site, Index, _writes.Probe, places);

@@ -4,6 +4,7 @@ using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Requests.Links;
 using Cheops.Agent.Support;
+using Cheops.Proto.Scopes;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Agent.Requests;
@@ -98,6 +99,7 @@ internal sealed class RequestHandler(RequestSteps steps) : IExchangeHandler
             Profile = profile,
             Prefix = found.Prefix,
             Chosen = planned.Chosen,
+            IsStrong = (mayNameReplicant || found.Scope is not null) && IsStrong(exchange, found, planned, mayNameReplicant),
             User = UserFinder.OfCertificate(exchange, profile),
             MayBeElsewhere = replicant is null && isHere && !found.Names(exchange.Origin.Service),
             ReadAmong = planned.Asked is AllPlan all && replicant is null && found.Workflow is null && plan is SitePlan
@@ -113,6 +115,20 @@ internal sealed class RequestHandler(RequestSteps steps) : IExchangeHandler
         return found.Scope is not null || isLent ? CarryOutInWorkflowAsync(request, found, plan)
             : isHere ? steps.Collaborations.RunAsync(request, plan)
             : CarryOutForUserAsync(request, plan);
+    }
+
+    // The scope 'here' asks for this site's replica as it is.
+    private bool IsStrong(Exchange exchange, in FoundScope found, in Planned planned, bool mayNameReplicant)
+    {
+        var (service, index) = (exchange.Origin.Service, steps.Replicants.Index);
+        var isStrong = planned.Replicant is { } replicant
+            ? replicant.Operator == ReplicationOperator.Strong
+            : (planned.Asked is { } asked and not SitePlan && PlanOperators.Has(asked, ReplicationOperator.Strong))
+                || (mayNameReplicant && index.IsStrongElsewhere(service, exchange.ResourcePath));
+        if (!isStrong || found.Scope?.LocationOf(service) is not SiteLocation { MentionsHere: true }) return isStrong;
+        if (planned is { Replicant: not null, Plan: SitePlan { Site: var site } })
+            exchange.ForAdmitted.Add("Warning"u8, WarningHeader.Of(site, $"this is the replica at {site} as it is, and may be outdated"));
+        return false;
     }
 
     // 4.

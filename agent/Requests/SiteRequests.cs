@@ -7,7 +7,9 @@ using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Support;
 using Cheops.Agent.Workflows;
+using Cheops.Proto.Http;
 using Cheops.Proto.Problems;
+using Cheops.Proto.Scopes;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Agent.Requests;
@@ -65,6 +67,9 @@ internal sealed class SiteRequests(
                 Fields = workflow is null ? [] : WorkflowFields.ToSend(workflow, profile.Correlation, new HeadFields(exchange.Request)),
                 User = opening.User,
                 ForJoining = opening.Shared,
+                IsStrong = PlanOperators.StrongIn(workflow?.Scope.LocationOf(opening.Service), site) is not null
+                    || (exchange.Request.Has(KnownField.Cheops) && exchange.Request.TryGet(Places.ChosenField, out var chosen)
+                        && exchange.Request.Value(chosen).IndexOf("&&"u8) >= 0),
             };
 
             // 3, 4.
@@ -74,7 +79,7 @@ internal sealed class SiteRequests(
                 return;
             }
 
-            await TellReplicasAsync(exchange, opening.Service, profile);
+            if (await TellReplicasAsync(exchange, opening.Service, profile)) request = request with { IsStrong = true };
             if (collaborations.Deletions is { } deletions && IsPartOfDeletion(request)) await deletions.RunAsync(request, _here);
             else await collaborations.RunAsync(request, _here);
         }
@@ -113,15 +118,19 @@ internal sealed class SiteRequests(
     }
 
     // Whoever reads at several sites is to know that theirs are one resource, and whoever changes one replica that the others stay as they are.
-    private async ValueTask TellReplicasAsync(Exchange exchange, string service, ServiceProfile profile)
+    // True for a replicant of '&&', of which no replica is changed alone.
+    private async ValueTask<bool> TellReplicasAsync(Exchange exchange, string service, ServiceProfile profile)
     {
         var isRead = RequestPlanner.IsRead(exchange, profile);
         var isChange = exchange.About is not null || exchange.Request.Method is HttpMethod.Put or HttpMethod.Patch or HttpMethod.Delete;
-        if (!(isRead || isChange) || !replicants.Index.MayName(service, exchange.ResourcePath)) return;
+        if (!replicants.Index.MayName(service, exchange.ResourcePath)) return false;
         await Scheduling.Yield();
-        if (replicants.Index.Find(service, exchange.ResourcePath) is not { } replicant) return;
+        if (replicants.Index.Find(service, exchange.ResourcePath) is not { } replicant)
+            return replicants.Index.IsStrongElsewhere(service, exchange.ResourcePath);
+        var isStrong = replicant.Operator == ReplicationOperator.Strong;
         if (isRead) replicants.Tell(exchange, replicant);
-        else if (replicant.Sites.Length > 1) exchange.ForAdmitted.Add("Warning"u8, WarningHeader.Of(site, $"{replicant.MetaId} is at {string.Join(" & ", replicant.Sites)}, and this request is for {site} alone: name all of them in the scope, or the sites differ"));
+        else if (isChange && !isStrong && replicant.Sites.Length > 1) exchange.ForAdmitted.Add("Warning"u8, WarningHeader.Of(site, $"{replicant.MetaId} is at {string.Join(" & ", replicant.Sites)}, and this request is for {site} alone: name all of them in the scope, or the sites differ"));
+        return isStrong;
     }
 
     private (Workflow? Workflow, Problem? Problem) Adopt(Exchange exchange, InboundStream link, ServiceProfile profile)
@@ -141,7 +150,7 @@ internal sealed class SiteRequests(
         var exchange = request.Exchange;
         var planned = Plan(request);
         var (plan, replicant, _) = planned;
-        request = request with { Chosen = planned.Chosen };
+        request = request with { Chosen = planned.Chosen, IsStrong = request.IsStrong || replicant?.Operator == ReplicationOperator.Strong };
         if (plan is null)
         {
             await collaborations.RefuseAsync(request, planned);

@@ -74,6 +74,14 @@ internal sealed class ListOfSites(string site, Places places, IReplicantIndex re
             return true;
         }
 
+        // A replicant of '&&' is one resource, whatever it looks like, and two reads of it may show two versions.
+        if (Array.TrueForAll(_have, static one => one.Call.Version is not null || one.Call.Answer.TryGet(ShownVersion.Field, out _)))
+        {
+            Tell([]);
+            await AnswerAsItIsAsync(Asked.Nearest(static one => one.Has)!.Site);
+            return true;
+        }
+
         if (_joined.Length > 0 && _surveys.Except(_joined).All(IsEmpty)) return await TryJoinAsync();
 
         // 2.

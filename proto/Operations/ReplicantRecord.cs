@@ -10,12 +10,13 @@ public sealed record ReplicantRecord
     public const byte First = 2;
 
     /// <summary>The newest version that a reader of a version of entries reads.</summary>
-    public static byte ReadWith(byte entries) => entries switch { < 2 => First, 2 => WithoutShares, < 5 => WithShares, _ => Newest };
+    public static byte ReadWith(byte entries) =>
+        entries switch { < 2 => First, 2 => WithoutShares, < 5 => WithShares, 5 => WideUsers, _ => Newest };
 
     /// <summary>The newest version.</summary>
-    public const byte Newest = 5;
+    public const byte Newest = 6;
 
-    private const byte WithoutShares = 3, WithShares = 4, Ending = 1, Before = 2;
+    private const byte WithoutShares = 3, WithShares = 4, WideUsers = 5, Ending = 1, Before = 2;
 
     /// <summary>Its name.</summary>
     public required ReplicantKey Key { get; init; }
@@ -68,18 +69,24 @@ public sealed record ReplicantRecord
     /// <summary>How its numbers are divided between its sites (<see cref="Division"/>); empty where each site has all.</summary>
     public string Shares { get; init; } = "";
 
+    /// <summary>Under <c>&amp;&amp;</c>: the index of its last accepted operation, or of the entry that brought it; else 0.</summary>
+    public long Version { get; init; }
+
     /// <summary>The lowest version that says all of it: in this one it is written.</summary>
-    public byte Needs => HasWideUser ? Newest
+    public byte Needs => Version > 0 ? Newest : HasWideUser ? WideUsers
         : Shares.Length > 0 ? WithShares : Identities.IsEmpty && !IsTerminating && Earlier is null ? First : WithoutShares;
 
     /// <summary>As another site gets it: without what concerns the site alone that keeps it.</summary>
     public ReplicantRecord ForOthers => IsTerminating || Earlier is not null ? this with { IsTerminating = false, Earlier = null } : this;
 
+    /// <summary>The record as the entry or snapshot at an index brings it into a group. Only a snapshot may carry a version.</summary>
+    public ReplicantRecord BroughtAt(long index) => Operator == Operation.Strong ? this with { Version = index } : this;
+
     /// <summary>Encodes it.</summary>
     /// <param name="read">The newest version that whoever gets it reads.</param>
     public ReadOnlyMemory<byte> Encode(byte read = Newest)
     {
-        var version = HasWideUser ? Newest : Math.Min(read, Needs);
+        var version = Math.Max(Math.Min(read, Needs), HasWideUser ? WideUsers : First);
         var writer = new EntryWriter().Byte(version).Byte(Operator);
         Key.Write(writer);
         Span<byte> group = stackalloc byte[GroupId.Size];
@@ -88,7 +95,8 @@ public sealed record ReplicantRecord
         foreach (var (site, id) in LocalIds) writer.Text(site).Text(id);
         if (version == First) return writer.Written;
         WithSameness(writer);
-        return version == WithoutShares ? writer.Written : writer.Text(Shares).Written;
+        if (version >= WithShares) writer.Text(Shares);
+        return version > WideUsers ? writer.Number(Version).Written : writer.Written;
     }
 
     private void WithSameness(EntryWriter writer)
@@ -123,6 +131,7 @@ public sealed record ReplicantRecord
         var flags = version == First ? (byte)0 : reader.Byte();
         var earlier = (flags & Before) == 0 ? null : new EarlierReplica(reader.Id(), reader.Text(Bounds.LocalIdSizeMax), reader.Text(Bounds.IdentitySizeMax));
         var shares = version >= WithShares ? reader.Text(Bounds.SharesSizeMax) : "";
+        var changed = version > WideUsers ? reader.Number() : 0;
         if (!reader.IsWhole || group.Length != GroupId.Size) return null;
         return new ReplicantRecord
         {
@@ -141,6 +150,7 @@ public sealed record ReplicantRecord
             IsTerminating = (flags & Ending) != 0,
             Earlier = earlier,
             Shares = shares,
+            Version = changed,
         };
     }
 

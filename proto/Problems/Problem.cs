@@ -29,6 +29,9 @@ public sealed record Problem
     /// <summary>The media type.</summary>
     public const string MediaType = "application/problem+json";
 
+    /// <summary>The kind of the one conflict that a client cures by reading the resource again.</summary>
+    public const string OutdatedKind = "outdated";
+
     /// <summary>The name of the member that says which member a profile lacks.</summary>
     public const string ProfileLacks = "profileLacks";
 

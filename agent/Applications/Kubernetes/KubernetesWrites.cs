@@ -57,6 +57,8 @@ internal sealed class KubernetesWrites(IWriteRules others) : IWriteRules
         ResponseText.TextIn(errorBody, "reason") == StatusErrors.AlreadyExists || others.IsAlreadyExists(errorBody);
 
     /// <inheritdoc/>
+    public string VersionIn(ReadOnlySpan<byte> body) => OwnVersions.In(body);
+
     public bool MayLackCapacity(string errorBody, bool isNamedByClient) => others.MayLackCapacity(errorBody, isNamedByClient);
 
     /// <summary>The authorizer says <c>User "a" cannot patch resource "b" in API group "c"</c>. Admission has other words.</summary>

@@ -56,6 +56,28 @@ internal sealed class OwnVersions(string site) : IBodyFilter
         output.Advance(body.Length);
     }
 
+    /// <summary>The version in a body, or several that differ, joined by commas; empty for none.</summary>
+    public static string In(ReadOnlySpan<byte> body)
+    {
+        if (body.StartsWith(KubernetesObject.Magic))
+        {
+            var kind = KubernetesObject.Read(body)?.Kind;
+            body = body[KubernetesObject.Magic.Length..];
+            foreach (var number in kind == "DeleteOptions" ? InDeleteOptions : kind == "Eviction" ? InEviction : InMetadata)
+                body = ProtobufEdit.Content(body, number);
+            return Encoding.ASCII.GetString(body);
+        }
+
+        var (found, isPatch) = ("", body.TrimStart(" \t\r\n"u8) is [(byte)'[', ..]);
+        foreach (var place in body.IsEmpty ? [] : ValuePlaces.In(body, Fields, isPatch) ?? YamlPlaces.In(body, Fields) ?? [])
+        {
+            var version = Encoding.ASCII.GetString(body[place.Start..place.End].Trim("\"'"u8));
+            if (version is not ("" or "null") && version != found) found = found.Length == 0 ? version : $"{found},{version}";
+        }
+
+        return found;
+    }
+
     // Few bodies have one, so most need no parsing.
     private static bool HasLongNumber(ReadOnlySpan<byte> body)
     {

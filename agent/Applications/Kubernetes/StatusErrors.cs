@@ -28,8 +28,8 @@ internal sealed class StatusErrors : IErrorFormat
         ProblemDocument.WriteMembers(json, problem with { Members = [.. members] }, withStatus: false);
     });
 
-    // client-go retries a conflict for minutes, and takes a 409 with an unknown reason for one. A retry never cures Cheops' own 409, so
-    // that gets the reason BadRequest.
+    // client-go retries a conflict for minutes, and takes a 409 with an unknown reason for one. A retry never cures Cheops' other 409s,
+    // so they get the reason BadRequest.
     private static string ReasonOf(Problem problem) => problem.Status switch
     {
         401 => "Unauthorized",
@@ -37,6 +37,7 @@ internal sealed class StatusErrors : IErrorFormat
         404 => "NotFound",
         405 => "MethodNotAllowed",
         408 or 504 => "Timeout",
+        409 when problem.Kind == Problem.OutdatedKind => "Conflict",
         410 => "Expired",
         413 => "RequestEntityTooLarge",
         422 => "Invalid",

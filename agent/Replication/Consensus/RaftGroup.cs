@@ -99,6 +99,10 @@ internal sealed class RaftGroup(string self, GroupRunner runner, MoveRpc moves, 
     public async Task BarrierAsync(CancellationToken cancellation) => await runner.Group!.BarrierAsync(cancellation);
 
     /// <inheritdoc/>
+    public Task<ReplicaHold> HoldAsync(ReplicantKey key, CancellationToken cancellation) => runner.HoldAsync(key, cancellation);
+
+    public string? WhyUnfit(ReplicantKey key, string site) => runner.Replicas.WhyUnfit(key, site);
+
     public Task AdoptAsync(ReplicantRecord record, ImmutableArray<Operation> copies, CancellationToken cancellation) =>
         runner.Proposer.ProposeAsync(new AdoptedEntry(record, copies), cancellation);
 

@@ -1,3 +1,4 @@
+using System.Text;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Index;
@@ -54,6 +55,7 @@ internal sealed class AttemptRunner(
         try
         {
             if (job.Operation.IsRepair()) return await repairer.RunAsync(attempt);
+            if (job.Decides && WhyUnexpected(job) is { } unexpected) return new(unexpected);
             var result = job.Operation.IsDoneAt(context.Site) ? new(await DoneBeforeAsync(attempt))
                 : verbatim.Handles(job.Operation) ? await verbatim.RunAsync(attempt)
                 : await (job.Decides ? DecideAsync(attempt) : readiness.FollowUntilReadyAsync(attempt, FollowAsync));
@@ -78,6 +80,32 @@ internal sealed class AttemptRunner(
     }
 
     // ---- the deciding site ----
+
+    // All earlier operations are decided by now and no later one is, so every attempt at every site finds the same record.
+    private ExecutionOutcome? WhyUnexpected(ExecutionJob job)
+    {
+        var (operation, record) = (job.Operation, job.Replicant);
+        var isStrong = operation.Operator == Operation.Strong;
+        if ((!isStrong && record?.Operator != Operation.Strong) || operation.IsDoneAt(context.Site)) return null;
+        var expected = ExpectedVersion.Of(operation);
+        if (expected is { Version.Length: > 0 } && (record is null || ExpectedVersion.VersionOf(record) != expected.Version))
+            return NotExecuted(ExpectedVersion.Outdated, "it was changed since the version that the request names");
+        if (expected is { NeedsOrigin: true } && operation.Origin != context.Site)
+            return NotExecuted(503, $"only {operation.Origin} can judge the request's condition");
+
+        // The service would create it anew, and the other sites would not.
+        if (record is null && operation is { Kind: OperationKind.Update, Method: "PUT" or "PATCH" } && !verbatim.Handles(operation)
+            && context.ProfileOf(operation.Replicant).Paths.Match(Encoding.ASCII.GetBytes(operation.Target.Split('?')[0])).Action.IsEmpty)
+        {
+            return NotExecuted(503, "it was deleted a moment ago; try again");
+        }
+
+        return record is not null && record.Operator != operation.Operator && operation is not { Kind: OperationKind.Create, Method: "POST" }
+            ? NotExecuted(503, "it has got another operator a moment ago; try again")
+            : null;
+
+        static ExecutionOutcome NotExecuted(int status, string reason) => ExecutionOutcome.Without(OutcomeKind.NotExecuted, status, reason);
+    }
 
     private async Task<AttemptResult> DecideAsync(Attempt attempt)
     {
@@ -314,7 +342,19 @@ internal sealed class AttemptRunner(
         job = job with { Precondition = check.Precondition, Namesakes = retry.Namesakes };
         return check.Presence == ReplicaPresence.Unknown
             ? (job, new ServiceReply(ReplyKind.Unreachable, null, check.Reason))
-            : (job, await sender.SendAsync(job, execution, cancellation));
+            : (job, await (job.Decides && ExpectedVersion.Of(job.Operation) is { Version.Length: > 0 } expected
+                ? SendExpectedAsync(attempt with { Job = job }, expected)
+                : sender.SendAsync(job, execution, cancellation)));
+    }
+
+    // The version has settled the client's conditions. So another site than the origin sends the request as a following site does.
+    private async Task<ServiceReply> SendExpectedAsync(Attempt attempt, ExpectedVersion expected)
+    {
+        var job = attempt.Job with { Decides = attempt.Operation.Origin == context.Site };
+        var reply = await sender.SendAsync(job, attempt.Context, attempt.Cancellation);
+        return expected.ReplacesTag && reply.Response is { Status: 400 or 409 or 412 or 428 }
+            ? await sender.SendAsync(job with { IsTagDemanded = true }, attempt.Context, attempt.Cancellation)
+            : reply;
     }
 
     // A 404 to a deletion with a query may be about a revision in that query, and not about the resource. Null when no read shows it.

@@ -28,7 +28,7 @@ internal sealed class OperationSender(
             if (read.Response.Status == 200) replica = read.Response.Body;
             job = WithRevisions(job, read.Response);
         }
-        else if (!job.Decides && (requests.RevisionIn(operation) is not null || job.IsTagDemanded))
+        else if (job.IsTagDemanded || (!job.Decides && requests.RevisionIn(operation) is not null))
         {
             var read = await ReadRevisionAsync(job, cancellation);
             if (read.Response is null || ServiceStatus.IsTransient(read.Response.Status))
@@ -79,7 +79,7 @@ internal sealed class OperationSender(
 
     private ExecutionJob WithRevisions(ExecutionJob job, BufferedResponse replica) => replica.Status != 200 ? job : job with
     {
-        Revision = requests.RevisionIn(job.Operation) is { } profile ? OwnRevision.Of(profile, replica) : null,
+        Revision = !job.Decides && requests.RevisionIn(job.Operation) is { } profile ? OwnRevision.Of(profile, replica) : null,
         Tag = job.IsTagDemanded ? OwnRevision.Of(OwnRevision.ByTag, replica) : null,
     };
 

@@ -142,9 +142,11 @@ internal sealed class RequestBuilder(ReplicationContext context, BlobStore blobs
     private byte[] HeadersOf(Operation operation, Caller caller, bool decides)
     {
         var proxy = context.RulesOf(operation).FrontProxy;
+        var settled = ExpectedVersion.Of(operation) is { ReplacesTag: true } ? OwnRevision.IfMatch : null;
         var recorded = HeaderLines.Where(operation.Headers.Span, name =>
             !OperationHeaders.IsForAgents(name) && proxy?.IsUserHeader(name) != true && !ActingHeaders.Has(name)
             && (decides || context.ResourceOf(operation)?.Places.Contains($"{name}:", StringComparer.OrdinalIgnoreCase) != true)
+            && !name.Equals(settled, StringComparison.OrdinalIgnoreCase)
             && (decides || !Conditionals.Contains(name, StringComparer.OrdinalIgnoreCase)));
         return caller.Headers.IsEmpty ? recorded : [.. recorded, .. caller.Headers.Span];
     }

@@ -33,6 +33,10 @@ internal sealed class RecordUpdater(string site, ReplicantStore store, GroupNote
             if (existing is not null && create.Method != "POST")
             {
                 var changed = existing with { Shares = Division.Changed(existing.Shares, create.Shares) };
+
+                // The deciding site lets no PUT cross into or out of '&&'. So the record is of a deleted replicant that lingers here.
+                if ((create.Operator == Operation.Strong) != (existing.Operator == Operation.Strong))
+                    changed = changed with { Operator = create.Operator, Version = 0 };
                 store.Write(WithReplica(changed, atSite, localId, identity), updatesAliases: atSite == site);
                 return;
             }
@@ -97,6 +101,7 @@ internal sealed class RecordUpdater(string site, ReplicantStore store, GroupNote
             {
                 // The replicant has moved on since.
                 if (existing.Moves > record.Moves) return;
+                record = record with { Version = existing.Version };
 
                 // The identity and the state of a lost replica say nothing of the new one.
                 if (!record.LocalIds.ContainsKey(site))
@@ -152,6 +157,15 @@ internal sealed class RecordUpdater(string site, ReplicantStore store, GroupNote
         {
             if (Newest(group, change.Key) is { Shares.Length: > 0 } record && record.Group == group)
                 store.Update(record with { Shares = Division.Changed(record.Shares, change.Shares) });
+        }
+    }
+
+    /// <summary>Records the version that an accepted operation under <c>&amp;&amp;</c> gives its replicant.</summary>
+    public void NoteVersion(GroupId group, ReplicantKey key, long version)
+    {
+        lock (store.Gate)
+        {
+            if (store.Find(group, key) is { } record && record.Version < version) store.Update(record with { Version = version });
         }
     }
 

@@ -153,6 +153,9 @@ internal sealed class ResourceIndex : IReplicantIndex
         FindMissingHere(service, path) is { } record && record.Group == GroupId.Of(sites.AsSpan(), record.Operator) ? record : null;
 
     /// <inheritdoc/>
+    public bool IsStrongElsewhere(string service, ReadOnlySpan<byte> path) => FindMissingHere(service, path)?.Operator == Operation.Strong;
+
+    /// <inheritdoc/>
     public IEnumerable<string> SitesInstead(string service, ReadOnlySpan<byte> path) => FindMissingHere(service, path)?.LocalIds.Keys ?? [];
 
     /// <inheritdoc/>
@@ -298,6 +301,9 @@ internal sealed class ResourceIndex : IReplicantIndex
     /// <inheritdoc cref="RecordUpdater.RememberIdentity"/>
     public void RememberIdentity(GroupId group, ReplicantKey key, OperationId createdBy, string identity) =>
         _updater.RememberIdentity(group, key, createdBy, identity);
+
+    /// <inheritdoc cref="RecordUpdater.NoteVersion"/>
+    public void NoteVersion(GroupId group, ReplicantKey key, long version) => _updater.NoteVersion(group, key, version);
 
     /// <inheritdoc cref="RecordUpdater.Divide"/>
     public void Divide(GroupId group, OperationView change) => _updater.Divide(group, change);

@@ -76,6 +76,12 @@ internal interface ISiteGroup : IOperationBacklog
     /// <summary>Completes when this site knows everything that the group had ordered at the time of the call.</summary>
     Task BarrierAsync(CancellationToken cancellation);
 
+    /// <summary>Gives a read its place after the decided operations on a replicant, and waits until those are done here.</summary>
+    Task<ReplicaHold> HoldAsync(ReplicantKey key, CancellationToken cancellation) => throw new NotSupportedException();
+
+    /// <summary>Why a site's replica may differ from what the operations so far have made; null when nothing says so.</summary>
+    string? WhyUnfit(ReplicantKey key, string site) => null;
+
     /// <summary>Records which sites have a replica of a resource. The other sites execute the copies.</summary>
     Task AdoptAsync(ReplicantRecord record, ImmutableArray<Operation> copies, CancellationToken cancellation);
 

@@ -152,6 +152,27 @@ internal static class ReplicationProblems
         RetryAfter = 1,
     };
 
+    public static Problem NotCurrent(string reason) => new()
+    {
+        Kind = "not-current",
+        Title = "No replica is known to be current",
+        Status = 503,
+        Detail = $"{reason}. '&&' needs a majority of the sites and a current replica; the scope 'here' reads what this site has",
+        Stage = Stage.Replicate,
+        RetrySafe = true,
+    };
+
+    /// <summary>A request's tag (412) or revision (409) is not the replicant's.</summary>
+    public static Problem Outdated(int status) => new()
+    {
+        Kind = Problem.OutdatedKind,
+        Title = "The resource was changed meanwhile",
+        Status = status,
+        Detail = "it was changed since the version that the request names, so nothing was done: read it again",
+        Stage = Stage.Replicate,
+        RetrySafe = true,
+    };
+
     /// <summary>Says why some sites get no replica under an operator.</summary>
     public static string LacksOperator(IEnumerable<string> sites, ReplicationOperator replication) =>
         $"{string.Join(" and ", sites)} has not said that it knows '{ScopePrinter.PrintOperator(replication)}': upgrade it first";

@@ -15,6 +15,10 @@ internal sealed class NameConflictCheck(ReplicationContext context, ResourceInde
     /// <summary>Whether another resource could have the create's name.</summary>
     public bool MayConflict(Operation create) => HasChosenName(create) || HasUniqueKey(create);
 
+    /// <summary>The replicant that has a create's name here; null for none.</summary>
+    public ReplicantRecord? ReplicantOf(Operation create) =>
+        create.Replicant is { MetaId.Length: > 0 } key ? index.Find(key.Service, Encoding.ASCII.GetBytes(key.ItemPath()))?.Record : null;
+
     public bool HasUniqueKey(Operation create) =>
         context.ResourceOf(create) is { HasUniqueNames: true, NaturalKey.IsEmpty: false } && create.IsJson();
 
@@ -25,7 +29,7 @@ internal sealed class NameConflictCheck(ReplicationContext context, ResourceInde
         if (HasChosenName(create))
         {
             // A resource that is the replicant already is changed with it.
-            if (index.Find(key.Service, Encoding.ASCII.GetBytes(key.ItemPath()))?.Record is not null) return null;
+            if (ReplicantOf(create) is not null) return null;
             if ((await reader.GetAsync(create, key.ItemPath(), ReadOptions.Outline, cancellation)).Response is { Status: 200 })
                 return new PreflightRefusal(site, 409, $"{site} has a {key.MetaId} of its own already", AlreadyExists: true);
         }

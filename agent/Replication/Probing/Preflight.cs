@@ -117,12 +117,18 @@ internal sealed class Preflight(
         operation = operation.SentBy(request.Site);
         var refusal = client.WhyNotAllowed(operation) is { } reason ? new PreflightRefusal(context.Site, 403, reason, AlreadyExists: false)
             : request.Target == ReferencesPath ? await CompareReferencesAsync(operation)
-            : HasPrerequisiteLeft(context.Site, operation) ? null
+            : HasPrerequisiteLeft(context.Site, operation) || IsForTheLog(operation) ? null
             : await CheckAsync(variants.ForThisSite(operation, null, isDecided: false));
+        if (refusal is { AlreadyExists: true } && IsForTheLog(operation)) refusal = null;
         byte exists = refusal switch { { HasAnotherId: true } => ExistsWithAnotherId, { AlreadyExists: true } => Exists, _ => 0 };
         var message = Excerpts.Of(refusal?.Message ?? "");
         return AgentResponse.Binary(new EntryWriter().Small(refusal?.Status ?? 0).Text(message).Byte(exists).Written);
     }
+
+    // Under '&&' this site's replica may be deleted already, or its create undecided. Only the group's order says whether a name is free.
+    private bool IsForTheLog(Operation create) => create.Operator == Operation.Strong
+        && (HasPrerequisiteLeft(context.Site, create)
+            || (names.ReplicantOf(create) is { } record && groups.SitesOf(record.Group).Contains(create.Origin)));
 
     private async Task<PreflightRefusal?> CompareReferencesAsync(Operation change)
     {

@@ -35,7 +35,7 @@ internal sealed class RefusalGate(string site, ResourceIndex index, ReplicaProbe
         }
 
         var question = QuestionOf(request, record, out var hasReplica);
-        var call = await places.AskAsync(request, site, question);
+        var call = await places.AskAsync(request with { IsStrong = false }, site, question);
         var status = call.HasAnswer ? call.Outcome.Status : 0;
 
         // A 404 below a replicant may hide that one. A service whose users are asserted refuses them openly.

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
@@ -11,6 +12,7 @@ using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Requests;
 using Cheops.Agent.Translation.Ids;
 using Cheops.Agent.Translation.Json;
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Reads;
@@ -25,7 +27,8 @@ internal sealed class ApplyReads(
     LocalInstance instance,
     SealedCredentials credentials,
     ReplicaProbe probe,
-    ICollaboration oneSite)
+    ICollaboration oneSite,
+    Places places)
 {
     public async Task RespondAsync(PlannedRequest request, ImmutableArray<string> sites)
     {
@@ -44,14 +47,7 @@ internal sealed class ApplyReads(
             return;
         }
 
-        var reply = await instance.Reader.GetAsync(reader, instance.Ids.LocalTarget(reader), ReadOptions.None, context.Closing);
-        if (reply.Response is not { } response)
-        {
-            await exchange.RespondAsync(CallProblems.NotConnected(self, request.Service, new IOException(reply.Detail)));
-            return;
-        }
-
-        response = instance.Translation.ToMeta(response, reader, request.Profile);
+        if (await (request.IsStrong ? ReadCurrentAsync(request) : ReadAsync(request, reader)) is not { } response) return;
         if (response.Status == 200 && Excerpt.Of(response.Body, request.Profile.Apply!.Keeps) is { } excerpt
             && !await probe.AreAllEqualAsync(reader.WithBody(response.Body), sites))
         {
@@ -59,6 +55,31 @@ internal sealed class ApplyReads(
         }
 
         await exchange.RespondAsync(response);
+    }
+
+    // Null when the client has its response.
+    private async Task<BufferedResponse?> ReadAsync(PlannedRequest request, Operation reader)
+    {
+        var reply = await instance.Reader.GetAsync(reader, instance.Ids.LocalTarget(reader), ReadOptions.None, context.Closing);
+        if (reply.Response is { } response) return instance.Translation.ToMeta(response, reader, request.Profile);
+        await request.Exchange.RespondAsync(CallProblems.NotConnected(context.Site, request.Service, new IOException(reply.Detail)));
+        return null;
+    }
+
+    private async Task<BufferedResponse?> ReadCurrentAsync(PlannedRequest request)
+    {
+        var call = await places.AskAsync(request, context.Site, new Question(request.Exchange.Target.ToArray()));
+        try
+        {
+            if (call.Outcome.Status == 200) return await call.KeepAnswerAsync(new(Bounds.OperationResponseSizeMax, Bounds.OwnCallTimeMaxMs));
+        }
+        catch (IOException e)
+        {
+            call = new Call(request.Exchange, CallProblems.NotConnected(context.Site, request.Service, e));
+        }
+
+        await call.AnswerClientAsync();
+        return null;
     }
 
     // Null when the path names no single item.

@@ -1,3 +1,4 @@
+using Cheops.Agent.Calls;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Instance;
@@ -18,6 +19,7 @@ internal sealed class WritePipeline
 {
     private readonly WriteResponder _responder;
     private readonly IBodyStore _bodies;
+    private readonly Places _places;
 
     // Makes one operation of a request, and finds its sites.
     private readonly Step[] _capture;
@@ -34,11 +36,11 @@ internal sealed class WritePipeline
         var own = new OwnResources(context, instance.Reader, parts.Reconciler);
         var repair = new ScopedRepair(parts.Reconciler, parts.Credentials);
         var moves = new MovesAndLocks(parts.Index);
-        var admit = new AdmitSites(context, parts.Groups, parts.Index);
+        var admit = new AdmitSites(context, parts.Groups, parts.Index, parts.Policies);
         var requireOperator = new RequireOperator(context, parts.Versions);
         var awaitReplicas = new AwaitReplicas(context);
         var (openGroup, siteBound) = (new OpenGroup(context, parts.Groups), parts.SiteBound);
-        (_responder, _bodies) = (responder, bodies);
+        (_responder, _bodies, _places) = (responder, bodies, verbatim.Places);
 
         _capture =
         [
@@ -57,6 +59,7 @@ internal sealed class WritePipeline
 
             // Capture: the body may show that the write concerns this site alone, or which sites it concerns.
             When(Always, capture),
+            new(w => w.IsSiteLocal, w => w.Policy.BeforeLocalAsync(w)),
             When(w => w.IsSiteLocal, new SiteLocalResource(site)),
             When(w => w.Source != SiteSource.Collection, new ResolveItemPath(context, instance)),
             When(w => NamesItem(w) && w.Shape.Resource.RenamedBy is not null && w.Sites.Length > 1, new RefuseRenaming()),
@@ -87,7 +90,7 @@ internal sealed class WritePipeline
             When(w => w.Replicant is not null, RefuseUnfitRevision),
             When(w => !IsDeletion(w), new CheckReferences(site, parts.Index, parts.Groups, instance.References, parts.Preflight)),
             When(
-                w => NamesItem(w) && w.NamesSites && !IsDeletion(w),
+                w => NamesItem(w) && w.NamesSites && w.MayAdopt && !IsDeletion(w),
                 new AdoptExisting(context, repair, instance, parts.DryRuns, parts.Sender)),
             When(w => w.Operation.Replicant.MetaId.Length > 0, new CheckReplica(site, parts.Index, own)),
             When(
@@ -142,6 +145,7 @@ internal sealed class WritePipeline
     /// <summary>Runs a write and responds to its client.</summary>
     public async Task HandleAsync(WriteContext write)
     {
+        write.Places = _places;
         await using var spools = write.Spools = new ResponseSpools(_bodies);
         using (write) await _responder.RespondAsync(write, RunAsync(write));
     }

@@ -38,6 +38,7 @@ internal sealed class WriteResponder(
             {
                 var reply = await sender.SendAsync(write.Operation, local.Replicant, write.Spools);
                 outcome = WriteOutcome.Of(reply, _site, write.Request.Service);
+                write.Hold?.Dispose();
             }
         }
         catch (Exception e) when (ProblemOf(e, write.LastOperationId) is { } problem)
@@ -121,6 +122,12 @@ internal sealed class WriteResponder(
         AddWarnings(exchange, ReplicaWarnings.OfLapses(backlog));
         AddWarnings(exchange, ReplicaWarnings.Of(shown, context.Mesh.Sites, backlog.Queue, isOwn: decided.Copy is null));
         if (IsAdmitted(operation)) exchange.Admit();
+
+        if (operation is { Decision: Decision.NotExecuted, IsFinished: true } && ExpectedVersion.Of(write.Operation) is { } expected
+            && operation.ResultAt(operation.Decider)?.Status == ExpectedVersion.Outdated)
+        {
+            return RejectAsync(write, ReplicationProblems.Outdated(expected.ReplacesTag ? 412 : 409));
+        }
 
         return ProblemOf(operation, hasResponse: submission.Response is not null) is { } problem
             ? RejectAsync(write, problem)

@@ -179,7 +179,7 @@ public sealed class EntryFormatTests
         Assert.Null(GroupEntry.Decode((byte[])[7, 9, .. Text("Site3")]));
         Assert.Null(GroupEntry.Decode((byte[])[1, 12, .. Text("Site3")]));
         Assert.Null(ReplicantRecord.Decode((byte[])[1, .. Version2[1..]]));
-        Assert.Null(ReplicantRecord.Decode((byte[])[6, .. Version4[1..]]));
+        Assert.Null(ReplicantRecord.Decode((byte[])[7, .. Version4[1..]]));
     }
 
     [Fact]

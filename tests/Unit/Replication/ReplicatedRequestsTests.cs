@@ -86,7 +86,7 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
     {
         Assert.Equal("201", Status(await AskAsync("Site1", "POST", Pods, Both + Json, Kept)));
         await QuietAsync();
-        foreach (var site in (string[])["Site1", "Site2"])
+        foreach (var site in (string[])["Site1", "Site2", "Site3"])
         {
             foreach (var method in (string[])["PUT", "GET", "DELETE"])
             {

@@ -36,6 +36,8 @@ internal sealed class EffectHandler(
                     parts.Index.Divide(founding.Id, decided.View);
                 }
 
+                if (_hasReplicas && decided.View is { Decision: Decision.Accepted, Operator: Operation.Strong })
+                    parts.Index.NoteVersion(founding.Id, decided.Key, decided.Index);
                 parts.Events.Publish(new OperationDecided(decided.View, payloads.Find(decided.Id)));
                 Wake(decided);
                 break;
@@ -120,10 +122,10 @@ internal sealed class EffectHandler(
                 replicas.DropDeleted(deletion, dispatcher.IsTerminating(deletion.Id), payloads.Find(deletion.Id));
                 break;
             case ReplicantOpened opened when !group.Now.LeavesAfter(opened.Record.Key, index):
-                parts.Index.MoveIn(founding.Id, opened.Record, opened.From);
+                parts.Index.MoveIn(founding.Id, opened.Record.BroughtAt(index), opened.From);
                 break;
             case ReplicantAdopted adopted when !group.Now.LeavesAfter(adopted.Record.Key, index):
-                parts.Index.Adopt(founding.Id, adopted.Record);
+                parts.Index.Adopt(founding.Id, adopted.Record.BroughtAt(index));
                 break;
             case ReplicantLeft left:
                 replicas.DropMoved(left.Key);

@@ -136,7 +136,8 @@ internal sealed class GroupProposer(
         try
         {
             var followed = await group.WaitAsync(state.Id, now => now.StepAt(site) != SiteStep.Pending, cancellation);
-            return followed.StepAt(site) == SiteStep.Applied;
+            return followed.StepAt(site) == SiteStep.Applied
+                && (state.View.Operator != Operation.Strong || replicas.WhyUnfit(state.Key, site) is null);
         }
         catch (OperationCanceledException) when (cancellation.IsCancellationRequested)
         {

@@ -63,6 +63,48 @@ internal sealed class GroupReplicas(GroupFounding founding, GroupRunnerParts par
             ? $"{parts.Site} has changed it alone while it did not allow {operation.Origin}: retry executes this too, skip leaves it out"
             : null;
 
+    /// <inheritdoc cref="ISiteGroup.WhyUnfit"/>
+    /// <remarks>It takes other groups' locks, so the caller holds none.</remarks>
+    public string? WhyUnfit(ReplicantKey key, string site) => WhyUnfit(key, parts.Index.Find(founding.Id, key), site, mayBeAwaited: true);
+
+    /// <summary>The same for a record as it is at some place in the order.</summary>
+    public string? WhyUnfit(ReplicantKey key, ReplicantRecord? record, string site, bool mayBeAwaited = false)
+    {
+        if (site == parts.Site && parts.Index.Unverified.Find(key) is not null) return $"the replica at {site} is not verified yet";
+        var isMissing = record is { LocalIds.IsEmpty: false } && !record.LocalIds.ContainsKey(site);
+        if (isMissing && !(mayBeAwaited && group.Read(state => state.IsAwaited(key, site)))) return $"{site} has no replica of it";
+        return WhyDiverged(key, record, site);
+    }
+
+    /// <summary>Why the logs show that a site's replica lacks an operation, or may; null when they do not.</summary>
+    public string? WhyDiverged(ReplicantKey key, ReplicantRecord? record, string site)
+    {
+        if (group.Read(state => state.Removed.ContainsKey(site) ? $"{site} was removed from its group" : Find(state)) is { } own) return own;
+
+        // What has failed before a move stays in the group that the replicant has left.
+        foreach (var runner in record is { Moves: > 0 } ? parts.Groups.All : [])
+        {
+            if (runner.Read(state => state.LastMarkOf(key) is null ? null : Find(state)) is { } earlier) return earlier;
+        }
+
+        return null;
+
+        string? Find(GroupState state) =>
+            (Array.Find(state.FailedOf(key), operation => operation.StepAt(site) == SiteStep.Failed)
+                ?? state.QueueOf(key).FirstOrDefault(operation => operation.StepAt(site) == SiteStep.InDoubt)) is { } found
+                ? $"operation {found.Id} is {OperationView.NameOf(found.StepAt(site))} at {site}"
+                : null;
+    }
+
+    /// <summary>Another site with a sound replica that can decide an operation, one that is up if possible; null for none.</summary>
+    public string? FitDeciderOf(OperationState operation, out bool isUp)
+    {
+        var fit = founding.Sites.RemoveAll(site => site == parts.Site || WhyUnfit(operation.Key, site) is not null);
+        var up = fit.RemoveAll(site => !Mesh.Sites.Any(known => known.Name == site && known.State == SiteState.Up));
+        isUp = !up.IsEmpty;
+        return (isUp ? up : fit).FirstOrDefault();
+    }
+
     /// <summary>Takes a replicant that has moved to other sites out of the index.</summary>
     public void DropMoved(ReplicantKey key)
     {

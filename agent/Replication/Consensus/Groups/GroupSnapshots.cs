@@ -90,7 +90,9 @@ internal sealed class GroupSnapshots(GroupFounding founding, GroupRunnerParts pa
             return true;
         });
         foreach (var key in deleted) parts.Index.Remove(founding.Id, key);
-        foreach (var record in snapshot.Records) parts.Index.Import(record);
+
+        // With an old witness a snapshot has no versions. A new one makes tags fail, and none pass that is outdated.
+        foreach (var record in snapshot.Records) parts.Index.Import(record.Version > 0 ? record : record.BroughtAt(snapshot.Index));
         parts.Notes.SaveRemoved(founding.Id, snapshot.State.Removed, snapshot.State.Absences);
         parts.Notes.SaveRestored(founding.Id, snapshot.Index, snapshot.StoredPieces);
     }

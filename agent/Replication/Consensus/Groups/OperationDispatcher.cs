@@ -51,10 +51,14 @@ internal sealed class OperationDispatcher
         GroupReplicas replicas)
     {
         (_groupId, _parts, _group, _member, _payloads, _replicas) = (founding.Id, parts, group, member, payloads, replicas);
+        Reads = new ReadHolds(founding.Id, parts, group, replicas, WhyWaiting);
         _earlier = new EarlierOperations(parts, group, payloads);
         _reports = new AppliedReports(
             parts.Site, entry => member.RecordAsync(entry, () => !entry.Applied.Any(applied => IsPendingHere(applied.Id))), parts.Time);
     }
+
+    /// <summary>The reads for which operations wait.</summary>
+    public ReadHolds Reads { get; }
 
     /// <summary>The exception that interrupted an open operation, for a person; empty when there is none.</summary>
     public string Problem => _problems.Values.FirstOrDefault("");
@@ -247,6 +251,9 @@ internal sealed class OperationDispatcher
         if (_outcomes.TryGetValue(id, out var known) && known.Kind == OutcomeKind.Done) return known;
         if (run.WhyNotAllowed is { } reason) return Refuse(run, reason, 403);
         if (!run.Decides && !IsRetried(id) && _replicas.WhyInConflict(run.Operation) is { } conflict) return Refuse(run, conflict, 0);
+        if (run is { Decides: true, State.View: { Operator: Operation.Strong, IsRepair: false } } && await DeclineAsync(run) is { } declined)
+            return declined;
+        await Reads.PassAsync(run.State);
         var outcome = await _parts.Shared.Executor.RunAsync(run);
         if (outcome.Response is not null && _awaited.ContainsKey(id)) _awaited[id] = outcome.Response;
         _waits.TryRemove(id, out _);
@@ -255,6 +262,20 @@ internal sealed class OperationDispatcher
         _outcomes[id] = outcome = outcome with { Response = null };
         if (run.State.Kind == OperationKind.Create) Created?.Invoke(run.State);
         return outcome;
+    }
+
+    // Under '&&' only a sound replica decides. What some site may have executed cannot be dropped, so another site gets it.
+    private async Task<ExecutionOutcome?> DeclineAsync(Run run)
+    {
+        var (state, site, record) = (run.State, _parts.Site, _replicas.Of(run.State));
+        if (!run.MayBeExecuted && _group.Read(_ => state.Claim) == 0)
+            return _replicas.WhyUnfit(state.Key, record, site) is { } unfit ? ExecutionOutcome.Without(OutcomeKind.NotExecuted, 503, unfit) : null;
+        if (_replicas.WhyDiverged(state.Key, record, site) is not { } reason) return null;
+        if (_replicas.FitDeciderOf(state, out var isUp) is not { } other) return ExecutionOutcome.InDoubt($"no site can decide it: {reason}");
+        run.ReportWaiting($"{other} is to decide it, since {reason}");
+        if (isUp) await _member.RecordAsync(new DeciderEntry(state.Id, site, other), () => state.Decider != site || state.Decision is not null);
+        else await Task.Delay(TimeSpan.FromMilliseconds(Bounds.DeciderSilentMaxMs), _parts.Time, _parts.Closing);
+        throw new OperationCanceledException();
     }
 
     // Of what may have been sent already, a deciding site must not say "nowhere", and a following one must not invite a retry.

@@ -23,8 +23,14 @@ internal class OperatorPolicy(ReplicationOperator replicationOperator, IReplicat
     /// <summary>How long the response waits for the other sites that are up to execute the write.</summary>
     public virtual int ReplicaWaitMs => Bounds.ReplicaWaitMaxMs;
 
+    /// <summary>Whether a site that allows none of a replicant's other sites changes its replica alone.</summary>
+    public virtual bool MayChangeAlone => true;
+
     /// <summary>Runs before any other step, while the body is unread.</summary>
     public virtual WriteOutcome? Route(WriteContext write) => null;
+
+    /// <summary>Runs before this site's service alone gets a write whose body marks it so, as that of a dry run does.</summary>
+    public virtual ValueTask<WriteOutcome?> BeforeLocalAsync(WriteContext write) => default;
 
     /// <summary>Runs once the group is known, before the other checks. It may change the operation.</summary>
     public virtual ValueTask<WriteOutcome?> AdmitAsync(WriteContext write) => default;

@@ -52,6 +52,9 @@ internal sealed class WriteContext(PlannedRequest request, AllPlan plan, Operato
     /// <summary>Holds a large response until the client has it; null for a write whose response no client gets.</summary>
     public ResponseSpools? Spools { get; set; }
 
+    /// <summary>Asks sites on the client's behalf; null for a write that is only a part of the client's request.</summary>
+    public Places? Places { get; set; }
+
     public AllPlan Plan { get; private set; } = plan;
 
     public OperatorPolicy Policy { get; private set; } = policy;
@@ -99,6 +102,12 @@ internal sealed class WriteContext(PlannedRequest request, AllPlan plan, Operato
 
     /// <summary>Whether the body says that the request changes nothing, or makes a resource that belongs to its site.</summary>
     public bool IsSiteLocal { get; set; }
+
+    /// <summary>Keeps operations from the replica while a dry run is sent; null for nothing.</summary>
+    public ReplicaHold? Hold { get; set; }
+
+    /// <summary>Whether the reconciler may look at this site's resource before the write is ordered.</summary>
+    public bool MayAdopt { get; set; } = true;
 
     public ISiteGroup Group { get; set; } = null!;
 
@@ -173,6 +182,7 @@ internal sealed class WriteContext(PlannedRequest request, AllPlan plan, Operato
     public void Dispose()
     {
         _deadline?.Dispose();
+        Hold?.Dispose();
         if (_parent is null) lease.Dispose();
     }
 }

@@ -15,7 +15,8 @@ namespace Cheops.Agent.Replication.Writes.Steps;
 /// A site that allows none of a replicant's other sites goes on by itself: a write that names no sites changes its replica alone. The
 /// replica is noted, so that the others are shown as behind when they are allowed again.
 /// </remarks>
-internal sealed class AdmitSites(ReplicationContext context, GroupRegistry groups, ResourceIndex index) : IWriteStep
+internal sealed class AdmitSites(ReplicationContext context, GroupRegistry groups, ResourceIndex index, OperatorPolicies policies)
+    : IWriteStep
 {
     private readonly string _site = context.Site;
     private readonly IMesh _mesh = context.Mesh;
@@ -57,7 +58,7 @@ internal sealed class AdmitSites(ReplicationContext context, GroupRegistry group
         }
 
         var sites = SitesOf(group);
-        if (StandsApart(service, group))
+        if (StandsApart(service, group) && write.Policy.MayChangeAlone)
         {
             // The client has read the sum of all shares, and would write it into this site's.
             if (record is { Shares.Length: > 0 } && write.Request.Exchange.Request.Method != Proto.Http.HttpMethod.Delete)
@@ -92,8 +93,8 @@ internal sealed class AdmitSites(ReplicationContext context, GroupRegistry group
 
     private WriteOutcome? AdmitMembers(WriteContext write)
     {
-        var apart = write.Members.RemoveAll(member =>
-            groups.Find(member.Record!.Group) is not { } group || !StandsApart(write.Request.Service, group));
+        var apart = write.Members.RemoveAll(member => !policies.Of(member.Operator).MayChangeAlone
+            || groups.Find(member.Record!.Group) is not { } group || !StandsApart(write.Request.Service, group));
         var shared = write.Members.RemoveRange(apart);
         foreach (var member in shared)
         {

@@ -1,0 +1,73 @@
+using System.Collections.Immutable;
+using System.Text;
+using Cheops.Agent.Calls;
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Ids;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Strong;
+
+/// <summary>Finds a replica that has every change which any client was told of: this site's after a barrier, or another site's.</summary>
+internal sealed class CurrentReplicas(
+    ReplicationContext context, GroupRegistry groups, IReplicationProtocol protocol, ResourceIndex index, IdTranslation translation)
+{
+    /// <summary>Passes the barrier of a replicant's group, and holds its replica. It follows moves among this site's groups.</summary>
+    /// <param name="key">The replicant, which need not exist.</param>
+    /// <param name="sites">Its sites, as far as the caller knows.</param>
+    /// <exception cref="GroupException">There is no majority, or it has taken too long.</exception>
+    public async Task<ReplicaHold> HoldAsync(ReplicantKey key, ImmutableArray<string> sites)
+    {
+        using var deadline = context.DeadlineIn(Bounds.StrongReadWaitMaxMs, context.Closing);
+        try
+        {
+            for (var hops = 0; ; hops++)
+            {
+                var group = await protocol.OpenAsync(sites, deadline.Token);
+                if (!group.RemainingSites.Contains(context.Site)) return new() { WhyUnfit = $"{context.Site} was removed from its group" };
+                await group.BarrierAsync(deadline.Token);
+                var hold = await group.HoldAsync(key, deadline.Token);
+                if (hold.MovedTo.IsEmpty) return hold;
+                hold.Dispose();
+                if (!hold.IsMoving && !hold.MovedTo.Contains(context.Site))
+                    return new() { WhyUnfit = $"it has moved away from {context.Site}", MovedTo = hold.MovedTo };
+                if (!hold.IsMoving) sites = hold.MovedTo;
+                if (hold.IsMoving || hops > Bounds.MoveMarksKept)
+                    await Task.Delay(TimeSpan.FromMilliseconds(Bounds.FollowPauseMinMs), context.Time, deadline.Token);
+            }
+        }
+        catch (OperationCanceledException)
+        {
+            throw new GroupException(
+                GroupError.NoMajority,
+                $"no majority has responded within {Bounds.StrongReadWaitMaxMs / 1000} s, or an earlier change or a move is not over");
+        }
+    }
+
+    /// <summary>The other sites that may have a current replica, nearest first.</summary>
+    public List<string> Others(ReplicantKey key, ImmutableArray<string> sites)
+    {
+        var (group, others) = (groups.Find(GroupId.Of(sites.AsSpan())), new List<string>());
+        foreach (var site in context.Mesh.Sites.NearestFirst())
+        {
+            if (site is { IsSelf: false, State: SiteState.Up } && sites.Contains(site.Name) && group?.WhyUnfit(key, site.Name) is null)
+                others.Add(site.Name);
+        }
+
+        return others;
+    }
+
+    /// <summary>The replicant that a request's path names, also where this site has lost its replica; null for none.</summary>
+    public ReplicantRecord? Find(in PlannedRequest request) => index.Find(request.Service, request.Exchange.ResourcePath)?.Record
+        ?? index.FindMissingHere(request.Service, request.Exchange.ResourcePath);
+
+    /// <summary>Puts meta-ids into the path of a request that goes to another site, where this site's ids mean other resources.</summary>
+    public void PrepareForOthers(in PlannedRequest request)
+    {
+        var exchange = request.Exchange;
+        var path = translation.Translate(Encoding.ASCII.GetString(exchange.Path), request.Profile, request.Service, Direction.ToMeta);
+        exchange.ReplacePath(Encoding.ASCII.GetBytes(path), exchange.AsksForJson);
+    }
+}
