@@ -9,7 +9,7 @@ internal static class Program
 {
     private const string Help = """
         simulate [--seeds N] [--seed S] [--sites N] [--steps N] [--changes 0|1] [--neighbours 0|1] [--herds 0|1]
-                 [--real-ids 0|1] [--offers 0|1] [--rights 0|1] [--no-extras] [--no-shrink]
+                 [--real-ids 0|1] [--offers 0|1] [--rights 0|1] [--strong 0|1] [--no-extras] [--no-shrink]
 
           --seeds N    how many worlds, each from a seed of its own (default 100)
           --seed S     the first seed (default: by chance)
@@ -21,6 +21,7 @@ internal static class Program
           --herds 1    has things divided between sites, and lists of several, in all worlds, 0 in none (default: in some, by the seed)
           --real-ids 1  has small ids, ids within parents and paths that are no ids in all worlds, 0 in none (default: by the seed)
           --offers 1   has revisions and references by number in all worlds without changes, 0 in none (default: by the seed)
+          --strong 1   has replicants of && in all worlds without changes, 0 in none (default: by the seed)
           --rights 1   has users with rights by site in all worlds without changes, 0 in none (default: by the seed)
           --no-shrink  tells the story of a failing seed as it is
         """;
@@ -99,6 +100,9 @@ internal static class Program
                     break;
                 case "--real-ids" when number is 0 or 1:
                     wishes = wishes with { RealIds = number == 1 };
+                    break;
+                case "--strong" when number is 0 or 1:
+                    wishes = wishes with { Strong = number == 1 };
                     break;
                 case "--offers" when number is 0 or 1:
                     wishes = wishes with { Offers = number == 1 };

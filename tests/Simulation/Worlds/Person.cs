@@ -36,6 +36,7 @@ internal static class Person
                     if (state.Key.Service == Depots.Service) await ResolveAsync(world, world.Depots!, site, runner, state);
                     else if (state.Key.Service == Farms.Service) await ResolveAsync(world, world.Farms!, site, runner, state);
                     else if (state.Key.Service == Markets.Service) await ResolveAsync(world, world.Markets!, site, runner, state);
+                    else if (state.Key.Service == Tallies.Service) await ResolveTallyAsync(world, site, state);
                     else if (state.Key.Service == Vaults.Service) await ResolveSafeAsync(world, site, state, retried);
                     else if (state.StepAt(site.Name) == SiteStep.InDoubt) await ResolveAsync(world, site, runner, state);
                 }
@@ -66,6 +67,13 @@ internal static class Person
         var name = GroupLogs.NameOf(await site.Begin(_ => runner.ReadAsync(state).AsTask())) ?? "a copy";
         var how = step == SiteStep.Failed || state.IsRefused ? "skip" : markets.Judge.IsDone(site.Name, name) ? "done" : "retry";
         await ResolveAsync(world, site, state, how, $"{name} on {state.Key.MetaId} {OperationView.NameOf(step)}");
+    }
+
+    // A skip vouches for a replica that is wrong, so it comes when no client looks any more.
+    private static async Task ResolveTallyAsync(World world, Site site, OperationState state)
+    {
+        if (state.StepAt(site.Name) is (SiteStep.Failed or SiteStep.InDoubt) and var step && world.TallyClients!.AreQuiet)
+            await ResolveAsync(world, site, state, "skip", $"{state.View.Method} on {state.Key.MetaId} {OperationView.NameOf(step)}");
     }
 
     // What is in doubt is tried once more. A site that refuses the user leaves it in doubt again.

@@ -121,6 +121,9 @@ internal sealed record Wishes
     /// <summary>Whether sites issue revisions and numbers; null for what the seed says. Never where sites come and go.</summary>
     public bool? Offers { get; init; }
 
+    /// <summary>Whether there are replicants of <c>&amp;&amp;</c>; null for what the seed says. Never where sites come and go.</summary>
+    public bool? Strong { get; init; }
+
     /// <summary>Whether users have rights by site; null for what the seed says. Never where sites come and go.</summary>
     public bool? Rights { get; init; }
 }
@@ -148,6 +151,10 @@ internal sealed record Scenario
 
     /// <summary>The sites of each offer of the <see cref="Markets"/>, its client's first; empty in a world without.</summary>
     public ImmutableSortedDictionary<string, ImmutableArray<string>> Offers { get; init; } =
+        ImmutableSortedDictionary<string, ImmutableArray<string>>.Empty;
+
+    /// <summary>The sites of each of the <see cref="Worlds.Tallies"/>; empty in a world without.</summary>
+    public ImmutableSortedDictionary<string, ImmutableArray<string>> Tallies { get; init; } =
         ImmutableSortedDictionary<string, ImmutableArray<string>>.Empty;
 
     /// <summary>The safes of the <see cref="Vaults"/>, and what guards them; null in a world without.</summary>
@@ -227,6 +234,7 @@ internal sealed record Scenario
     {
         if (wishes.HasExtras) scenario = Extras.WithUploads(scenario);
         if (wishes.Offers ?? (wishes.HasExtras && Trading.AreDrawn(scenario.Seed))) scenario = Trading.Add(scenario, length);
+        if (wishes.Strong ?? (wishes.HasExtras && Tallying.AreDrawn(scenario.Seed))) scenario = Tallying.Add(scenario, length);
         if (wishes.Rights ?? (wishes.HasExtras && Guarding.AreDrawn(scenario.Seed))) scenario = Guarding.Add(scenario, length);
         return wishes.Neighbours ?? (wishes.HasExtras && Neighbours.AreDrawn(scenario.Seed)) ? Neighbours.Add(scenario, length) : scenario;
     }

@@ -64,12 +64,14 @@ internal sealed partial class World
         Groups = new SimulatedGroups(Clock, ChanceFor("groups"), faults, new GroupOptions { LeadTimeMin = TimeSpan.FromSeconds(2) });
         string[] profiles = [scenario.Layout.Profile, .. scenario.Boxes.IsEmpty ? (string[])[] : [Depots.ProfileOf(scenario)], .. scenario.Herds.IsEmpty ? (string[])[] : [Farms.Profile]];
         if (!scenario.Offers.IsEmpty) (Markets, profiles) = (new Markets(this), [.. profiles, Markets.Profile]);
+        if (!scenario.Tallies.IsEmpty) (Tallies, profiles) = (new Tallies(this), [.. profiles, Tallies.Profile]);
         if (scenario.Guards is { } guards) (Vaults, profiles) = (new Vaults(this, guards), [.. profiles, Vaults.ProfileOf(guards)]);
         Profiles = ProfileLoader.Combine([.. profiles.Select(ProfileIn)], out _);
         Depots = scenario.Boxes.IsEmpty ? null : new Depots(this);
         Farms = scenario.Herds.IsEmpty ? null : new Farms(this);
         Services = [Service, .. Depots is null ? (string[])[] : [Depots.Service], .. Farms is null ? (string[])[] : [Farms.Service]];
         if (Markets is not null) Services = Services.Add(Markets.Service);
+        if (Tallies is not null) Services = Services.Add(Tallies.Service);
         if (Vaults is not null) Services = Services.Add(Vaults.Service);
         _sites = scenario.Sites.Index().ToDictionary(site => site.Item, site => new Site(this, site.Item, site.Index + 1), StringComparer.Ordinal);
         _clients = new Clients(this);
@@ -78,6 +80,7 @@ internal sealed partial class World
         (Places, _operators) = (new Places(scenario), new Operators(this, _sites.Values));
         if (Farms is not null) _herders = new Herders(this, Farms);
         if (Markets is not null) _marketClients = new MarketClients(this, Markets);
+        if (Tallies is not null) TallyClients = new TallyClients(this);
         if (Vaults is not null) _vaultClients = new VaultClients(this, Vaults, scenario.Guards!);
     }
 
@@ -102,6 +105,11 @@ internal sealed partial class World
     /// <summary>The application whose sites issue revisions and numbers; null in a world without.</summary>
     public Markets? Markets { get; }
 
+    /// <summary>The application for <c>&amp;&amp;</c>; null in a world without.</summary>
+    public Tallies? Tallies { get; }
+
+    public TallyClients? TallyClients { get; }
+
     /// <summary>The application whose users have rights; null in a world without.</summary>
     public Vaults? Vaults { get; }
 
@@ -115,6 +123,7 @@ internal sealed partial class World
         ? profile! : throw new InvalidOperationException(string.Join("; ", mistakes));
 
     private bool AreQuiet => _clients.AreQuiet && _depotClients is not { AreQuiet: false } && _herders is not { AreQuiet: false }
+        && TallyClients is not { AreQuiet: false }
         && _marketClients is not { AreQuiet: false } && _vaultClients is not { AreQuiet: false };
 
     private Site[] Present => [.. _sites.Values.Where(site => !site.IsLost)];
@@ -244,6 +253,7 @@ internal sealed partial class World
         _violations.AddRange(Depots?.Judge.Judge() ?? []);
         _violations.AddRange(Farms?.Judge() ?? []);
         _violations.AddRange(Markets?.Judge.Judge() ?? []);
+        _violations.AddRange(TallyClients?.Judge.Judge() ?? []);
         _violations.AddRange(Vaults?.Judge.Judge() ?? []);
         foreach (var broken in _atOne.Values.Select(one => one.Broken).OfType<string>()) Violate("at one of the sites", broken);
         if (_violations.Count == 0) ComeBack();
@@ -251,11 +261,11 @@ internal sealed partial class World
         foreach (var site in _sites.Values) site.Crash();
         return new Outcome(
             [.. _violations], Story, _scheduler.Trace, TimeSpan.FromTicks(_scheduler.Now),
-            $"{Scenario.Sites.Length} sites, {History.Asked.Count} operations, {_crashes} crashes, {Scenario.Steps.OfType<Cut>().Count()} cuts, {Scenario.Steps.OfType<Trouble>().Count()} troubles, {Places.Told.Count} moves{(Places.Lost.Count > 0 ? ", 1 site lost" : "")}, {_clients.AskedAgain} asked again,{_herders?.Counts}{_marketClients?.Counts}{_vaultClients?.Counts} {_watch.Looks} looks, {_scheduler.Steps} steps")
+            $"{Scenario.Sites.Length} sites, {History.Asked.Count} operations, {_crashes} crashes, {Scenario.Steps.OfType<Cut>().Count()} cuts, {Scenario.Steps.OfType<Trouble>().Count()} troubles, {Places.Told.Count} moves{(Places.Lost.Count > 0 ? ", 1 site lost" : "")}, {_clients.AskedAgain} asked again,{_herders?.Counts}{_marketClients?.Counts}{TallyClients?.Counts}{_vaultClients?.Counts} {_watch.Looks} looks, {_scheduler.Steps} steps")
         {
             Concerned = [.. History.Asked.Where(asked => _violations.Any(one => Words(one.Detail).Any(word => word == asked.Id || word == asked.Replicant))).Select(asked => asked.Replicant),
                 .. Scenario.Boxes.Keys.Concat(Scenario.Herds.Keys).Concat(Scenario.Offers.Keys).Concat(Scenario.Guards?.Safes.Keys ?? [])
-                    .Where(box => _violations.Any(one => Words(one.Detail).Contains(box)))],
+                    .Concat(Scenario.Tallies.Keys).Where(box => _violations.Any(one => Words(one.Detail).Contains(box)))],
         };
     }
 
@@ -315,6 +325,9 @@ internal sealed partial class World
                 break;
             case AskOfOffer ask:
                 _marketClients!.Begin(ask);
+                break;
+            case AskOfTally ask:
+                TallyClients!.Begin(ask);
                 break;
             case AskOfSafe ask:
                 _vaultClients!.Begin(ask);

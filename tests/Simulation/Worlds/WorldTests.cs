@@ -12,7 +12,9 @@ public sealed partial class WorldTests(ITestOutputHelper output)
     private const int Seeds = 300;
     private const int SeedsOfFirstTier = 40;
 
-    private static readonly Wishes Plain = new() { Changes = false, Neighbours = false, Herds = false, Offers = false, Rights = false };
+    private static readonly Wishes Plain =
+        new() { Changes = false, Neighbours = false, Herds = false, Offers = false, Rights = false, Strong = false };
+
     private static readonly ParallelOptions OnAllCores = new() { MaxDegreeOfParallelism = Environment.ProcessorCount };
 
     [Fact]
@@ -38,10 +40,15 @@ public sealed partial class WorldTests(ITestOutputHelper output)
                 Herds = parts[2].Contains('%'),
                 RealIds = parts[2].Contains('#'),
                 Offers = parts[2].Contains('$'),
+                Strong = parts[2].Contains('&'),
                 Rights = parts[2].Contains('!'),
             }));
         Assert.NotEmpty(known);
     }
+
+    [Fact]
+    public void Strong_replicants_behave_as_one_copy() =>
+        Parallel.For(0, 20, OnAllCores, i => Passes(First + i, Plain with { Sites = 3 + (i % 2), Strong = true }));
 
     [Fact]
     public void Twenty_sites_break_no_promise()
