@@ -59,6 +59,8 @@ internal sealed class AttemptRunner(
             var result = job.Operation.IsDoneAt(context.Site) ? new(await DoneBeforeAsync(attempt))
                 : verbatim.Handles(job.Operation) ? await verbatim.RunAsync(attempt)
                 : await (job.Decides ? DecideAsync(attempt) : readiness.FollowUntilReadyAsync(attempt, FollowAsync));
+            if (IsLikelyRefused(job) && !attempt.Retry.HasSucceeded && result.Outcome is { Kind: OutcomeKind.Done } inferred)
+                result = new(inferred with { Response = null });
 
             // The replica's id in the result tells all sites that the tie holds.
             return (isProvisional || job.Operation.TiesAt(context.Site))
@@ -107,6 +109,13 @@ internal sealed class AttemptRunner(
         static ExecutionOutcome NotExecuted(int status, string reason) => ExecutionOutcome.Without(OutcomeKind.NotExecuted, status, reason);
     }
 
+    // The effect of such a request was there before it. So after a lost response no read shows that its client, and no other, has won.
+    private bool IsLikelyRefused(ExecutionJob job) => job is { Decides: true, Operation: { Operator: Operation.Strong } operation }
+        && !operation.IsDoneAt(context.Site) && !verbatim.Handles(operation)
+        && (job.Replicant is null
+            ? operation.Kind == OperationKind.Delete
+            : operation is { Kind: OperationKind.Create, Method: "POST" } || operation.Header("If-None-Match") == "*");
+
     private async Task<AttemptResult> DecideAsync(Attempt attempt)
     {
         var (job, execution, retry, cancellation) = attempt;
@@ -129,6 +138,7 @@ internal sealed class AttemptRunner(
             case ReplyKind.Unreachable when !isRepetition:
                 return new(ExecutionOutcome.Without(OutcomeKind.NotExecuted, 503, reply.Detail));
             case ReplyKind.Responded when isDone:
+                retry.HasSucceeded = reply.Response!.Status < 400;
                 return new(await DoneAsync(attempt with { Job = job }, reply.Response!));
             case ReplyKind.Responded when isBlocked:
                 retry.MayBeExecuted = isRepetition;

@@ -26,6 +26,9 @@ internal sealed class RetryState(long startedAt, bool mayBeExecuted)
     /// <summary>Whether preferred values are left out, since the service has refused them.</summary>
     public bool DropsPreferences { get; set; }
 
+    /// <summary>Whether the deciding service itself has responded with a success, which no read had to show.</summary>
+    public bool HasSucceeded { get; set; }
+
     /// <summary>Whether the service has refused the request without the client's <c>If-Match</c> or <c>If-None-Match</c>.</summary>
     public bool IsTagDemanded { get; set; }
 

@@ -129,6 +129,19 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
         Assert.Equal("Site1 && Site2", (await AskAsync(at, "POST", Pods, scope + Json, Kept)).Field("Cheops-Plan"));
     }
 
+    [Theory]
+    [InlineData("GET", "kube-system", "200")]
+    [InlineData("GET", "person", "503")]
+    [InlineData("DELETE", "person", "503")]
+    public async Task Without_a_majority_only_controllers_get_at_a_strong_replica(string method, string token, string expected)
+    {
+        await AskAsync("Site1", "POST", Pods, "Scope: Site1 && Site2\r\n" + Json, Kept);
+        await QuietAsync();
+        _sites.Groups!.CutOff("Site2", true);
+        var body = method == "GET" ? "" : """{"dryRun":["All"]}""";
+        Assert.Equal(expected, Status(await AskAsync("Site2", method, $"{Pods}/kept", $"Authorization: Bearer {token}\r\n{Json}", body)));
+    }
+
     // Each of these made an entry that no site could read, its own among them.
     [Theory]
     [InlineData("PUT", "1025", "the id in its path has more than 1024 bytes")]
