@@ -5,7 +5,7 @@ namespace Cheops.Agent.Calls;
 /// <summary>Makes the calls to this site's service for requests that are <see cref="PlannedRequest.IsStrong"/>.</summary>
 internal interface IStrongCalls
 {
-    /// <summary>Makes one call, perhaps to another site. The request has lost its mark, so that <paramref name="places"/> sends it.</summary>
+    /// <summary>Makes one call, perhaps to another site. The request has lost its mark, so that the places send it.</summary>
     Task<Call> TryAsync(Places places, PlannedRequest request);
 }
 

@@ -196,7 +196,8 @@ internal sealed class SiteReplication : IAsyncDisposable
         new RemoteReplicantRequests(places, oneSite, _locator, bodies, users);
 
     /// <summary>What stands before this site's services for replicants of <c>&amp;&amp;</c>.</summary>
-    public IStrongCalls StrongCalls(UserFinder users) => new StrongCalls(_context, _writes.Groups, Index, _current, _writes.Versions, users);
+    public IStrongCalls StrongCalls(UserFinder users) =>
+        new StrongCalls(_context, _writes.Groups, Index, _current, _writes.Versions, users);
 
     /// <summary>What responds with the errors that tell of replicants.</summary>
     public RefusalGate GateOver(Places places) => new(_context.Site, Index, _writes.Probe, places);

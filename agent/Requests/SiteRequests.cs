@@ -150,7 +150,8 @@ internal sealed class SiteRequests(
         var exchange = request.Exchange;
         var planned = Plan(request);
         var (plan, replicant, _) = planned;
-        request = request with { Chosen = planned.Chosen, IsStrong = request.IsStrong || replicant?.Operator == ReplicationOperator.Strong };
+        var isStrong = request.IsStrong || replicant?.Operator == ReplicationOperator.Strong;
+        request = request with { Chosen = planned.Chosen, IsStrong = isStrong };
         if (plan is null)
         {
             await collaborations.RefuseAsync(request, planned);

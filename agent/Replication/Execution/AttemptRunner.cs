@@ -102,7 +102,8 @@ internal sealed class AttemptRunner(
             return NotExecuted(503, "it was deleted a moment ago; try again");
         }
 
-        return record is not null && record.Operator != operation.Operator && operation is not { Kind: OperationKind.Create, Method: "POST" }
+        return record is not null && record.Operator != operation.Operator
+            && operation is not { Kind: OperationKind.Create, Method: "POST" }
             ? NotExecuted(503, "it has got another operator a moment ago; try again")
             : null;
 

@@ -71,7 +71,8 @@ internal sealed class ApplyReads(
         var call = await places.AskAsync(request, context.Site, new Question(request.Exchange.Target.ToArray()));
         try
         {
-            if (call.Outcome.Status == 200) return await call.KeepAnswerAsync(new(Bounds.OperationResponseSizeMax, Bounds.OwnCallTimeMaxMs));
+            if (call.Outcome.Status == 200)
+                return await call.KeepAnswerAsync(new(Bounds.OperationResponseSizeMax, Bounds.OwnCallTimeMaxMs));
         }
         catch (IOException e)
         {

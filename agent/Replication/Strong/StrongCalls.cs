@@ -25,8 +25,8 @@ namespace Cheops.Agent.Replication.Strong;
 /// a dry run gets a current replica, here or at another site. A change never reaches one replica alone.
 /// </summary>
 internal sealed class StrongCalls(
-    ReplicationContext context, GroupRegistry groups, ResourceIndex index, CurrentReplicas replicas, PeerVersions versions, UserFinder users)
-    : IStrongCalls
+    ReplicationContext context, GroupRegistry groups, ResourceIndex index, CurrentReplicas replicas, PeerVersions versions,
+    UserFinder users) : IStrongCalls
 {
     private static readonly AllPlan Anywhere = new(ReplicationOperator.Strong, []);
 
@@ -53,8 +53,8 @@ internal sealed class StrongCalls(
 
         // Where the replica is lost, what has its name is the site's own.
         var isMissing = IsMissingHere(request);
-        if (isMissing && named.IsEmpty && await StatusHereAsync(places, request) is not (0 or 404 or 410 or >= 500) && IsMissingHere(request))
-            return await places.TryAsync(request, _site);
+        var isOwn = isMissing && named.IsEmpty && await StatusHereAsync(places, request) is not (0 or 404 or 410 or >= 500);
+        if (isOwn && IsMissingHere(request)) return await places.TryAsync(request, _site);
 
         var sites = record is null ? named : groups.SitesOf(record.Group);
         if (record is { Operator: Operation.Mergeable }) return await RefuseAsync(places, request, Weaker(record));
@@ -155,7 +155,8 @@ internal sealed class StrongCalls(
     private ValueTask<Call> AskHereAsync(Places places, in PlannedRequest request) =>
         places.AskAsync(request, _site, StrongConditions.QuestionOf(request, ItemOf(request)));
 
-    private bool IsMissingHere(in PlannedRequest request) => index.FindMissingHere(request.Service, request.Exchange.ResourcePath) is not null;
+    private bool IsMissingHere(in PlannedRequest request) =>
+        index.FindMissingHere(request.Service, request.Exchange.ResourcePath) is not null;
 
     private Problem Weaker(ReplicantRecord record) =>
         Refused(PlanOperators.Weaker(new Replicant(record.Key.MetaId, (ReplicationOperator)record.Operator, [])));
@@ -166,7 +167,8 @@ internal sealed class StrongCalls(
     private ImmutableArray<string> NamedSites(in PlannedRequest request)
     {
         var (exchange, service) = (request.Exchange, request.Service);
-        var scope = exchange.Origin.Link is not null && ScopeParser.TryParse(ValueIn(exchange.Request, Places.ChosenField), out var chosen, out _)
+        var scope = exchange.Origin.Link is not null
+            && ScopeParser.TryParse(ValueIn(exchange.Request, Places.ChosenField), out var chosen, out _)
             ? chosen
             : request.Workflow?.Scope;
         if (PlanOperators.StrongIn(scope?.LocationOf(service), _site) is not { } all) return [];
@@ -190,7 +192,8 @@ internal sealed class StrongCalls(
     {
         var path = request.Exchange.ResourcePath;
         var match = request.Profile.Paths.Match(path);
-        if (match is not { Kind: PathKind.Item or PathKind.Action or PathKind.Convention, Resource.Visibility: Visibility.Global }) return null;
+        if (match is not { Kind: PathKind.Item or PathKind.Action or PathKind.Convention, Resource.Visibility: Visibility.Global })
+            return null;
         if (match.Kind == PathKind.Convention && index.MayBeCollection(request.Service, path)) return null;
         var item = ItemOf(request).TrimEnd('/');
         return item.LastIndexOf('/') is > 0 and var slash

@@ -52,7 +52,9 @@ internal sealed class StrongConditions(ReplicationContext context, CurrentReplic
         var replacesTag = version.Length > 0;
         var needsOrigin = (!replacesTag && condition is not ("" or "*")) || operation.Header("If-Unmodified-Since").Length > 0
             || operation.Header("If-None-Match") is not ("" or "*");
-        var untagged = replacesTag ? operation with { Headers = HeaderLines.Where(operation.Headers.Span, name => !IsIfMatch(name)) } : operation;
+        var untagged = replacesTag
+            ? operation with { Headers = HeaderLines.Where(operation.Headers.Span, name => !IsIfMatch(name)) }
+            : operation;
         if (isReplicant && MayNameRevision(untagged))
         {
             var ofRevision = await VersionOfRevisionAsync(write, untagged);
@@ -114,7 +116,8 @@ internal sealed class StrongConditions(ReplicationContext context, CurrentReplic
     private bool HasRevisionOf(Operation operation, BufferedResponse replica)
     {
         var rules = context.RulesOf(operation).Writes;
-        if (context.RevisionIn(operation) is not { } profile) return rules.VersionIn(operation.Body.Span) == rules.VersionIn(replica.Body.Span);
+        if (context.RevisionIn(operation) is not { } profile)
+            return rules.VersionIn(operation.Body.Span) == rules.VersionIn(replica.Body.Span);
 
         // It has, if the replica's revision in the place of the client's changes nothing.
         if (OwnRevision.Of(profile, replica) is not { } own) return false;

@@ -22,7 +22,7 @@ internal sealed class StrongPolicy(
 
     public override bool MayChangeAlone => false;
 
-    /// <summary>A site whose replica is not current hands the write on, unless another of the replicant's sites has handed it here.</summary>
+    /// <summary>A site whose replica is not current hands the write on, unless another of its sites has handed it here.</summary>
     public override WriteOutcome? Route(WriteContext write)
     {
         var request = write.Request;
@@ -58,7 +58,8 @@ internal sealed class StrongPolicy(
             }
 
             if (hold is { WhyUnfit: { } reason, MovedTo.IsEmpty: true }) return ReplicationProblems.NotCurrent(reason);
-            if (record is not null && operation.Kind == OperationKind.Create) write.Operation = operation with { Kind = OperationKind.Update };
+            if (record is not null && operation.Kind == OperationKind.Create)
+                write.Operation = operation with { Kind = OperationKind.Update };
             if (record is null && operation.Kind != OperationKind.Delete)
             {
                 var options = ReadOptions.Outline | ReadOptions.ForAgent;
@@ -70,7 +71,8 @@ internal sealed class StrongPolicy(
         }
 
         // The adoption may send the write as it is, and no such version exists yet.
-        if (write.MayAdopt && EntityTags.VersionIn(operation.Header(OwnRevision.IfMatch)) is not null) return ReplicationProblems.Outdated(412);
+        if (write.MayAdopt && EntityTags.VersionIn(operation.Header(OwnRevision.IfMatch)) is not null)
+            return ReplicationProblems.Outdated(412);
         return write.MayAdopt ? null : await _conditions.AddAsync(write, isReplicant: record is not null);
     }
 

@@ -63,7 +63,8 @@ public sealed class TallyJudge : ISequentialModel<string, TallyDeed, string>
         where !result.IsLinearizable
         let order = result.Order.Select(at => tally.Value[at]).ToArray()
         select new Violation(
-            "one copy", $"{tally.Key}: after {Describe(order.TakeLast(4))} none of these fits: {Describe(tally.Value.Except(order).Take(6))}");
+            "one copy",
+            $"{tally.Key}: after {Describe(order.TakeLast(4))} none of these fits: {Describe(tally.Value.Except(order).Take(6))}");
 
     private static string Describe(IEnumerable<Call<TallyDeed, string>> calls) =>
         string.Join(", ", calls.Select(call => $"{call.Input.Act} {call.Input.Value} = '{call.Output}'"));

@@ -36,7 +36,8 @@ public sealed class KubernetesStrongTests(KubernetesSitesWithWitness sites) : IA
         {
             for (var done = 0; done < 8;)
             {
-                var read = JsonNode.Parse((await sites.RunAsync(site, "user", Strong, "get", "cm", "strong-count", "-ojson")).Succeeded().Output)!;
+                var got = await sites.RunAsync(site, "user", Strong, "get", "configmap", "strong-count", "-o", "json");
+                var read = JsonNode.Parse(got.Succeeded().Output)!;
                 read["data"]!["n"] = $"{int.Parse((string)read["data"]!["n"]!, CultureInfo.InvariantCulture) + 1}";
                 var replaced = await sites.RunWithAsync(read.ToJsonString(), site, "user", "", "replace", "-f", "-");
                 if (replaced.ExitCode == 0) done++;

@@ -91,7 +91,8 @@ public sealed class StrongTests : CommandedSites
         await CreateAsync();
         Cut("Site2");
         await PutAsync("Site1", "new");
-        foreach (var scope in (string[])["", Strong, Both, "Scope: Site2\r\n"]) Assert.Equal("503", ValueOf(await AskAsync("Site2", "GET", scope)));
+        foreach (var scope in (string[])["", Strong, Both, "Scope: Site2\r\n"])
+            Assert.Equal("503", ValueOf(await AskAsync("Site2", "GET", scope)));
         Assert.Equal("503", ValueOf(await AskAsync("Site2", "PUT", "", Body("tried"), $"{Item}?try=1")));
         Assert.Equal("401", ValueOf(await AskAsync("Site2", "GET", "X-Stranger: 1\r\n")));
         var here = await AskAsync("Site2", "GET", "Scope: here\r\n");
@@ -257,7 +258,8 @@ public sealed class StrongTests : CommandedSites
         await SucceedsAsync(AddAsync(Item, "Site3"));
         var read = await AskAsync("Site3", "GET");
         Assert.Equal("adopted", ValueOf(read));
-        Assert.Equal("Site1 && Site2 && Site3", (await PutAsync("Site2", "new", $"If-Match: {read.Field("ETag")}\r\n")).Field("Cheops-Plan"));
+        var put = await PutAsync("Site2", "new", $"If-Match: {read.Field("ETag")}\r\n");
+        Assert.Equal(("new", "Site1 && Site2 && Site3"), (ValueOf(put), put.Field("Cheops-Plan")));
         await SucceedsAsync(CommandAsync($"{Uri.EscapeDataString(Item)}/sites", "remove=Site2&replica=keep"));
         await PutAsync("Site1", "newer");
         Assert.Equal("newer", ValueOf(await AskAsync("Site3", "GET")));
@@ -363,7 +365,8 @@ public sealed class StrongTests : CommandedSites
         private string Answer(Asked asked)
         {
             var (method, target) = (asked.FirstLine.Split(' ')[0], asked.FirstLine.Split(' ')[1]);
-            var (sent, isTried) = (asked.Body.Length > 0 ? JsonNode.Parse(asked.Content) : null, target.Contains("try=1", StringComparison.Ordinal));
+            var (sent, isTried) =
+                (asked.Body.Length > 0 ? JsonNode.Parse(asked.Content) : null, target.Contains("try=1", StringComparison.Ordinal));
             if (asked.Field("X-Stranger") is not null) return PairOfSites.Answer(401, "{}");
             if (method == "GET" && target != Item) return PairOfSites.Answer(200, "[]");
             var refusal = method switch

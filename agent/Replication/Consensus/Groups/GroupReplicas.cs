@@ -79,7 +79,8 @@ internal sealed class GroupReplicas(GroupFounding founding, GroupRunnerParts par
     /// <summary>Why the logs show that a site's replica lacks an operation, or may; null when they do not.</summary>
     public string? WhyDiverged(ReplicantKey key, ReplicantRecord? record, string site)
     {
-        if (group.Read(state => state.Removed.ContainsKey(site) ? $"{site} was removed from its group" : Find(state)) is { } own) return own;
+        if (group.Read(state => state.Removed.ContainsKey(site) ? $"{site} was removed from its group" : Find(state)) is { } own)
+            return own;
 
         // What has failed before a move stays in the group that the replicant has left.
         foreach (var runner in record is { Moves: > 0 } ? parts.Groups.All : [])

@@ -251,8 +251,8 @@ internal sealed class OperationDispatcher
         if (_outcomes.TryGetValue(id, out var known) && known.Kind == OutcomeKind.Done) return known;
         if (run.WhyNotAllowed is { } reason) return Refuse(run, reason, 403);
         if (!run.Decides && !IsRetried(id) && _replicas.WhyInConflict(run.Operation) is { } conflict) return Refuse(run, conflict, 0);
-        if (run is { Decides: true, State.View: { Operator: Operation.Strong, IsRepair: false } } && await DeclineAsync(run) is { } declined)
-            return declined;
+        var mayDecline = run is { Decides: true, State.View: { Operator: Operation.Strong, IsRepair: false } };
+        if (mayDecline && await DeclineAsync(run) is { } declined) return declined;
         await Reads.PassAsync(run.State);
         var outcome = await _parts.Shared.Executor.RunAsync(run);
         if (outcome.Response is not null && _awaited.ContainsKey(id)) _awaited[id] = outcome.Response;
@@ -269,12 +269,19 @@ internal sealed class OperationDispatcher
     {
         var (state, site, record) = (run.State, _parts.Site, _replicas.Of(run.State));
         if (!run.MayBeExecuted && _group.Read(_ => state.Claim) == 0)
-            return _replicas.WhyUnfit(state.Key, record, site) is { } unfit ? ExecutionOutcome.Without(OutcomeKind.NotExecuted, 503, unfit) : null;
+        {
+            var unfit = _replicas.WhyUnfit(state.Key, record, site);
+            return unfit is null ? null : ExecutionOutcome.Without(OutcomeKind.NotExecuted, 503, unfit);
+        }
+
         if (_replicas.WhyDiverged(state.Key, record, site) is not { } reason) return null;
-        if (_replicas.FitDeciderOf(state, out var isUp) is not { } other) return ExecutionOutcome.InDoubt($"no site can decide it: {reason}");
+        if (_replicas.FitDeciderOf(state, out var isUp) is not { } other)
+            return ExecutionOutcome.InDoubt($"no site can decide it: {reason}");
         run.ReportWaiting($"{other} is to decide it, since {reason}");
-        if (isUp) await _member.RecordAsync(new DeciderEntry(state.Id, site, other), () => state.Decider != site || state.Decision is not null);
-        else await Task.Delay(TimeSpan.FromMilliseconds(Bounds.DeciderSilentMaxMs), _parts.Time, _parts.Closing);
+        if (isUp)
+            await _member.RecordAsync(new DeciderEntry(state.Id, site, other), () => state.Decider != site || state.Decision is not null);
+        else
+            await Task.Delay(TimeSpan.FromMilliseconds(Bounds.DeciderSilentMaxMs), _parts.Time, _parts.Closing);
         throw new OperationCanceledException();
     }
 
