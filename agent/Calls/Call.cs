@@ -94,6 +94,9 @@ internal sealed class Call : IForClient, ITimed
     /// <summary>What the client is told of the version that the answer shows; null for nothing.</summary>
     public ShownVersion? Version { get; set; }
 
+    /// <summary>Whether the answer is that of a current replica under <c>&amp;&amp;</c>, here or at another site.</summary>
+    public bool ShowsVersion => HasAnswer && (Version is not null || (_pool is null && Answer.TryGet(ShownVersion.Field, out _)));
+
     private Deadline Time => _deadline!;
 
     /// <summary>Begins a call on a connection that is free.</summary>

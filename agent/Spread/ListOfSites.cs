@@ -75,7 +75,7 @@ internal sealed class ListOfSites(string site, Places places, IReplicantIndex re
         }
 
         // A replicant of '&&' is one resource, whatever it looks like, and two reads of it may show two versions.
-        if (Array.TrueForAll(_have, static one => one.Call.Version is not null || one.Call.Answer.TryGet(ShownVersion.Field, out _)))
+        if (Array.TrueForAll(_have, static one => one.Call.ShowsVersion))
         {
             Tell([]);
             await AnswerAsItIsAsync(Asked.Nearest(static one => one.Has)!.Site);

@@ -5,6 +5,7 @@ using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Requests;
+using Cheops.Proto.Http;
 using Cheops.Store.Bodies;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
@@ -99,6 +100,9 @@ internal sealed class SpreadRequests(
             return;
         }
 
+        var mayBeStrong = request.IsStrong && kind == ReadKind.Unknown && isList && !isWatch && alternatives.Length == 1;
+        if (mayBeStrong && await TryOneCopyAsync(request, new(Composition.SitesOf(alternatives[0]), known, new(), IsLast: true))) return;
+
         // Only reads have alternatives here.
         await using var body = alternatives.Length > 1 ? _unjoined.KeptBodyOf(exchange) : null;
         if (body is not null) request = request with { Kept = body };
@@ -126,6 +130,17 @@ internal sealed class SpreadRequests(
     {
         if (request.Exchange.Request.Method == HttpMethod.Delete) await _unjoined.TryAsync(request, sites);
         else await _new.RunAsync(request, first);
+    }
+
+    // One site's response shows whether a path is a replicant of '&&', and then no other site has to pass a barrier.
+    private async ValueTask<bool> TryOneCopyAsync(PlannedRequest request, SitesAsked sites)
+    {
+        if (request.Exchange.Request.Framing != BodyFraming.None || request.Exchange.Path.LastIndexOf((byte)'/') == 0) return false;
+        var call = await places.TryAsync(request, sites.NearestFirst().First());
+        var isOneCopy = call.ShowsVersion;
+        if (isOneCopy) await call.AnswerClientAsync();
+        else call.Release();
+        return isOneCopy;
     }
 
     private static bool IsDiscovery(in PlannedRequest request, SitesAsked sites) =>
