@@ -26,6 +26,8 @@ internal static class Report
                 .Append(CultureInfo.InvariantCulture, $"prefixes at [{prefixing}], [{guards.ReadOnly}] only reads at [{narrowing}]\n");
         }
 
+        foreach (var item in scenario.Merges?.Items.Where(item => outcome.Concerned.Contains(item.Name)) ?? [])
+            text.Append(CultureInfo.InvariantCulture, $"    {item.Name}, {item.Usage}, at {string.Join(" &~ ", item.Sites)}\n");
         foreach (var step in scenario.Steps) text.Append(CultureInfo.InvariantCulture, $"    {step}{(step is Ask ask ? $" of {string.Join(" & ", scenario.Things[ask.Thing])}" : step is AskOfBox of ? $" of {string.Join(" & ", scenario.Boxes[of.Box])}" : step is AskOfHerd { Act: Checkers.HerdAct.Make } made ? $" of {string.Join(" % ", scenario.Herds[made.Herd])}" : "")}\n");
         var lines = outcome.Story.About(outcome.Concerned).ToArray();
         text.Append(CultureInfo.InvariantCulture, $"  the story{(outcome.Concerned.Count > 0 ? $" of {string.Join(", ", outcome.Concerned)}" : "")}{(lines.Length > StoryLinesMax ? $", the first {StoryLinesMax} of {lines.Length} lines" : "")}:\n");

@@ -187,6 +187,7 @@ internal sealed class RestService(World world, string site, int number)
 
     private (int Status, string Body) Execute(Message asked)
     {
+        if (world.Stores is { } stores) return stores[site].Answer(asked);
         if ((world.Depots?.Answer(site, asked) ?? world.Farms?.Answer(site, asked) ?? world.Markets?.Answer(site, asked)) is { } other)
             return other;
         if (world.Vaults?.Answer(site, asked) is { } guarded) return guarded;

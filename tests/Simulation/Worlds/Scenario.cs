@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Cheops.Tests.Simulation.Merging;
 
 namespace Cheops.Tests.Simulation.Worlds;
 
@@ -103,6 +104,9 @@ internal sealed record Wishes
     /// <summary>How many requests clients make.</summary>
     public int Asks { get; init; } = 60;
 
+    /// <summary>Whether it is a world of <c>&amp;~</c>, to which only the wishes above apply.</summary>
+    public bool Merges { get; init; }
+
     /// <summary>Whether what <see cref="Extras"/> adds is there: not in seeds that were kept before it was.</summary>
     public bool HasExtras { get; init; } = true;
 
@@ -136,6 +140,9 @@ internal sealed record Scenario
     public required ImmutableSortedDictionary<string, ImmutableArray<string>> Things { get; init; }
 
     public required ImmutableArray<Step> Steps { get; init; }
+
+    /// <summary>The items of a world of <c>&amp;~</c>; null in any other.</summary>
+    public MergeScenario? Merges { get; init; }
 
     /// <summary>The ids and paths of things.</summary>
     public Layout Layout { get; init; } = new(IsReal: false);
@@ -192,6 +199,7 @@ internal sealed record Scenario
     /// <summary>Makes one.</summary>
     public static Scenario Of(int seed, Wishes wishes)
     {
+        if (wishes.Merges) return MergeScenario.Of(seed, wishes);
         var width = wishes.HasExtras ? Width.Of(seed, ref wishes) : new Width();
         var chance = new Random(seed);
         var count = wishes.Sites > 0 ? wishes.Sites : chance.Next(3, 6);

@@ -309,6 +309,7 @@ internal sealed partial class Site
 
         private Task ServeLinkAsync(InboundStream inbound)
         {
+            _world.Stores?.OnWork($"{_site.Name} is called for {inbound.Opening.Service}");
             var origin = new ExchangeOrigin { Service = inbound.Opening.Service, Scheme = inbound.Opening.Scheme, ClientAddress = inbound.Opening.ClientAddress, Link = inbound };
             return new ServerConnection(inbound.Channel, origin, _context!).RunAsync();
         }

@@ -6,6 +6,7 @@ using Cheops.Agent.Profiles;
 using Cheops.Raft;
 using Cheops.Raft.Simulated;
 using Cheops.Tests.Simulation.Checkers;
+using Cheops.Tests.Simulation.Merging;
 
 namespace Cheops.Tests.Simulation.Worlds;
 
@@ -63,12 +64,14 @@ internal sealed partial class World
         // Worlds are short: leaders change as often as in a day of a real one.
         Groups = new SimulatedGroups(Clock, ChanceFor("groups"), faults, new GroupOptions { LeadTimeMin = TimeSpan.FromSeconds(2) });
         string[] profiles = [scenario.Layout.Profile, .. scenario.Boxes.IsEmpty ? (string[])[] : [Depots.ProfileOf(scenario)], .. scenario.Herds.IsEmpty ? (string[])[] : [Farms.Profile]];
+        if (scenario.Merges is { } merges) profiles = [.. profiles, .. (Stores = new Stores(this, merges)).Profiles];
         if (!scenario.Offers.IsEmpty) (Markets, profiles) = (new Markets(this), [.. profiles, Markets.Profile]);
         if (scenario.Guards is { } guards) (Vaults, profiles) = (new Vaults(this, guards), [.. profiles, Vaults.ProfileOf(guards)]);
         Profiles = ProfileLoader.Combine([.. profiles.Select(ProfileIn)], out _);
         Depots = scenario.Boxes.IsEmpty ? null : new Depots(this);
         Farms = scenario.Herds.IsEmpty ? null : new Farms(this);
         Services = [Service, .. Depots is null ? (string[])[] : [Depots.Service], .. Farms is null ? (string[])[] : [Farms.Service]];
+        if (Stores is not null) Services = Services.Add(Stores.Service);
         if (Markets is not null) Services = Services.Add(Markets.Service);
         if (Vaults is not null) Services = Services.Add(Vaults.Service);
         _sites = scenario.Sites.Index().ToDictionary(site => site.Item, site => new Site(this, site.Item, site.Index + 1), StringComparer.Ordinal);
@@ -210,6 +213,8 @@ internal sealed partial class World
 
     private Outcome Run()
     {
+        if (Stores is not null) return new MergeRun(this, Stores).Run();
+
         // 1.
         foreach (var site in _sites.Values)
         {
@@ -430,6 +435,7 @@ internal sealed partial class World
 
     private void SetCut(string from, string to, bool isCut)
     {
+        Stores?.Spread();
         Links.Way(from, to).IsCut = isCut;
         Reachability.OnWay(from, to, isCut, Now);
     }
@@ -450,6 +456,6 @@ internal sealed partial class World
             }
         }
 
-        Person.BeginAt(this, _sites.Values);
+        if (Stores is null) Person.BeginAt(this, _sites.Values);
     }
 }

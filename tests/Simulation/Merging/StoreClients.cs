@@ -1,0 +1,103 @@
+using System.Text.Json.Nodes;
+using Cheops.Tests.Simulation.Worlds;
+
+namespace Cheops.Tests.Simulation.Merging;
+
+/// <summary>The clients of the <see cref="Stores"/>. Each reads an item at its site, and changes it if it is there.</summary>
+internal sealed class StoreClients(World world, Stores stores, StoreOperator person)
+{
+    private const string Json = "application/json";
+    private const string MergePatch = "application/merge-patch+json";
+
+    private readonly Life _life = world.NewLife("store clients");
+    private int _waiting;
+
+    public bool AreQuiet => _waiting == 0;
+
+    public void Begin(AskOfItem ask) => _life.Run(() => world.Watch($"client of {ask.Item}", AskAsync(ask)));
+
+    private async Task AskAsync(AskOfItem ask)
+    {
+        _waiting++;
+        if (await PrepareAsync(ask) is { } call)
+        {
+            var request = new ItemRequest(IdOf(ask), ask.Item, ask.Site, ask.User, stores.NowMs);
+            stores.History.Requests.Add(request);
+            world.Tell(ask.Site, ask.Item, $"{ask.User} asks {request.Id}: {ask.Verb} {ask.What} by {call.Method} {call.Target}");
+            var response = await SendAsync(ask, call);
+            (request.Status, request.AnsweredAtMs) = (response?.Status ?? 0, stores.NowMs);
+            world.Tell(ask.Site, ask.Item, $"{ask.User} gets {request.Status} for {request.Id} {response?.Field("Cheops-Replicas")}");
+            if (ask.Verb == Verb.Create && request.IsAcknowledged && JsonNode.Parse(response!.Body)!["id"] is { } id)
+                person.Paths[ask.Item] = $"/v1/items/{id}";
+        }
+
+        _waiting--;
+    }
+
+    private static string IdOf(AskOfItem ask) => $"m{ask.Number}";
+
+    private async Task<Call?> PrepareAsync(AskOfItem ask)
+    {
+        if (ask.Verb == Verb.Create) return stores[ask.Site].CountOf(ask.Item) == 0 ? CreateOf(ask) : null;
+        if (!person.Paths.TryGetValue(ask.Item, out var path) || stores[ask.Site].CountOf(ask.Item) == 0) return null;
+
+        // To a site that has lost its disk, a replica is its own until it has heard otherwise.
+        if (stores.History.LostAtMs.ContainsKey(ask.Site) && !person.KnowsReplica(ask.Site, ask.Item)) return null;
+        if (await SendAsync(ask with { NamesSites = false }, new Call("GET", path)) is not { Status: 200 } read) return null;
+        return ask.Verb switch
+        {
+            Verb.Delete => new Call("DELETE", path),
+            Verb.Act => new Call("POST", $"{path}/{ask.What}?request={IdOf(ask)}"),
+            _ => ChangeOf(ask, path, JsonNode.Parse(read.Body)!),
+        };
+    }
+
+    private Call CreateOf(AskOfItem ask)
+    {
+        var (id, item) = (IdOf(ask), stores.Plan[ask.Item]);
+        var name = stores.Plan.Dialect == Dialect.Cluster ? $"\"metadata\":{{\"name\":\"{ask.Item}\"}}" : $"\"name\":\"{ask.Item}\"";
+        var more = item.Usage switch { Usage.Limits => ""","min":3000,"max":8000,"size":0""", Usage.Stock => ""","stock":2""", _ => "" };
+        var spec = $$"""{"birth":"{{id}}","a":"{{id}}","env":[{"name":"a","value":"{{id}}"}],"count":0{{more}}}""";
+        return new Call("POST", $"{Stores.CollectionOf(item)}?request={id}", $"{{{name},\"spec\":{spec}}}");
+    }
+
+    // A number ends in that of its request, so no two requests write the same.
+    private static Call? ChangeOf(AskOfItem ask, string path, JsonNode document)
+    {
+        var value = JsonNode.Parse(ask.Value.Length > 0 ? $"{ask.Value}{ask.Number:000}" : $"\"{IdOf(ask)}\"");
+        var (member, place, verb) = (ask.What, ask.What, "add");
+        if (ask.What.Split('[', ']') is [var list, var key, _])
+        {
+            var index = document["spec"]![list]?.AsArray().FirstOrDefault(element => (string?)element!["name"] == key)?.GetElementIndex();
+            (member, place, verb) = index is null ? (list, $"{list}/-", "add") : (list, $"{list}/{index}", "replace");
+            value = new JsonObject { ["name"] = key, ["value"] = value };
+        }
+
+        var step = new JsonObject { ["op"] = ask.Verb == Verb.Remove ? "remove" : verb, ["path"] = $"/spec/{place}" };
+        if (ask.Verb == Verb.Set) step["value"] = value;
+        var patch = new JsonArray(step);
+        if (Documents.Patched(document, patch) is not { } changed) return null;
+        var merge = $$"""{"spec":{"{{member}}":{{changed["spec"]![member]?.ToJsonString() ?? "null"}} } }""";
+        return ask.Form switch
+        {
+            Form.Put => new Call("PUT", path, changed.ToJsonString()),
+            Form.JsonPatch => new Call("PATCH", path, patch.ToJsonString(), "application/json-patch+json"),
+            _ => new Call("PATCH", member == "replicas" ? $"{path}/scale" : path, merge, MergePatch),
+        };
+    }
+
+    private Task<Message?> SendAsync(AskOfItem ask, Call call)
+    {
+        List<(string, string)> fields =
+        [
+            ("Host", Stores.Service), ("Connection", "close"), ("X-Operation", IdOf(ask)), ("X-Thing", ask.Item),
+            ("Content-Type", call.Type), ("Authorization", $"Bearer {ask.User}"),
+        ];
+        if (ask.NamesSites || ask.Verb == Verb.Create)
+            fields.Add(("Scope", $"{Stores.Service}: {string.Join(" &~ ", stores.Plan[ask.Item].Sites)}"));
+        var request = Message.Encode($"{call.Method} {call.Target} HTTP/1.1", call.Body, [.. fields]);
+        return Exchanges.AskAsync(world, ask.Site, Stores.Service, IdOf(ask), request);
+    }
+
+    private sealed record Call(string Method, string Target, string Body = "", string Type = Json);
+}
