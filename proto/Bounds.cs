@@ -1163,4 +1163,48 @@ public static class Bounds
 
     /// <summary>Most hops that <c>Max-Forwards</c> lets a request take; more count as these.</summary>
     public const int MaxForwardsMax = 255;
+
+    // ---- merging (&~) ----
+
+    /// <summary>Bytes of one transfer between two sites: all records of a group that the other lacks.</summary>
+    public const int MergeMessageSizeMax = 512 * 1024 * 1024;
+
+    /// <summary>Bytes of one call of such a transfer.</summary>
+    public const int MergePartSize = 1024 * 1024;
+
+    /// <summary>How long such a call may take: enough for 128 kbit/s.</summary>
+    public const int MergeCallTimeMaxMs = 120_000;
+
+    /// <summary>Bytes of deltas that a group keeps for sites that lag. Beyond that they get whole records.</summary>
+    public const int MergeTailSizeMax = 2 * 1024 * 1024;
+
+    /// <summary>How long a change waits for others that can travel with it.</summary>
+    public const int MergeLingerMs = 20;
+
+    /// <summary>How often a site without a standing link is asked what it lacks, since nothing tells of its new start.</summary>
+    public const int MergeIdlePollMs = 600_000;
+
+    /// <summary>Replaced changes of a replicant that are kept for sites that lag.</summary>
+    public const int MergeReplacedKept = 16;
+
+    /// <summary>Fields of a replicant that sites compare after actions.</summary>
+    public const int MergeTouchedMax = 256;
+
+    /// <summary>Segments of a field's path. JSON is read to a depth of 128.</summary>
+    public const int MergeDepthMax = 132;
+
+    /// <summary>How often a site insists between two changes of users.</summary>
+    public const int MergeInsistedMax = 2;
+
+    /// <summary>How long a request without a response may still take effect, before a read is taken for its outcome.</summary>
+    public const int MergeSettleMs = 2_000;
+
+    /// <summary>Operations of each site that a replicant's backlog names.</summary>
+    public const int MergeBacklogMax = 8;
+
+    /// <summary>Conflicts that a response warns of by name.</summary>
+    public const int MergeWarningsMax = 3;
+
+    /// <summary>Bytes by which the log of records grows at least before it is compacted.</summary>
+    public const int MergeLogSlack = 1024 * 1024;
 }

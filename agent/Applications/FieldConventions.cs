@@ -47,6 +47,12 @@ public sealed record FieldConventions
     /// <summary>The members that identify an element in a list inside a resource, the most distinctive first.</summary>
     public ImmutableArray<string> ElementKeys { get; init; } = [];
 
+    /// <summary>The field with a resource's version, which any change may carry as a precondition; null for none.</summary>
+    public FieldPath? Version { get; init; }
+
+    /// <summary>The query parameter that names the owner of an applied manifest's fields; null for none.</summary>
+    public string? ManagerParameter { get; init; }
+
     /// <summary>The token by which a paged list continues; null for none.</summary>
     public PageToken? PageToken { get; init; }
 

@@ -1,5 +1,6 @@
 using System.Buffers.Text;
 using System.Security.Cryptography;
+using System.Text;
 using Cheops.Proto.Operations;
 using Cheops.Store;
 
@@ -121,6 +122,10 @@ public sealed class CredentialSeal : IDisposable
             return false;
         }
     }
+
+    /// <summary>A key of 256 bits for what this site stores for itself.</summary>
+    public byte[] DeriveKey(string purpose) => HKDF.DeriveKey(
+        HashAlgorithmName.SHA256, _key.ExportParameters(includePrivateParameters: true).D!, 32, info: Encoding.UTF8.GetBytes(purpose));
 
     private static byte[] ContextOf(OperationId operation)
     {

@@ -210,6 +210,9 @@ public sealed record ResourceProfile
     /// <summary>Fields that say how a resource has come to be what it is, and not what it is: two that differ in these alone are equal.</summary>
     public ImmutableArray<FieldPath> Bookkeeping { get; init; } = [];
 
+    /// <summary>The members by which the elements of a list merge. The first that is distinct in all elements counts.</summary>
+    public ImmutableArray<string> Keys { get; init; } = ["name", "id"];
+
     /// <summary>Fields by which two of different ids are the same thing, if no third has the natural key; empty where an id alone tells.</summary>
     public ImmutableArray<FieldPath> EqualBy { get; init; } = [];
 
@@ -346,6 +349,9 @@ public sealed record OperationProfile(string Kind, string Method, string Action,
 {
     /// <summary>Whether it makes what is not there.</summary>
     public bool Creates { get; init; }
+
+    /// <summary>The name of the value that it sets, shared by actions that replace each other; empty for none.</summary>
+    public string Sets { get; init; } = "";
 
     /// <summary>A parameter of the query with which other sites carry out what one site has accepted, such as <c>force=true</c>; empty for none.</summary>
     public string Elsewhere { get; init; } = "";

@@ -95,6 +95,7 @@ internal sealed class ResourceReader
             AlsoAt = document.Each("alsoAt", static text => PathTemplate.Parse(text, out _) is { IsConvention: false } path && !path.Variables.Contains("id") ? path : null, "a path of a collection, such as /v3/volumes"),
             Variables = VariableSource.ReadAll(document, _mistakes) ?? otherwise.Variables,
             Bookkeeping = ReadFields(document, "bookkeeping", otherwise.Bookkeeping),
+            Keys = document.Has("keys") ? [.. document.Texts("keys")] : otherwise.Keys,
             EqualBy = ReadFields(document, "equalBy", otherwise.EqualBy),
             Copy = CopyReader.Read(document, _mistakes) ?? otherwise.Copy,
             HoldsOthers = document.Choice("spreads", otherwise.HoldsOthers, ("whole", false), ("contents", true)),
@@ -320,6 +321,7 @@ internal sealed class ResourceReader
                 [.. operation.Texts("contentType").Select(type => type.ToLowerInvariant())], operation.Flag("idempotent"))
             {
                 Creates = operation.Flag("creates"),
+                Sets = operation.Text("sets") ?? "",
                 Elsewhere = elsewhere.TrimStart('?'),
             });
             operation.Done();

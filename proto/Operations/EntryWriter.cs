@@ -97,6 +97,9 @@ public ref struct EntryReader(ReadOnlyMemory<byte> bytes)
     /// <summary>Whether everything was read and nothing is left.</summary>
     public readonly bool IsWhole => !Failed && _rest.IsEmpty;
 
+    /// <summary>Fails the whole unless what was read is valid.</summary>
+    public void Require(bool isValid) => Failed |= !isValid;
+
     /// <summary>Reads one byte.</summary>
     public byte Byte() => Take(1) is { Length: 1 } span ? span[0] : (byte)0;
 

@@ -18,6 +18,8 @@ public static class KubernetesApplication
             Envelopes = [.. rules.Fields.Envelopes, "object"],
             MetadataMembers = [.. rules.Fields.MetadataMembers, "metadata"],
             ElementKeys = [.. StrategicMerge.Keys, .. rules.Fields.ElementKeys],
+            Version = ObjectMeta.ResourceVersion,
+            ManagerParameter = "fieldManager",
             PageToken = new PageToken(FieldConventions.Path("metadata.continue"), "continue"),
         },
         Resources = new KubernetesResources(rules.Resources),

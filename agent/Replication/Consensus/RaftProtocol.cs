@@ -26,6 +26,7 @@ internal sealed class RaftProtocol : IReplicationProtocol
     private bool _isDiskReported;
     private Action? _acceptCopy;
     private int _durableSuspicions;
+    private int _durableMirrored;
 
     /// <param name="parts">What every protocol is built on.</param>
     /// <param name="openHost">Opens this site's stored Raft groups, given the factory of their state machines.</param>
@@ -118,9 +119,9 @@ internal sealed class RaftProtocol : IReplicationProtocol
     public async Task CheckpointAsync()
     {
         // No replay of the log raises a suspicion again, or ends one.
-        var changes = _parts.Index.Unverified.Changes;
-        await Runners.CheckpointAsync(evenIfUnchanged: changes != _durableSuspicions);
-        _durableSuspicions = changes;
+        var (changes, mirrored) = (_parts.Index.Unverified.Changes, _parts.Index.Mirrored);
+        await Runners.CheckpointAsync(evenIfUnchanged: changes != _durableSuspicions || mirrored != _durableMirrored);
+        (_durableSuspicions, _durableMirrored) = (changes, mirrored);
     }
 
     /// <inheritdoc/>

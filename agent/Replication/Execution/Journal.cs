@@ -151,6 +151,25 @@ internal sealed class Journal
         Retain();
     }
 
+    /// <summary>A group's operations that have notes.</summary>
+    public List<OperationId> NotedOf(GroupId group)
+    {
+        var noted = new List<OperationId>();
+        foreach (var (id, note) in _notes)
+        {
+            if (note.Group == group) noted.Add(id);
+        }
+
+        return noted;
+    }
+
+    /// <summary>Forgets operations whose outcomes are durable elsewhere.</summary>
+    public void Forget(List<OperationId> ids)
+    {
+        foreach (var id in ids) _notes.TryRemove(id, out _);
+        Retain();
+    }
+
     // Copies old notes to the log's end. A response that is noted meanwhile may be lost in a crash, which is safe: it is in doubt.
     private async ValueTask ForwardAsync(long before)
     {

@@ -43,6 +43,18 @@ internal sealed class OperationDependencies
         }
     }
 
+    /// <summary>The ids of what the operation refers to, or may be in.</summary>
+    public IEnumerable<string> NamedIds => _needs.Select(static name => name[(name.LastIndexOf('/') + 1)..])
+        .Concat(_operation.Replicant.Collection.Split('/').Select(Uri.UnescapeDataString));
+
+    /// <summary>Whether the operation refers to another resource, or is in it.</summary>
+    public bool Needs(ReplicantKey other, string kind) => _needs.Contains(NameOf(other, kind))
+        || (other.Service == _operation.Replicant.Service && Contains(other, kind, _operation.Replicant));
+
+    /// <summary>Whether another resource is in the operation's, or below its path.</summary>
+    public bool Holds(ReplicantKey other) =>
+        other.Service == _operation.Replicant.Service && Contains(_operation.Replicant, _operation.Resource, other);
+
     /// <summary>Whether an unfinished earlier operation may have caused a refusal, judged without reading its request.</summary>
     public bool MayBeCausedBy(BufferedResponse refusal, OperationView earlier)
     {

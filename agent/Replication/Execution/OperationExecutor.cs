@@ -95,6 +95,19 @@ internal sealed class OperationExecutor
     }
 
     /// <inheritdoc cref="FindExecutedAsync(IExecutionContext, ExecutionOutcome?)"/>
+    /// <summary>Makes one attempt, for a protocol that holds the permit and makes the pauses itself.</summary>
+    /// <returns>Null when the operation is to be retried.</returns>
+    /// <exception cref="IOException">The body or the service cannot be had now.</exception>
+    public async Task<ExecutionOutcome?> AttemptAsync(IExecutionContext execution, RetryState retry) =>
+        (await Attempts.RunAsync(new Attempt(await NextJobAsync(execution), execution, retry, _context.Closing))).Outcome
+        ?? SkipIfDeleted(execution, retry);
+
+    /// <summary>Finds out what has become of an operation that may have been sent, and sends nothing.</summary>
+    /// <returns>Null when it was not executed.</returns>
+    /// <exception cref="IOException">The service cannot be asked now.</exception>
+    public async Task<ExecutionOutcome?> FindOutcomeAsync(IExecutionContext execution) =>
+        await _resolver.FindAsync(await NextJobAsync(execution), _context.Closing);
+
     internal async Task<ServiceResult?> FindExecutedAsync(ExecutionJob job, ExecutionOutcome? known)
     {
         if (known is null or { Kind: OutcomeKind.InDoubt }) known = await _resolver.ResolveRefusedAsync(job, _context.Closing);

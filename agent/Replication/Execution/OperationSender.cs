@@ -36,7 +36,7 @@ internal sealed class OperationSender(
             job = WithRevisions(job, read.Response);
         }
 
-        var isJournalled = operation.RetrySafety == RetrySafety.JournalFirst;
+        var isJournalled = operation.RetrySafety == RetrySafety.JournalFirst && !job.IsVerifiedByRead;
         if (isJournalled) await journal.NoteSendingAsync(job.Group, job.View.Position, operation.Id);
 
         // A client that waits gets its own 401. Only work that goes on without the client may fall back to another credential.

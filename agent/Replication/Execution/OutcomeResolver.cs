@@ -42,6 +42,13 @@ internal sealed class OutcomeResolver(
         }
     }
 
+    /// <summary>The same for an operation that is not sent again, even if it is idempotent.</summary>
+    public async Task<ExecutionOutcome?> FindAsync(ExecutionJob job, CancellationToken cancellation) =>
+        job.Operation.RetrySafety != RetrySafety.Idempotent ? await ResolveAsync(job, cancellation)
+        : await ObserveAsync(job, cancellation) is var evidence && evidence.Executed == true ? await outcomes.DoneAsync(job, evidence)
+        : evidence.Executed is null ? ExecutionOutcome.InDoubt("no read shows whether it was executed")
+        : null;
+
     private ExecutionOutcome? WithoutSuccess(ExecutionJob job) => journal.Find(job.Operation.Id) switch
     {
         null when job.IsForgotten =>

@@ -47,6 +47,9 @@ internal sealed class ResourceIndex : IReplicantIndex
     public bool Any => _table.Count > 0;
 
     /// <inheritdoc cref="ReplicantStore.MayHaveTerminating"/>
+    /// <summary>Counts the calls of <see cref="Mirror"/>. A checkpoint gives back the disk that they take.</summary>
+    public int Mirrored { get; private set; }
+
     public bool MayHaveTerminating => Store.MayHaveTerminating;
 
     /// <inheritdoc cref="RecordUpdater.RebalanceCauses"/>
@@ -293,6 +296,25 @@ internal sealed class ResourceIndex : IReplicantIndex
     public void Adopt(GroupId group, ReplicantRecord record) => _updater.Adopt(group, record);
 
     /// <inheritdoc cref="RecordUpdater.Import"/>
+    /// <summary>Stores a record whose truth is in its protocol's own storage; with null, removes it.</summary>
+    public void Mirror(GroupId group, ReplicantKey key, ReplicantRecord? record)
+    {
+        lock (Store.Gate)
+        {
+            var former = Store.Find(group, key);
+
+            // A replica in a deleted container is terminating by the index's word alone.
+            if (former is { IsTerminating: true } && former.CreatedBy == record?.CreatedBy && record.LocalIds.ContainsKey(_site))
+                record = record with { IsTerminating = true };
+
+            if (record is null) Store.Remove(group, key);
+            else if (former is null) Store.Write(record, updatesAliases: true);
+            else Store.Replace(former, record);
+            if (record is { IsTerminating: true }) Store.MarkTerminating(record);
+            Mirrored++;
+        }
+    }
+
     public void Import(ReplicantRecord record) => _updater.Import(record);
 
     /// <inheritdoc cref="RecordUpdater.RememberIdentity"/>

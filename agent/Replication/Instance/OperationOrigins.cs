@@ -41,7 +41,8 @@ internal sealed class OperationOrigins(ReplicationContext context, ISiteSigner s
         return via == context.Site ? operation : operation.Through(via);
     }
 
-    private Operation Sign(Operation operation)
+    /// <summary>An operation with this site's signature, if this site has made it for an asserted user.</summary>
+    public Operation Sign(Operation operation)
     {
         if (operation is not { User.Length: > 0, IsOriginProven: true } || operation.Origin != context.Site) return operation;
         var signed = operation.WithHeader(Signature, signer.Sign(Statement(operation)));

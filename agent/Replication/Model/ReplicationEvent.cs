@@ -17,6 +17,9 @@ internal sealed record AttemptStarted(Operation Request, ReplicantRecord Replica
 /// <summary>This site's replica was deleted. <paramref name="Request"/> is null when it is not in memory.</summary>
 internal sealed record ReplicaDeleted(ReplicantRecord Replicant, Operation? Request, bool IsTerminating) : ReplicationEvent;
 
+/// <summary>This site's terminating replica is gone, or has gone with its container.</summary>
+internal sealed record ReplicaGone(ReplicantRecord Replicant) : ReplicationEvent;
+
 /// <summary>An event that a person should know of. Each kind has a line in the log, so none has a service's text.</summary>
 internal abstract record Notice : ReplicationEvent;
 
@@ -103,3 +106,6 @@ internal sealed record HousekeepingFailed(string Reason) : Notice;
 
 /// <summary>The last checkpoint before a shutdown has failed. Nothing is lost: the log still has the entries.</summary>
 internal sealed record FinalCheckpointFailed(string Reason) : Notice;
+
+/// <summary>An acknowledged change has lost against another one.</summary>
+internal sealed record ConflictFound(ReplicantKey Key, string Id, string Summary) : Notice;

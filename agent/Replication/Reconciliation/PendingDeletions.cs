@@ -115,6 +115,8 @@ internal sealed class PendingDeletions
         }
 
         _context.Closing.ThrowIfCancellationRequested();
+        if (_index.Find(watched.Group, watched.Key) is { IsTerminating: true } gone && gone.CreatedBy == watched.CreatedBy)
+            _context.Events.Publish(new ReplicaGone(gone));
         _index.RemoveTerminated(watched.Group, watched.Key, watched.CreatedBy);
         _deletions.TryRemove(watched, out _);
         return WorkResult.Done;

@@ -28,6 +28,7 @@ internal static class ReplicationLog
         ReplicaUnconfirmed e =>
             $"{Name(e.Operation)} is in doubt at {site}: {e.Reason}; "
             + "'cheops operations retry' takes it for the replica, 'skip' leaves it alone",
+        ConflictFound e => $"conflict {e.Id} in {e.Key}: {e.Summary}; 'cheops conflicts' shows it",
         BodyLost e => $"{Name(e.Operation)} cannot be carried out at {site}: {e.Reason}; {SeeOperations}",
         PreferenceDropped e => $"{Name(e.Operation)}: {site} cannot give it what it asks for, and chooses itself",
         DeciderReplaced e => $"{e.Silent} is silent: {e.Decider} decides operation {e.Operation}",

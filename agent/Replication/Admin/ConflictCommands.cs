@@ -1,0 +1,156 @@
+using System.Buffers;
+using System.Text;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using Cheops.Agent.Api;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Merging;
+using Cheops.Agent.Replication.Merging.Documents;
+using Cheops.Agent.Replication.Merging.Records;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Status;
+using Cheops.Proto;
+
+namespace Cheops.Agent.Replication.Admin;
+
+/// <summary><c>cheops conflicts</c>, and its <c>restore</c> and <c>dismiss</c>.</summary>
+internal sealed class ConflictCommands(ReplicationContext context, GroupRegistry groups, ResourceIndex index, MergeProtocol merging)
+{
+    private readonly string _site = context.Site;
+
+    private sealed record Listed(MergeGroup Group, Conflict Conflict);
+
+    public ApiAnswer List(ApiRequest request)
+    {
+        var all = All();
+        return ApiAnswer.Json(200, json =>
+        {
+            json.WriteString("site", _site);
+            json.WriteStartArray("conflicts");
+            foreach (var one in all.Take(request.Limit())) json.WriteObject(one.Conflict, (json, shown) => Write(json, shown, request));
+            json.WriteEndArray();
+            json.WriteBoolean("more", all.Count > request.Limit());
+        });
+    }
+
+    public ApiAnswer Show(string id, ApiRequest request) => All().Find(one => one.Conflict.Id == id) is { } found
+        ? ApiAnswer.Json(200, json => Write(json, found.Conflict, request))
+        : Unknown(id);
+
+    /// <summary>Ends one conflict, or with null all.</summary>
+    public async Task<ApiAnswer> EndAsync(string? id, bool restores)
+    {
+        var chosen = All().FindAll(one => id is null || one.Conflict.Id == id);
+        if (id is not null && chosen.Count == 0) return Unknown(id);
+
+        // Documents go first, since fields need their resource. Of several values for one place, only a person can choose.
+        var (ended, failed) = (new List<string>(), new Dictionary<string, string>(StringComparer.Ordinal));
+        var batches = chosen.Where(IsDocument).Concat(chosen.Where(one => !IsDocument(one))).GroupBy(static one =>
+            one.Conflict.Note is { Kind: ConflictKind.Action } ? one.Conflict.Id : $"{one.Conflict.Key} {IsDocument(one)} {OpaquePath(one)}");
+        foreach (var batch in batches)
+        {
+            var conflicts = batch.Select(static one => one.Conflict).ToList();
+            foreach (var rival in conflicts.FindAll(one => restores && conflicts.Count(other => other.FieldName == one.FieldName) > 1))
+                failed[rival.Id] = "another conflict has another value for it: restore one of them by its id";
+            conflicts.RemoveAll(one => failed.ContainsKey(one.Id));
+
+            var reason = restores && conflicts.Count > 0 ? await WhyNotRestoredAsync(conflicts, batch.First().Group) : null;
+            foreach (var one in batch.Where(one => !failed.ContainsKey(one.Conflict.Id)))
+            {
+                if (reason is not null)
+                {
+                    failed[one.Conflict.Id] = reason;
+                    continue;
+                }
+
+                one.Group.Conflicts.Dismiss(one.Conflict);
+                ended.Add(one.Conflict.Id);
+            }
+        }
+
+        await merging.CheckpointAsync();
+        if (id is not null && failed.TryGetValue(id, out var why))
+            return ApiAnswer.Failure(_site, 409, "not-restored", "The conflict is not restored", why).QuotingService();
+
+        return ApiAnswer.Json(200, json =>
+        {
+            json.WriteString("site", _site);
+            json.WriteNames("ended", [.. ended]);
+            json.WriteStartArray("failed");
+            foreach (var (name, reason) in failed)
+            {
+                json.WriteStartObject();
+                json.WriteString("id", name);
+                json.WriteString("reason", reason);
+                json.WriteEndObject();
+            }
+
+            json.WriteEndArray();
+        });
+    }
+
+    private static bool IsDocument(Listed one) => one.Conflict.Note.Kind == ConflictKind.Document;
+
+    private static string OpaquePath(Listed one) => one.Conflict.Note.Lost is { IsOpaque: true } data ? data.Path : "";
+
+    private static void Write(Utf8JsonWriter json, Conflict conflict, ApiRequest reader)
+    {
+        var note = conflict.Note;
+        json.WriteString("id", conflict.Id);
+        json.WriteString("service", conflict.Key.Service);
+        json.WriteString("path", conflict.Key.DisplayPath());
+        json.WriteString("kind", note.Kind switch { ConflictKind.Field => "field", ConflictKind.Document => "document", _ => "action" });
+        json.WriteString("field", conflict.FieldName);
+        json.WriteString("reason", note.Reason);
+        WriteSide("lost", note.Lost.Content, note.Author);
+        if (note.KeptBy is { } winner) WriteSide("kept", note.Kept, winner);
+
+        void WriteSide(string name, string? content, Author author)
+        {
+            json.WriteStartObject(name);
+            json.WriteConfidential(reader, "value", content is null ? "(removed)" : ForPeople(content, FieldPointer.IsPart(note.Lost.Path)));
+            json.WriteString("user", author.User);
+            json.WriteString("site", author.Site);
+            json.WriteString("at", DateTimeOffset.FromUnixTimeMilliseconds(author.AtUnixMs).UtcDateTime);
+            json.WriteEndObject();
+        }
+    }
+
+    private static string ForPeople(string content, bool isPart)
+    {
+        if (Field.Parse(content) is not { } value) return content;
+
+        var text = new ArrayBufferWriter<byte>();
+        using (var json = new Utf8JsonWriter(text, new JsonWriterOptions { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping }))
+            (isPart ? PartFields.ElementIn(value)! : value).WriteTo(json);
+        return Encoding.UTF8.GetString(text.WrittenSpan);
+    }
+
+    private async Task<string?> WhyNotRestoredAsync(List<Conflict> conflicts, MergeGroup group)
+    {
+        using var deadline = context.DeadlineIn(Bounds.OperationWaitMaxMs);
+        try
+        {
+            var holder = index.Find(conflicts[0].Key) is { } record ? groups.Require(record) : group;
+            context.RequireTogether(conflicts[0].Key.Service, holder.RemainingSites);
+            await merging.Restorer.RestoreAsync(conflicts, holder, deadline.Token);
+            return null;
+        }
+        catch (Exception e) when (e is CommandException or IOException)
+        {
+            return e.Message;
+        }
+    }
+
+    private List<Listed> All()
+    {
+        var all = merging.All.SelectMany(static group => group.Conflicts.All.Select(conflict => new Listed(group, conflict))).ToList();
+        all.Sort(static (one, other) => one.Conflict.Note.Author.AtUnixMs.CompareTo(other.Conflict.Note.Author.AtUnixMs) is not 0 and var order
+            ? order
+            : string.CompareOrdinal(one.Conflict.Id, other.Conflict.Id));
+        return all;
+    }
+
+    private ApiAnswer Unknown(string id) => ApiAnswer.Failure(
+        _site, 404, "no-conflict", "The conflict is not known here", $"{_site} has no conflict {id}; 'cheops conflicts' lists them");
+}

@@ -1,0 +1,123 @@
+using System.Text.Json.Nodes;
+using Cheops.Agent.Interception;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Bodies;
+using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Merging.Documents;
+using Cheops.Agent.Replication.Merging.Records;
+using Cheops.Agent.Replication.Merging.Steps;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Changes;
+using Cheops.Agent.Translation.Json;
+using Cheops.Agent.Translation.Resources;
+using Cheops.Agent.Translation.Text;
+using Cheops.Proto;
+using Cheops.Proto.Http;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Merging;
+
+/// <summary>Makes an ordinary change or create of what has lost, as this site's operator.</summary>
+internal sealed class ConflictRestorer(ProtocolParts parts, ReplicaDocuments documents, ValueWriter writer)
+{
+    private readonly string _site = parts.Context.Site;
+
+    /// <param name="conflicts">Conflicts of one replicant. Several are fields, which may be valid only together.</param>
+    /// <param name="group">The group that has the replicant now, or had it last.</param>
+    /// <param name="cancellation">Ends the wait.</param>
+    /// <exception cref="CommandException">It is not restored.</exception>
+    /// <exception cref="IOException">The service cannot be asked now.</exception>
+    public async Task RestoreAsync(List<Conflict> conflicts, ISiteGroup group, CancellationToken cancellation)
+    {
+        var (key, note) = (conflicts[0].Key, conflicts[0].Note);
+        var replicant = parts.Index.Find(group.Id, key);
+        using var lease = new BlobLease(parts.Blobs);
+        if (replicant is { IsTerminating: true }) throw new CommandException(409, $"{key} is still being deleted; repeat this later");
+        if (replicant?.LocalIds.ContainsKey(_site) == false) throw new CommandException(409, $"{_site} has no replica: run this at another site");
+
+        if (note.Request is { } request)
+        {
+            Require(await SubmitAsync(AsOperator(request)));
+            return;
+        }
+
+        var document = note.Kind == ConflictKind.Document ? Field.Parse(note.Lost.Content!) : null;
+        var isNew = replicant is null;
+        if (isNew && document is JsonObject whole)
+        {
+            var submission = await group.SubmitAsync(await PrepareAsync(CreateOf(note.Replicant!, whole)), null, cancellation);
+            Require(ReplyOf(submission));
+            if (!whole.ContainsKey(FieldPointer.PartsMember)) return;
+
+            replicant = parts.Index.Find(group.Id, submission.Operation.Key);
+        }
+
+        if (replicant is null) throw new CommandException(409, $"{key} was deleted: restore its document, or create it, first");
+
+        var form = await documents.FormOfAsync(documents.AsOperator(replicant), []);
+        var read = (await documents.ReadAsync(replicant, form.Request)).Final();
+        if (read.Document is not { } replica || note.Lost.IsOpaque)
+            throw new CommandException(409, $"{key} cannot be read as a document ({read.Reply.Describe()}): make the change with its client");
+
+        var values = form.Shape.Read(document)?.Fields.Since(replica.Fields) ?? conflicts.ConvertAll(static one => one.Note.Lost);
+        if (document is not null)
+            values.RemoveAll(value => isNew ? !FieldPointer.IsPart(value.Path) : form.Shape.LooksSiteOwn(replica.Fields[value.Path] ?? value));
+
+        var result = await writer.WriteAsync(form, replicant, read, new(values, [], []), SubmitAsync);
+        if (result.Refusal is not null) Require(new(ReplyKind.Responded, result.Refusal, ""));
+        if (!result.IsDone) throw new CommandException(409, $"the service has not taken {result.Lacking}: make the change with its client");
+
+        async Task<ServiceReply> SubmitAsync(Operation made) => ReplyOf(await group.SubmitAsync(await PrepareAsync(made), null, cancellation));
+
+        async Task<Operation> PrepareAsync(Operation made)
+        {
+            made = made with { Id = parts.Instance.Operations.NewId(), Operator = replicant?.Operator ?? Operation.Mergeable };
+            if (made.Body.Length <= Bounds.BodyMemorySizeMax) return made;
+
+            await using var large = lease.Create();
+            await large.AppendAsync(made.Body, cancellation);
+            return made with { Body = default, BodyHash = (await lease.StoreAsync(large, cancellation)).Hash };
+        }
+    }
+
+    private static ServiceReply ReplyOf(Submission submission) => submission.Response is { } response
+        ? new(ReplyKind.Responded, response, "")
+        : new(ReplyKind.Lost, null, submission.Operation.ResultAt(submission.Operation.Decider)?.Excerpt ?? "");
+
+    private static void Require(ServiceReply reply)
+    {
+        if (reply.Response is not { } response) throw new IOException(reply.Describe());
+        if (!ServiceStatus.IsSuccess(response.Status))
+            throw new CommandException(409, $"the service answers {response.Status}: {ResponseText.MessageIn(Excerpts.Of(response))}");
+    }
+
+    private Operation AsOperator(Operation request)
+    {
+        var key = request.Replicant;
+        var own = parts.Instance.Operations.Read(Principal.Operator(key.Service, parts.Context.ProfileOf(key)), key, request.Resource);
+        return request with
+        {
+            Origin = _site,
+            IsOriginProven = true,
+            Headers = (byte[])[.. own.Headers.Span, .. HeaderLines.Pick(request.Headers, ["Content-Type"])],
+            User = own.User,
+            UserGroups = own.UserGroups,
+            Credentials = [],
+            AtUnixMs = own.AtUnixMs,
+        };
+    }
+
+    // A service that chooses ids gives a new one. Some never take a UUID again that they have had.
+    private Operation CreateOf(ReplicantRecord former, JsonObject document)
+    {
+        var (kind, key, content) = (parts.Context.ResourceOf(former), former.Key, ResourceContent.Of(ResourceContent.BytesOf(document)));
+        var original = new Original(parts.Instance.Contents.AsCopy(documents.AsOperator(former)), former, new(default, key) { Content = content });
+        var create = parts.Instance.Copier.CreateOf(original);
+        if (create.Method == "PUT") return create;
+        if (kind is not { IdChosenBy: IdChooser.Client }) return create with { Replicant = key with { MetaId = "" } };
+
+        if (kind.HasUuids) key = key with { MetaId = IdShape.Make(IdKind.Uuid, parts.Instance.Operations.Random()) };
+        return create.WithBody(RequestBodies.WithId(kind, create.Body, key.MetaId) ?? create.Body) with { Replicant = key };
+    }
+}

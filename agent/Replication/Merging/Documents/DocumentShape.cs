@@ -1,0 +1,101 @@
+using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
+using System.Text.Json.Nodes;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Translation.Json;
+using Cheops.Agent.Translation.Resources;
+
+namespace Cheops.Agent.Replication.Merging.Documents;
+
+/// <summary>One state of a replica.</summary>
+/// <param name="Json">Its representation with meta-ids, and with its parts under <see cref="FieldPointer.PartsMember"/>.</param>
+/// <param name="Fields">The fields of it that merge.</param>
+internal sealed record Document(JsonObject Json, FieldSet Fields)
+{
+    public static Document Nothing => new([], FieldSet.None);
+}
+
+/// <summary>Says which fields of one kind of resource merge.</summary>
+internal sealed class DocumentShape
+{
+    private static readonly ConditionalWeakTable<ResourceProfile, DocumentShape> Known = [];
+    private static readonly string[] Versions = ["rev", "revision", "version", "etag", "generation"];
+    private static readonly string[] Links = ["url", "uri", "href", "self", "link", "links"];
+
+    private readonly BodyChanges _ignored;
+
+    private DocumentShape(ResourceProfile kind)
+    {
+        Kind = kind;
+        Parts = kind.Copy.Parts.RemoveAll(static part => part.Resource.Length > 0 || part.Add.IsEmpty || part.Remove.IsEmpty);
+        _ignored = new BodyChanges(
+            [
+                .. kind.SiteSpecific.RemoveRange(kind.Choosable), .. kind.Sameness, .. kind.Fixed, .. kind.Rules.Fields.Timestamps,
+                .. kind.Revision?.Fields ?? [], .. Parts.Where(static part => part.Read is null).Select(static part => part.Elements!),
+            ],
+            keep: kind.SiteSpecificExcept.AsSpan());
+    }
+
+    public ResourceProfile Kind { get; }
+
+    /// <summary>The lists whose elements merge one by one, through requests of their own.</summary>
+    public ImmutableArray<PartProfile> Parts { get; }
+
+    /// <summary>Whether a response to a change cannot stand for a read.</summary>
+    public bool NeedsOwnReads => !Parts.IsEmpty || Kind.Copy.Headers.Length > 0;
+
+    /// <summary>Whether the profile names all fields of a site, so that any other field that changes is the user's doing.</summary>
+    public bool IsDescribed => Kind.Guard is not null;
+
+    public static DocumentShape Of(ResourceProfile kind) => Known.GetValue(kind, static kind => new(kind));
+
+    /// <summary>The document of what was read; null when that is no JSON object.</summary>
+    public Document? Read(ResourceContent content)
+    {
+        if (!content.IsJson) return null;
+
+        if (PartFields.Of(this, content) is { Count: > 0 } parts) content.Item[FieldPointer.PartsMember] = parts;
+        return Read(content.Item);
+    }
+
+    /// <returns>Null for anything but an object that can be written again.</returns>
+    public Document? Read(JsonNode? json)
+    {
+        try
+        {
+            return json is JsonObject whole
+                && JsonTree.TryParse(JsonFields.Edit(ResourceContent.BytesOf(whole), new BodyEdit(_ignored))) is JsonObject merged
+                    ? new(whole, new FieldSet(merged, Kind.Keys))
+                    : null;
+        }
+        catch (InvalidOperationException)
+        {
+            // A string has half of a surrogate pair.
+            return null;
+        }
+    }
+
+    /// <summary>Whether a field is taken for its site's own where no request has asked for it: an id, a version, a time, a link.</summary>
+    public bool LooksSiteOwn(Field field)
+    {
+        if (FieldPointer.IsAmong(field.Path, Kind.Choosable)) return true;
+        if (IsDescribed || field.Kind != FieldKind.Leaf || FieldPointer.IsPart(field.Path)) return false;
+
+        var name = FieldPointer.LastName(field.Path);
+        return name is "id" or "_id" or "uuid" || IsVersion(name) || EndsInAny(name, Links)
+            || field.Content is ['"', _, _, _, _, '-', _, _, '-', _, _, 'T' or ' ', _, _, ':', ..];
+    }
+
+    /// <summary>Finds the paths of a replica that its site's controllers have written.</summary>
+    public Predicate<string> OfControllers(Document replica)
+    {
+        var whole = ResourceContent.BytesOf(replica.Json);
+        var others = Read(JsonTree.TryParse(Kind.Rules.Resources.WithoutControllerFields(whole, whole).Span)) ?? replica;
+        return path => replica.Fields.Has(path) && !others.Fields.Has(path);
+    }
+
+    public static bool IsVersion(string name) => EndsInAny(name, Versions);
+
+    private static bool EndsInAny(string name, string[] endings) =>
+        Array.Exists(endings, ending => name.EndsWith(ending, StringComparison.OrdinalIgnoreCase));
+}

@@ -1,0 +1,83 @@
+using System.Collections.Immutable;
+using System.Text;
+using System.Text.Json.Nodes;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Translation.Json;
+using Cheops.Agent.Translation.Resources;
+
+namespace Cheops.Agent.Replication.Merging.Documents;
+
+/// <summary>
+/// The paths of fields: JSON Pointers (RFC 6901) with three more kinds of segment. <c>~kNAME=JSON</c> is the element of a list with that
+/// key, <c>~o</c> is the order of a list, and <c>~pTEXT</c> is what no document shows.
+/// </summary>
+internal static class FieldPointer
+{
+    public const string Order = "/~o";
+
+    /// <summary>The member in which a document has the parts and states that the profile's <c>copy</c> describes.</summary>
+    public const string PartsMember = "cheops:parts";
+
+    public static string Member(string path, string name) => $"{path}/{Escape(name)}";
+
+    public static string ElementSegment(string key, JsonNode value) => $"~k{Escape(key)}={Escape(value.ToJsonString())}";
+
+    public static string Opaque(string name) => $"/~p{Escape(name)}";
+
+    public static bool IsOpaque(string path) => path.StartsWith("/~p", StringComparison.Ordinal);
+
+    public static bool IsPart(string path) => IsBelow(path, "/" + PartsMember);
+
+    public static bool IsElement(string segment) => segment.StartsWith("~k", StringComparison.Ordinal);
+
+    /// <summary>The name of the key in an element's segment, and its JSON text.</summary>
+    public static string[] KeyOf(string segment) => Unescape(segment[2..]).Split('=', 2) is [_, _] key ? key : ["", "null"];
+
+    public static string[] Segments(string path) => path.Split('/')[1..];
+
+    public static string Parent(string path) => path[..Math.Max(0, path.LastIndexOf('/'))];
+
+    public static string LastName(string path) => Unescape(path[(path.LastIndexOf('/') + 1)..]);
+
+    public static bool IsBelow(string path, string above) =>
+        path.Length > above.Length && path[above.Length] == '/' && path.StartsWith(above, StringComparison.Ordinal);
+
+    public static bool IsWithin(string path, string above) => path == above || IsBelow(path, above);
+
+    /// <summary>Whether a path is at or below one of a profile's fields.</summary>
+    public static bool IsAmong(string path, ImmutableArray<FieldPath> fields)
+    {
+        var segments = fields.IsEmpty ? [] : Segments(path);
+        foreach (var field in fields)
+        {
+            var at = 0;
+            while (at < field.Segments.Length && at < segments.Length && FieldPath.Covers(field.Segments[at], Unescape(segments[at]))) at++;
+            if (at == field.Segments.Length) return true;
+        }
+
+        return false;
+    }
+
+    /// <summary>A path for people, such as <c>spec.containers[name=web].image</c>.</summary>
+    public static string Display(string path)
+    {
+        if (IsOpaque(path)) return path.Length == 3 ? "(content)" : Unescape(path[3..]);
+
+        var text = new StringBuilder();
+        foreach (var segment in Segments(path).AsSpan(IsPart(path) ? 1 : 0))
+        {
+            text.Append(IsElement(segment) && KeyOf(segment) is var key ? $"[{key[0]}={ResourceContent.TextOf(Field.Parse(key[1]))}]"
+                : segment.Contains('.', StringComparison.Ordinal) ? $"['{Unescape(segment)}']"
+                : text.Length == 0 ? Unescape(segment)
+                : $".{Unescape(segment)}");
+        }
+
+        return text.ToString();
+    }
+
+    public static string Unescape(string segment) =>
+        segment.Replace("~1", "/", StringComparison.Ordinal).Replace("~0", "~", StringComparison.Ordinal);
+
+    private static string Escape(string name) =>
+        name.Replace("~", "~0", StringComparison.Ordinal).Replace("/", "~1", StringComparison.Ordinal);
+}

@@ -1,0 +1,109 @@
+using System.Collections.Immutable;
+using System.Text.Json.Nodes;
+
+namespace Cheops.Agent.Replication.Merging.Documents;
+
+/// <summary>The fields of one document.</summary>
+internal sealed class FieldSet
+{
+    private readonly Dictionary<string, Field> _fields = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _containers = new(StringComparer.Ordinal);
+    private readonly ImmutableArray<string> _keys;
+
+    /// <param name="document">The document.</param>
+    /// <param name="keys">The members that may identify the elements of a list. The first that is distinct in all of them counts.</param>
+    public FieldSet(JsonObject document, ImmutableArray<string> keys)
+    {
+        _keys = keys;
+        AddMembers("", document, but: null);
+    }
+
+    public static FieldSet None { get; } = new([], []);
+
+    public IReadOnlyCollection<Field> All => _fields.Values;
+
+    public Field? this[string path] => _fields.GetValueOrDefault(path);
+
+    /// <summary>Whether the document has anything at or below a path.</summary>
+    public bool Has(string path) => _fields.ContainsKey(path) || _containers.Contains(path);
+
+    /// <summary>Whether the document is as a field says.</summary>
+    public bool Shows(Field field) => field.Kind == FieldKind.Element
+        ? Has(field.Path) == field.Content is not null
+        : Field.AreAlike(this[field.Path]?.Content, field.Content);
+
+    /// <summary>The fields that turn an earlier document into this one.</summary>
+    public List<Field> Since(FieldSet before)
+    {
+        var changed = new List<Field>();
+        foreach (var field in All)
+        {
+            if (before[field.Path] is var old && Field.AreSame(old?.Content, field.Content)) continue;
+
+            changed.Add(field.Kind == FieldKind.Empty && old is not null ? field with { Kind = FieldKind.Leaf } : field);
+        }
+
+        foreach (var old in before.All)
+        {
+            var isFilled = old.Kind == FieldKind.Empty && Has(old.Path);
+            if (this[old.Path] is null && old.Kind != FieldKind.Order && !isFilled && !IsCutOff(old.Path, before))
+                changed.Add(old with { Content = null });
+        }
+
+        return changed;
+    }
+
+    // The field above says it all: an element is gone, or an object has become a scalar.
+    private bool IsCutOff(string path, FieldSet before)
+    {
+        while ((path = FieldPointer.Parent(path)).Length > 0)
+        {
+            if (this[path] is { } above ? above.Kind == FieldKind.Leaf : before[path]?.Kind == FieldKind.Element) return true;
+        }
+
+        return false;
+    }
+
+    private void AddMembers(string path, JsonObject members, string? but)
+    {
+        _containers.Add(path);
+        foreach (var (name, value) in members)
+        {
+            if (name != but) Add(FieldPointer.Member(path, name), value);
+        }
+    }
+
+    private void Add(string path, JsonNode? node)
+    {
+        if (node is JsonObject { Count: 0 } or JsonArray { Count: 0 }) _fields[path] = new(path, node.ToJsonString(), FieldKind.Empty);
+        else if (node is JsonObject members) AddMembers(path, members, but: null);
+        else if (node is JsonArray list && KeyOf(list) is { } key) AddElements(path, list, key);
+        else _fields[path] = new(path, node?.ToJsonString() ?? "null");
+    }
+
+    private void AddElements(string path, JsonArray list, string key)
+    {
+        var order = new List<string>();
+        foreach (var element in list)
+        {
+            order.Add(FieldPointer.ElementSegment(key, element![key]!));
+            var inner = $"{path}/{order[^1]}";
+            _fields[inner] = new(inner, "{}", FieldKind.Element);
+            AddMembers(inner, element.AsObject(), but: key);
+        }
+
+        _containers.Add(path);
+        _fields[path + FieldPointer.Order] = new(path + FieldPointer.Order, Field.Quote(string.Join('/', order)), FieldKind.Order);
+    }
+
+    private string? KeyOf(JsonArray list)
+    {
+        foreach (var key in _keys)
+        {
+            var seen = new HashSet<string>(StringComparer.Ordinal);
+            if (list.All(element => (element as JsonObject)?[key] is JsonValue value && seen.Add(value.ToJsonString()))) return key;
+        }
+
+        return null;
+    }
+}

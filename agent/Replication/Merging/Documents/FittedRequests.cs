@@ -1,0 +1,185 @@
+using System.Text.Json.Nodes;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Translation.Changes;
+using Cheops.Agent.Translation.Ids;
+using Cheops.Agent.Translation.Resources;
+
+namespace Cheops.Agent.Replication.Merging.Documents;
+
+/// <summary>Values that are to be written into a replica.</summary>
+/// <param name="Values">The values.</param>
+/// <param name="Held">The values of users that the replica has already, and that no request may lose.</param>
+/// <param name="Applied">Those of them that manifests of the request's manager have set.</param>
+internal sealed record ValueWrite(List<Field> Values, List<Field> Held, List<Field> Applied);
+
+/// <summary>Makes the requests that write some values into a replica, and leave all its other fields as they are.</summary>
+internal sealed class FittedRequests
+{
+    private const string Json = "application/json";
+    private const string MergePatch = "application/merge-patch+json";
+
+    private readonly RequestForm _form;
+    private readonly ValueWrite _write;
+    private readonly JsonObject _replica;
+    private readonly JsonObject _target;
+    private readonly string? _wrapper;
+
+    /// <param name="form">The user's request, whose kind is preferred.</param>
+    /// <param name="replica">The replica as it is.</param>
+    /// <param name="write">What to write.</param>
+    public FittedRequests(RequestForm form, Document replica, ValueWrite write)
+    {
+        (_form, _write, _replica) = (form, write, replica.Json.DeepClone().AsObject());
+        _target = DocumentEditor.With(_replica, write.Values);
+        _replica.Remove(FieldPointer.PartsMember);
+        _target.Remove(FieldPointer.PartsMember);
+        _wrapper = BodyFields.WrapperOf(Kind) is { } name && _replica[name] is JsonObject && _target[name] is JsonObject ? name : null;
+    }
+
+    /// <summary>Whether the item needs a request at all.</summary>
+    public bool IsNeeded => !JsonNode.DeepEquals(_replica, _target);
+
+    private ResourceProfile Kind => _form.Shape.Kind;
+
+    private JsonObject? Sent => _form.EditsItem ? _form.Sent?.Json : null;
+
+    /// <summary>
+    /// The forms to try, the user's own first. Their number and order depend on the user's request alone. A PUT that no user has sent
+    /// comes last, since it may erase what no read shows.
+    /// </summary>
+    public List<Func<MadeRequest>> Candidates(string itemPath)
+    {
+        var (request, forms) = (_form.Request, new List<Func<MadeRequest>>());
+        var (own, type) = (_form.EditsItem ? request.Target : itemPath, request.MediaType());
+        if (_form is { IsApply: true, Sent: not null })
+        {
+            var forced = own.Split('?', 2) is var parts && _form.Rule!.Elsewhere.Length > 0
+                ? $"{parts[0]}?{string.Join('&', [_form.Rule.Elsewhere, .. parts[1..]])}"
+                : own;
+            forms.Add(() => Made("PATCH", forced, Manifest(), type));
+        }
+
+        var isPut = _form.EditsItem && request.Method == "PUT";
+        if (isPut) forms.Add(() => Made("PUT", own, Whole(isComplete: false), Sent is null ? Json : type));
+
+        var isPatch = _form is { EditsItem: true, IsApply: false, Request.Method: "PATCH" };
+        var target = isPatch ? own : _form.EditsItem ? own.Split('?')[0] : itemPath;
+        var declared = Kind.Operations.Where(static rule => rule is { Method: "PATCH", Action: "", Creates: false })
+            .Select(static rule => rule.ContentTypes.FirstOrDefault(Json)).ToList();
+        string[] types = declared.Contains(MergePatch) ? [MergePatch]
+            : isPatch && _form.Body is not null ? [type]
+            : declared.Count > 0 ? [declared[0]]
+            : [Json, MergePatch];
+        foreach (var patch in types)
+        {
+            var isSteps = RequestBodies.IsJsonPatch(patch) || (isPatch && patch == type && _form.Body is JsonArray);
+            if (patch != MergePatch) forms.Add(() => Made("PATCH", target, isSteps ? Steps() : Patch(isDeep: false), patch));
+            if (!isSteps) forms.Add(() => Made("PATCH", target, Patch(isDeep: true), patch));
+        }
+
+        if (!isPut && !_form.Shape.IsDescribed)
+            forms.Add(() => Made("PUT", itemPath, _wrapper is null ? Whole(isComplete: true) : Patch(isDeep: false), Json));
+        return forms;
+    }
+
+    private static MadeRequest Made(string method, string target, JsonNode body, string type) =>
+        new(method, target, ResourceContent.BytesOf(body), type.Length > 0 ? type : Json);
+
+    private JsonObject Inner(JsonObject? document) => (_wrapper is null ? document : document?[_wrapper] as JsonObject) ?? [];
+
+    private JsonObject Wrapped(JsonObject members) => _wrapper is null ? members : new JsonObject { [_wrapper] = members };
+
+    // A service may refuse members that it has only shown, so the body has those that some user has written.
+    private JsonObject Whole(bool isComplete)
+    {
+        if (_form.Shape.IsDescribed) return _target;
+
+        var unread = _write.Held.Where(held => held.IsWriteOnly && !_write.Values.Exists(value => value.Path == held.Path));
+        var (whole, members) = (Inner(DocumentEditor.With(_target, unread)), new JsonObject());
+        foreach (var (name, value) in whole)
+        {
+            var path = FieldPointer.Member(_wrapper is null ? "" : FieldPointer.Member("", _wrapper), name);
+            if (isComplete || Sent is null || Inner(Sent).ContainsKey(name) || _write.Values.Exists(IsIn)
+                || (_wrapper is null && _write.Held.Exists(IsIn)))
+            {
+                members[name] = value?.DeepClone();
+            }
+
+            bool IsIn(Field field) => FieldPointer.IsWithin(field.Path, path);
+        }
+
+        return Wrapped(members);
+    }
+
+    // Nothing says how deep a service merges a PATCH. Whole members suit both kinds, unless something within one is to be removed.
+    private JsonObject Patch(bool isDeep)
+    {
+        var patch = Difference(Inner(_replica), Inner(_target), isDeep);
+        foreach (var (name, _) in _form.Shape.IsDescribed ? [] : Inner(Sent))
+        {
+            if (!patch.ContainsKey(name) && (name is "id" or "name" || DocumentShape.IsVersion(name)) && Inner(_target)[name] is { } value)
+                patch[name] = value.DeepClone();
+        }
+
+        return Guarded(Wrapped(patch));
+    }
+
+    private static JsonObject Difference(JsonObject from, JsonObject to, bool isDeep)
+    {
+        var patch = new JsonObject();
+        foreach (var (name, value) in to)
+        {
+            if (from.TryGetPropertyValue(name, out var old) && JsonNode.DeepEquals(old, value)) continue;
+
+            patch[name] = isDeep && old is JsonObject was && value is JsonObject now ? Difference(was, now, isDeep) : value?.DeepClone();
+        }
+
+        foreach (var (name, _) in from)
+        {
+            if (!to.ContainsKey(name)) patch[name] = null;
+        }
+
+        return patch;
+    }
+
+    private JsonArray Steps()
+    {
+        var steps = new JsonArray();
+        foreach (var (name, value) in Difference(_replica, _target, isDeep: false))
+        {
+            var verb = !_target.ContainsKey(name) ? "remove" : _replica.ContainsKey(name) ? "replace" : "add";
+            var step = new JsonObject { ["op"] = verb, ["path"] = FieldPointer.Member("", name) };
+            if (verb != "remove") step["value"] = value?.DeepClone();
+            steps.Add((JsonNode)step);
+        }
+
+        return steps;
+    }
+
+    // The manifest keeps its fields, and so its manager keeps owning them. Each gets the merged value.
+    private JsonObject Manifest()
+    {
+        var (target, fields) = (new FieldSet(_target, Kind.Keys), new Dictionary<string, Field>(StringComparer.Ordinal));
+        var named = _form.Sent!.Fields.All.Concat(_write.Applied).Concat(_write.Values.Where(static value => !value.IsDerived));
+        foreach (var field in named)
+        {
+            if (target[field.Path] is { } merged) fields[field.Path] = merged;
+        }
+
+        // These are in no merge, and the service would take their absence for a change.
+        foreach (var field in new FieldSet(Sent!, Kind.Keys).All)
+        {
+            if (FieldPointer.IsAmong(field.Path, Kind.Fixed.AddRange(Kind.Preferred)) && target[field.Path] is { } own)
+                fields[field.Path] = own;
+        }
+
+        return Guarded(DocumentEditor.With([], fields.Values));
+    }
+
+    // With the replica's version, the service refuses the request if a controller has written since the read.
+    private JsonObject Guarded(JsonObject body) =>
+        Kind.Rules.Fields.Version is { } field && ResourceContent.At(_replica, field.Segments) is { } version
+            ? DocumentEditor.With(body, [new(field.Segments.Aggregate("", FieldPointer.Member), version.ToJsonString())])
+            : body;
+}

@@ -1,0 +1,149 @@
+using System.Globalization;
+using System.Text;
+using System.Text.Json.Nodes;
+using Cheops.Agent.Identity;
+using Cheops.Agent.Translation.Resources;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Merging.Documents;
+
+/// <summary>What an accepted request has done to a replica, in the terms of merging.</summary>
+/// <param name="Values">The values that it has set.</param>
+/// <param name="Touched">The other fields that it has changed. Sites compare them when they have run changes in different orders.</param>
+/// <param name="IsAction">Whether no values say it, so that each site runs it once.</param>
+internal sealed record RequestEffect(List<Field> Values, List<string> Touched, bool IsAction = false)
+{
+    /// <summary>Whether two reads prove it, so that it is found again after a crash.</summary>
+    public bool IsVisible => Touched.Count > 0 || Values.Exists(static value => !value.IsOpaque && !value.IsWriteOnly);
+
+    /// <summary>The values of a new resource. Those that the service has filled in are no conflict.</summary>
+    public static List<Field> OfCreate(RequestForm form, Document? created)
+    {
+        if (created is null) return [form.AsOpaque()];
+
+        var (shape, sent) = (form.Shape, form.Sent?.Fields);
+        var values = WriteOnly(form, FieldSet.None, created.Fields, isDeferred: false);
+        var unread = new HashSet<string>(values.Select(static value => value.Path), StringComparer.Ordinal);
+        foreach (var field in created.Fields.All.Where(field => !unread.Contains(field.Path)))
+        {
+            var isAsked = sent?[field.Path] is not null;
+            if (!isAsked && shape.LooksSiteOwn(field)) continue;
+
+            values.Add(Marked(form, isAsked || sent is null || shape.IsDescribed ? field : field.Marked(FieldMarks.Quiet)));
+        }
+
+        return values;
+    }
+
+    /// <summary>The effect of a request on an existing replica; null when it has changed nothing.</summary>
+    /// <param name="form">The request.</param>
+    /// <param name="before">The replica before it; null when that cannot be read as a document.</param>
+    /// <param name="after">The same after it.</param>
+    /// <param name="recorded">The value that a user has set at a path, as this site knows it; null for none.</param>
+    /// <param name="isDeferred">Whether the service has said that it makes the change later.</param>
+    public static RequestEffect? Of(RequestForm form, Document? before, Document? after, Func<string, Field?> recorded, bool isDeferred)
+    {
+        var (shape, method) = (form.Shape, form.Request.Method);
+        if (form.Rule is { Sets.Length: > 0 } or { Method: "PUT", Action.Length: > 0 } && (form.Rule.Sets.Length > 0 || form.Body is null))
+            return new([form.AsOpaque()], []);
+        if (before is null || after is null) return Unseen(form);
+
+        var changed = after.Fields.Since(before.Fields);
+        var ofUser = changed.FindAll(field => !shape.LooksSiteOwn(field));
+        var action = new RequestEffect([], ofUser.FindAll(field => !Marked(form, field).IsQuiet).ConvertAll(field => field.Path), true);
+        if (!form.EditsItem)
+        {
+            if (ofUser.Exists(static field => FieldPointer.IsPart(field.Path))) return new(ofUser, []);
+            if (method is not ("PUT" or "PATCH" or "DELETE")) return action;
+            if (ofUser.Count == 0) return shape.IsDescribed ? null : Unseen(form);
+
+            // Such a request adds or removes one element, and does not set the list.
+            return ofUser.Exists(field => IsList(field) || IsList(before.Fields[field.Path]))
+                ? action
+                : new(ofUser.ConvertAll(field => Marked(form, field)), []);
+        }
+
+        var unread = WriteOnly(form, before.Fields, after.Fields, isDeferred);
+        var values = changed.FindAll(field =>
+            IsAsked(form, field, before.Fields, recorded) && !unread.Exists(one => FieldPointer.IsWithin(field.Path, one.Path)));
+        if (method == "PUT") unread.RemoveAll(value => Field.AreSame(recorded(value.Path)?.Content, value.Content));
+
+        // A body that names no field and changes one is an instruction, such as {"add": 1}.
+        var instructs = unread.Exists(value => !CredentialNames.Has(value.Path) && !after.Fields.Has(value.Path));
+        if (form.Request.RetrySafety != RetrySafety.Idempotent && !shape.IsDescribed
+            && ((instructs && values.Count == 0 && ofUser.Count > 0) || values.Exists(value => IsSum(form, value, before.Fields))))
+        {
+            return action;
+        }
+
+        if (values.Count + unread.Count > 0)
+            return new([.. values.Select(value => Marked(form, value)), .. unread], instructs ? action.Touched : []);
+        if (shape.IsDescribed) return JsonNode.DeepEquals(before.Json, after.Json) ? null : new([], []);
+        if (form.Body is null && form.Request.BodySize > 0) return method == "PUT" ? new([], []) : action;
+
+        // What was asked for and is not seen may still happen, so sites with the same state get the request.
+        return form.Sent?.Fields.All.Any(field => after.Fields.Has(field.Path) && !after.Fields.Shows(field)) == true ? new([], []) : null;
+    }
+
+    private static RequestEffect Unseen(RequestForm form) =>
+        form.Request.Method is "PUT" or "DELETE" ? new([form.AsOpaque()], []) : new([], [], IsAction: true);
+
+    private static bool IsList(Field? field) => field is { Kind: FieldKind.Leaf, Content: ['[', ..] };
+
+    private static bool IsAsked(RequestForm form, Field field, FieldSet before, Func<string, Field?> recorded)
+    {
+        var (shape, path) = (form.Shape, field.Path);
+        if (form.Sent?.Fields[path] is { } asked)
+        {
+            return Field.AreSame(asked.Content, field.Content) || shape.IsDescribed
+                || (!Field.AreSame(asked.Content, before[path]?.Content) && !DocumentShape.IsVersion(FieldPointer.LastName(path)));
+        }
+
+        var top = "/" + FieldPointer.Segments(path)[0];
+        if (form.Body is JsonArray steps && (!shape.IsDescribed || shape.LooksSiteOwn(field)) && !FieldPointer.IsPart(path))
+        {
+            return steps.OfType<JsonObject>().Any(step => ResourceContent.TextOf(step["op"]) != "test" && (shape.IsDescribed
+                ? step.ToJsonString().Contains(FieldPointer.LastName(path), StringComparison.Ordinal)
+                : FieldPointer.IsWithin(ResourceContent.TextOf(step["path"]), top)
+                    || FieldPointer.IsWithin(ResourceContent.TextOf(step["from"]), top)));
+        }
+
+        if (form.Sent is null || shape.IsDescribed || FieldPointer.IsPart(path))
+            return !shape.LooksSiteOwn(field) || form.Request.Body.Span.IndexOf(Encoding.UTF8.GetBytes($"{top[1..]}=")) >= 0;
+
+        // What a body leaves out is removed, or gets its default.
+        return (form.Request.Method == "PUT" || form.Sent.Fields.Has(top))
+            && (Field.IsUnset(field.Content) || field.Kind == FieldKind.Order
+                || (recorded(path) is { IsDerived: false } && !shape.LooksSiteOwn(field)));
+    }
+
+    // The values in a body that the replica does not show, or shows only as a mask or a hash.
+    private static List<Field> WriteOnly(RequestForm form, FieldSet before, FieldSet after, bool isDeferred)
+    {
+        var values = new List<Field>();
+        foreach (var sent in form.Shape.IsDescribed ? [] : form.Sent?.Fields.All ?? [])
+        {
+            var shown = after[sent.Path]?.Content;
+            if (sent.IsQuiet || Field.AreSame(sent.Content, shown) || Field.AreSame(sent.Content, before[sent.Path]?.Content)) continue;
+            if (sent.Content == "null" && before.Has(sent.Path) && !isDeferred) continue;
+            if (sent.Content == "null" && !before.Has(sent.Path) && !CredentialNames.Has(sent.Path)) continue;
+
+            if (isDeferred || shown is null or "null" || shown.AsSpan().Trim("\"*").IsEmpty || CredentialNames.Has(sent.Path))
+                values.Add(sent.Marked(FieldMarks.WriteOnly));
+        }
+
+        return values;
+    }
+
+    // The service has added the number in the body to the one that it had.
+    private static bool IsSum(RequestForm form, Field value, FieldSet before) =>
+        NumberOf(form.Sent?.Fields[value.Path]) is { } sent && NumberOf(before[value.Path]) is { } old and not 0
+        && NumberOf(value) == old + sent;
+
+    private static long? NumberOf(Field? field) =>
+        long.TryParse(field?.Content, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) ? number : null;
+
+    private static Field Marked(RequestForm form, Field field) => field.Marked(
+        (FieldPointer.IsAmong(field.Path, form.Shape.Kind.Bookkeeping) ? FieldMarks.Quiet : FieldMarks.None)
+        | (field.Content is not null && form.Sent?.Fields.Has(field.Path) == false ? FieldMarks.Derived : FieldMarks.None));
+}

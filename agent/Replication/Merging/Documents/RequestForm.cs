@@ -1,0 +1,94 @@
+using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json.Nodes;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Profiles.Inference;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Translation.Changes;
+using Cheops.Agent.Translation.Json;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Merging.Documents;
+
+/// <summary>What kind of request a user has sent, as far as merging needs that.</summary>
+internal sealed class RequestForm
+{
+    /// <param name="profile">The service's profile.</param>
+    /// <param name="shape">The kind of resource.</param>
+    /// <param name="request">The request.</param>
+    /// <param name="body">Its body, also a large one; empty when it is too large to be a document.</param>
+    public RequestForm(ServiceProfile profile, DocumentShape shape, Operation request, ReadOnlyMemory<byte> body)
+    {
+        (Shape, Request, Below) = (shape, request, BelowOf(profile, request));
+        var type = request.MediaType();
+        Rule = shape.Kind.Operations.FirstOrDefault(rule =>
+            rule.Method == request.Method && rule.Action == Below && (rule.ContentTypes.IsEmpty || rule.ContentTypes.Contains(type)));
+
+        // Clients such as curl name another media type for their JSON, and services read it all the same.
+        Body = body.IsEmpty ? null : JsonTree.TryParse(body.Span) ?? (IsApply ? FromYaml(body) : null);
+        Sent = Below.Length == 0 ? shape.Read(Body) : null;
+    }
+
+    public DocumentShape Shape { get; }
+
+    public Operation Request { get; }
+
+    /// <summary>The path below the item; empty for the item itself, and for its create.</summary>
+    public string Below { get; }
+
+    public OperationProfile? Rule { get; }
+
+    /// <summary>The body; null when it is no JSON.</summary>
+    public JsonNode? Body { get; }
+
+    /// <summary>The body, where it has the shape of the resource.</summary>
+    public Document? Sent { get; }
+
+    /// <summary>Whether it is a PUT or PATCH of the item itself.</summary>
+    public bool EditsItem => Below.Length == 0 && Request.Method is "PUT" or "PATCH";
+
+    /// <summary>Whether its body is a manifest, so that the service removes what an earlier manifest had and this one lacks.</summary>
+    public bool IsApply => Rule is { Creates: true, Method: "PATCH" };
+
+    /// <summary>Whose manifest it is; empty for any other request.</summary>
+    public string Manager => !IsApply ? "" : Array.Find(
+        Request.Target.Split('?', '&'),
+        parameter => Forms.NameOf(parameter) == Shape.Kind.Rules.Fields.ManagerParameter) ?? Rule!.Kind;
+
+    public static string BelowOf(ServiceProfile profile, Operation request)
+    {
+        if (request.Kind == OperationKind.Create) return "";
+
+        var (path, item) = (request.Target.Split('?')[0].TrimEnd('/'), request.Replicant.ItemPath());
+        return FieldPointer.IsWithin(path, item)
+            ? path[item.Length..]
+            : Encoding.ASCII.GetString(profile.Paths.Match(Encoding.ASCII.GetBytes(path)).Action);
+    }
+
+    /// <summary>The request as one value. It stands for what no document shows.</summary>
+    public Field AsOpaque()
+    {
+        var hash = Convert.ToHexStringLower(Request.BodyHash.IsEmpty ? SHA256.HashData(Request.Body.Span) : Request.BodyHash.Span);
+        var content = Request.BodySize == 0 ? ""
+            : Request.BodySize <= Bounds.ResponseExcerptSizeMax && Body is not null ? Encoding.UTF8.GetString(Request.Body.Span)
+            : string.Create(CultureInfo.InvariantCulture, $"{Request.BodySize} bytes, sha256 {hash}");
+        return Rule is { Sets.Length: > 0 }
+            ? new(FieldPointer.Opaque(Rule.Sets), Field.Quote($"{Rule.Kind} {content}".TrimEnd()))
+            : new(FieldPointer.Opaque(Below), Request.Method == "DELETE" ? null : Field.Quote(content));
+    }
+
+    private static JsonNode? FromYaml(ReadOnlyMemory<byte> body)
+    {
+        try
+        {
+            return JsonTree.TryParse(YamlJson.Convert(body).Span);
+        }
+        catch (FormatException)
+        {
+            return null;
+        }
+    }
+}

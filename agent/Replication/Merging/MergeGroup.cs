@@ -1,0 +1,287 @@
+using System.Collections.Immutable;
+using Cheops.Agent.Calls;
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Merging.Documents;
+using Cheops.Agent.Replication.Merging.Records;
+using Cheops.Agent.Replication.Merging.Steps;
+using Cheops.Agent.Replication.Merging.Storage;
+using Cheops.Agent.Replication.Merging.Sync;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Support;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+using Cheops.Store.Log;
+
+namespace Cheops.Agent.Replication.Merging;
+
+/// <summary>One set of sites with mergeable replicants. It has no leader and no order: each site accepts changes, and passes them on.</summary>
+internal sealed class MergeGroup : ISiteGroup
+{
+    private readonly StepParts _parts;
+    private readonly MergeBacklog _backlog;
+    private readonly RecordMirror _mirror;
+    private readonly EffectRecorder _recorder;
+    private readonly LocalChanges _local;
+    private readonly ReplicaUpkeep _upkeep;
+    private readonly StepRunner _runner;
+
+    public MergeGroup(StepParts parts, AgentClient client)
+    {
+        (_parts, _backlog, _mirror) = (parts, new(parts.Store), new(parts.Shared, parts.Store));
+        (Conflicts, Deletions, _upkeep) = (new(parts.Context, Store), new(parts), new(parts));
+        _recorder = new(parts, Deletions, _mirror.Release);
+        _local = new(parts, _recorder);
+        _runner = new(parts, _local, new RemoteChanges(parts, new RemoteValues(parts), Deletions), _upkeep);
+        Peers = [.. Sites.Remove(parts.Site).Select(site => new PeerSync(parts.Context, Store, client, site, WakeAll))];
+    }
+
+    public RecordStore Store => _parts.Store;
+
+    public ConflictBook Conflicts { get; }
+
+    public Deletions Deletions { get; }
+
+    public ImmutableArray<PeerSync> Peers { get; }
+
+    public GroupId Id => Store.Id;
+
+    public ImmutableArray<string> Sites => Store.Sites;
+
+    public ImmutableArray<string> RemainingSites => Store.Remaining;
+
+    public bool IsReady => true;
+
+    public bool Merges => true;
+
+    public string? Coordinator => null;
+
+    public int OpenCount => _backlog.OpenCount;
+
+    /// <summary>Goes on with what the log has brought back.</summary>
+    public void Start() => Store.Transact(() =>
+    {
+        Store.SeenAtStart = Store.Seen;
+        Store.FactChanged += Announce;
+        Store.SlotChanged += slot =>
+        {
+            _mirror.Update(slot.Key);
+            _runner.Wake(slot);
+        };
+        Conflicts.Refresh(isLogged: false);
+        foreach (var slot in Store.Slots) _parts.Shared.Blobs.Retain(slot.Intent?.Request.BodyHash ?? default);
+        WakeAll();
+    });
+
+    /// <exception cref="IOException">The log cannot be written.</exception>
+    public Task TickAsync()
+    {
+        lock (Store.Gate)
+        {
+            foreach (var peer in Peers) peer.Tick();
+            Store.Tail.DropWhile(dot => Peers.All(peer => peer.Seen.Covers(dot)));
+        }
+
+        Conflicts.Refresh();
+        return _mirror.TickAsync(_backlog);
+    }
+
+    /// <summary>Takes another site's transfer, and returns what this site has then, durably.</summary>
+    /// <exception cref="IOException">The log cannot be written.</exception>
+    public async Task<VersionVector> ReceiveAsync(string site, Transfer transfer)
+    {
+        if (Store.Problem is not null) await Store.SyncAsync();
+
+        var seen = VersionVector.Empty;
+        Store.Transact(() =>
+        {
+            if (transfer.ApplyTo(Store)) _parts.Context.Events.Publish(new DataAreOlder(Sites));
+            Peers.First(peer => peer.Site == site).Heard(transfer.Seen);
+            seen = Store.Seen;
+        });
+        await Store.SyncAsync();
+        return seen;
+    }
+
+    public async Task<Submission> SubmitAsync(Operation operation, Reissue? reissue, CancellationToken cancellation)
+    {
+        await RequireRoomAsync();
+        var subject = _local.SubjectOf(operation);
+        await CatchUpAsync(subject, cancellation);
+        var outcome = await MakeAsync(await Store.TakeTurnAsync(subject, cancellation), operation).WaitAsync(cancellation);
+
+        var key = outcome.MetaId.Length > 0 ? operation.Replicant with { MetaId = outcome.MetaId } : operation.Replicant;
+        var view = new OperationView(operation, 0, _parts.Site, Sites) { Key = key, Decision = outcome.Decision };
+        if (_backlog.Locate(operation.Id) is var (slot, change))
+            return new(this, Store.ViewOf(slot, change).With(_parts.Site, SiteStep.Applied, outcome.Result), outcome.Response);
+
+        // Nothing is recorded of it: it was refused, has changed nothing, or is still to be settled.
+        var isOpen = Store.Read(() => Store.Find(subject)?.Intent)?.Request.Id == operation.Id;
+        var backlog = BacklogOf(key);
+        foreach (var site in Sites)
+        {
+            var step = view.IsRefused ? SiteStep.Skipped
+                : site == _parts.Site ? (view.Decision is null ? SiteStep.InDoubt : SiteStep.Applied)
+                : isOpen || backlog.OpenAt(site) > 0 ? SiteStep.Pending
+                : _parts.Shared.Index.Find(Id, key)?.LocalIds.ContainsKey(site) == true && !backlog.HasFailedAt(site) ? SiteStep.Applied
+                : SiteStep.Skipped;
+            var isMissing = step == SiteStep.Skipped && !view.IsRefused && !backlog.HasFailedAt(site);
+            view = view.With(site, step, site == _parts.Site ? outcome.Result : isMissing ? new(ServiceResult.NoReplica, "", "") : null);
+        }
+
+        if (view.IsFinished) _backlog.AddFinished(view);
+        return new(this, view, outcome.Response);
+    }
+
+    public async Task AdoptAsync(ReplicantRecord record, ImmutableArray<Operation> copies, CancellationToken cancellation)
+    {
+        await RequireRoomAsync();
+        using (await Store.TakeTurnAsync(record.Key, cancellation))
+        {
+            if (record.LocalIds.IsEmpty) _upkeep.Forget(record.Key);
+            else await RecordAdoptionAsync(record.ForOthers with { Group = Id, Operator = Operation.Mergeable }, copies);
+        }
+
+        await Store.SyncAsync();
+    }
+
+    public async Task<OperationView> WaitAsync(OperationView operation, Func<OperationView, bool> until, CancellationToken cancellation)
+    {
+        while (true)
+        {
+            var changed = Store.Read(() => _backlog.Locate(operation.Id)?.Slot.Changed);
+            operation = Find(operation.Id) ?? operation;
+            if (changed is null || until(operation) || cancellation.IsCancellationRequested) return operation;
+
+            await changed.OrCancelled(cancellation).IgnoringErrors();
+        }
+    }
+
+    public Task ResolveAsync(OperationResolution resolution, CancellationToken cancellation) => RuleAsync(resolution, isForWaiting: false);
+
+    public async Task<bool> TryResolveWaitingAsync(OperationResolution resolution, CancellationToken cancellation) =>
+        Find(resolution.Id)?.StepAt(resolution.Site) == SiteStep.Pending && await RuleAsync(resolution, isForWaiting: true);
+
+    /// <remarks>Only this site's own replica can be reported. It fails its latest create, until a repair or a person ends that.</remarks>
+    public Task ReportLapseAsync(Operation read, ServiceResult found, CancellationToken cancellation)
+    {
+        Store.Edit(read.Replicant, edit =>
+        {
+            if (read.Origin == _parts.Site && found.Status == ServiceResult.NoReplica) edit.Replica = null;
+            else if (edit.Record.Base is { } create && edit.Progress.Holds(create)) edit.Pass(create, new(create.Dot, SetbackKind.Failed, found));
+        });
+        return Store.SyncAsync();
+    }
+
+    public void Confirm(ReplicantKey key, string identity) => Store.Edit(key, edit => edit.Retie(null, identity));
+
+    public IEnumerable<string> WarningsOf(ReplicantKey key)
+    {
+        var conflicts = Conflicts.Of(key);
+        var named = conflicts.TakeLast(Bounds.MergeWarningsMax).Select(static one => $"conflict {one.Id}: {one.Summary}; see 'cheops conflicts'");
+        return conflicts.Count > Bounds.MergeWarningsMax ? named.Append($"{key.MetaId} has {conflicts.Count} conflicts in all") : named;
+    }
+
+    public Task BarrierAsync(CancellationToken cancellation) => Task.CompletedTask;
+
+    public Task<ImmutableArray<(string Site, string Reason)>> ReadmitAsync(CancellationToken cancellation) =>
+        Task.FromResult(ImmutableArray<(string, string)>.Empty);
+
+    public string[] MembersLacking(PeerFeature feature) =>
+        [.. RemainingSites.Where(site => site != _parts.Site && _parts.Shared.EntryVersionOf(site) is > 0 and var version
+            && !PeerFeatures.Includes(version, feature))];
+
+    public Task<Operation?> ReadRequestAsync(OperationId id) => Task.FromResult(_backlog.Locate(id)?.Change.Request);
+
+    public ReplicantBacklog BacklogOf(ReplicantKey key) => _backlog.Of(key);
+
+    public OperationView? Find(OperationId id) => _backlog.Find(id);
+
+    public ImmutableArray<OperationView> Open(Func<OperationView, bool> filter) => _backlog.Open(filter);
+
+    public ImmutableArray<OperationView> Diverged() => _backlog.Diverged();
+
+    public ImmutableArray<OperationView> History() => _backlog.History();
+
+    public string? WhyWaiting(OperationId id) =>
+        Store.Read(() => _backlog.Locate(id)?.Slot ?? Store.Slots.FirstOrDefault(slot => slot.Intent?.Request.Id == id)) is { } waiting
+            ? waiting.Waiting ?? _parts.Instance.Limiters.Of(waiting.Key.Service).WhyUnreachable
+            : null;
+
+    // It goes on when the client has stopped waiting.
+    private async Task<ExecutionOutcome> MakeAsync(Turn turn, Operation operation)
+    {
+        using (turn) return await _local.MakeAsync(turn.Slot, operation);
+    }
+
+    // A user is to see the changes that have arrived, unless they wait for something.
+    private async Task CatchUpAsync(ReplicantKey key, CancellationToken cancellation)
+    {
+        var arrived = Store.Seen;
+        if (Next() is null) return;
+
+        using var deadline = _parts.Context.DeadlineIn(Bounds.ReplicaWaitMaxMs, cancellation);
+        while (!deadline.Token.IsCancellationRequested && Next() is { } changed) await changed.OrCancelled(deadline.Token).IgnoringErrors();
+
+        Task? Next() => Store.Read(() => Store.Find(key) is { IsWorking: true, Waiting: null, Record: var record } slot
+            && record.Ahead(record.ProgressOf(_parts.Site).Passed, 1) is [var first] && arrived.Covers(first.Dot) ? slot.Changed : null);
+    }
+
+    private async Task RequireRoomAsync()
+    {
+        if (Store.Problem is not null) await Store.SyncAsync().IgnoringErrors();
+        if (Store.Problem is { } problem)
+            throw new GroupException(problem is OperationLogException { Error: OperationLogError.Full } ? GroupError.Full : GroupError.Closed, problem.Message);
+        if (_backlog.Accumulated < Bounds.OperationsPendingMax) return;
+
+        throw new GroupException(
+            GroupError.Busy,
+            $"{Bounds.OperationsPendingMax} actions and deletions wait for sites of {string.Join(" &~ ", Sites)}: "
+            + "link those sites, or say 'cheops sites remove' for one that is lost");
+    }
+
+    private async Task RecordAdoptionAsync(ReplicantRecord record, ImmutableArray<Operation> copies)
+    {
+        var reader = copies.FirstOrDefault() ?? _parts.Documents.AsOperator(record);
+        var form = await _parts.Documents.FormOfAsync(reader, RemainingSites);
+        var document = (await _parts.Documents.ReadAsync(record, reader)).Document ?? form.Sent;
+        var first = (copies.IsEmpty ? _parts.OwnChange(ChangeKind.Copy, null) : _parts.ChangeOf(ChangeKind.Copy, reader)) with { Replicant = record };
+        var values = document is null && copies.IsEmpty ? [] : RequestEffect.OfCreate(form, document);
+        Store.Edit(record.Key, edit =>
+        {
+            if (edit.Record.LiveReplicaOf(_parts.Site) is not null) edit.Make(first);
+            else _recorder.Create(edit, first with { Kind = ChangeKind.Create, Values = [.. values] });
+            foreach (var copy in copies.Skip(1)) edit.Make(_parts.ChangeOf(ChangeKind.Action, copy) with { Replicant = record });
+        });
+    }
+
+    private async Task<bool> RuleAsync(OperationResolution resolution, bool isForWaiting)
+    {
+        if (_backlog.Locate(resolution.Id) is not var (slot, change)) return false;
+
+        var ruling = new Ruling(change.Dot, resolution.Site, resolution.How, resolution.LocalId, isForWaiting);
+        Store.Edit(slot.Key, edit =>
+        {
+            if (!edit.Record.Remarks.Any(known => known with { Dot = Dot.None, Site = "" } == ruling)) edit.Add(ruling);
+        });
+        await Store.SyncAsync();
+        return true;
+    }
+
+    private void WakeAll()
+    {
+        foreach (var slot in Store.Slots) Store.SlotChanged?.Invoke(slot);
+    }
+
+    // Mere progress is urgent only for the sites whose changes it answers.
+    private void Announce(RecordSlot slot, Fact? former, Fact? now)
+    {
+        if (former is not null || now!.Site != _parts.Site) return;
+
+        foreach (var peer in Peers)
+        {
+            if (now is not SiteProgress { Observed.IsEmpty: true } || slot.Record.Chains.Any(chain => chain[^1].Site == peer.Site)) peer.Hasten();
+        }
+    }
+}

@@ -1,0 +1,145 @@
+using System.Buffers.Binary;
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
+using Cheops.Agent.Calls;
+using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Merging.Steps;
+using Cheops.Agent.Replication.Merging.Storage;
+using Cheops.Agent.Replication.Merging.Sync;
+using Cheops.Agent.Replication.Model;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Merging;
+
+/// <summary>The protocol of <c>&amp;~</c>. A group begins with its first change, at any site: there is no founding and no witness.</summary>
+internal sealed class MergeProtocol : IReplicationProtocol
+{
+    private readonly ProtocolParts _parts;
+    private readonly MergeStorage _storage;
+    private readonly MergeLog _log;
+    private readonly LogCompactor _compactor;
+    private readonly TransferService _transfers;
+    private readonly ReplicaDocuments _documents;
+    private readonly ValueWriter _writer;
+    private readonly Lock _gate = new();
+    private readonly ConcurrentDictionary<GroupId, MergeGroup> _groups = new();
+    private Task _upkeep = Task.CompletedTask;
+    private Task _compaction = Task.CompletedTask;
+    private string _reported = "";
+    private bool _isStarted;
+
+    public MergeProtocol(ProtocolParts parts, MergeStorage storage, MergeLog log, RequestBuilder requests, DirectSender sender)
+    {
+        (_parts, _storage, _log, _compactor) = (parts, storage, log, new(log));
+        _documents = new(parts.Context, parts.Instance, requests);
+        _writer = new(parts.Instance, _documents, sender);
+        _transfers = new(parts.Context, (site, sites, transfer) => Open(sites).ReceiveAsync(site, transfer));
+        Restorer = new(parts, _documents, _writer);
+        Administration = new MergeAdministration(this);
+        parts.Context.Events.Subscribe<ReplicaGone>(gone => FindGroup(gone.Replicant.Group)?.Deletions.NoteGone(gone.Replicant));
+    }
+
+    /// <summary>The groups, in the order of their ids.</summary>
+    public ImmutableArray<MergeGroup> All { get; private set; } = [];
+
+    public ConflictRestorer Restorer { get; }
+
+    public IEnumerable<ISiteGroup> Groups => All;
+
+    public IEnumerable<IAgentService> Services => [_transfers];
+
+    public IGroupAdministration Administration { get; }
+
+    public int ConflictCount => All.Sum(static group => group.Conflicts.All.Count);
+
+    public ISiteGroup? Find(GroupId id) => FindGroup(id);
+
+    public MergeGroup? FindGroup(GroupId id) => _groups.TryGetValue(id, out var group) ? group : null;
+
+    public Task<ISiteGroup> OpenAsync(ImmutableArray<string> sites, CancellationToken cancellation) => Task.FromResult<ISiteGroup>(Open(sites));
+
+    public Task StartAsync()
+    {
+        var isDamaged = _log.Recover(frame => StoreFrames.Replay(frame, id => FindGroup(id)?.Store, sites => Open(sites).Store));
+        foreach (var store in All.Select(static group => group.Store))
+        {
+            if (!isDamaged && !_storage.IsCopy && store.Incarnation == _storage.Incarnation) continue;
+
+            store.Incarnation = _storage.Incarnation;
+            DataLoss.Note(store, null);
+        }
+
+        // The table may be older than the records. Where those are lost, it keeps their replicas from being changed here alone.
+        foreach (var record in All.IsEmpty ? [] : _parts.Index.Store.FindAll(IsOutdated)) _parts.Index.Mirror(record.Group, record.Key, null);
+        foreach (var group in All) group.Start();
+        _isStarted = true;
+        return Task.CompletedTask;
+
+        bool IsOutdated(ReplicantRecord record) =>
+            FindGroup(record.Group)?.Store is { } store && (store.Find(record.Key) is not { } slot || store.ReplicantOf(slot) is null);
+    }
+
+    public Task TickAsync()
+    {
+        if (All.IsEmpty) return Task.CompletedTask;
+
+        _transfers.Tick();
+        if (_upkeep.IsCompleted) _upkeep = ReportAsync(TickGroupsAsync());
+        if (_compaction.IsCompleted && _compactor.IsDue) _compaction = ReportAsync(_compactor.CompactAsync(Stores));
+        return Task.CompletedTask;
+
+        IEnumerable<RecordStore> Stores()
+        {
+            lock (_gate) return All.Select(static group => group.Store);
+        }
+    }
+
+    public Task CheckpointAsync() => _log.SyncAsync();
+
+    public Task<string?> WaitForRecoveryAsync(string service, ReadOnlyMemory<byte> path, bool isRead) => Task.FromResult<string?>(null);
+
+    public async ValueTask DisposeAsync()
+    {
+        await _upkeep;
+        await _compaction;
+        await _log.DisposeAsync();
+    }
+
+    public MergeGroup Open(ImmutableArray<string> sites)
+    {
+        lock (_gate)
+        {
+            if (FindGroup(GroupId.Of(sites.AsSpan(), Operation.Mergeable)) is { } known) return known;
+
+            var writer = BinaryPrimitives.ReadInt64LittleEndian(_parts.Instance.Operations.Random());
+            var store = new RecordStore(_parts.Context.Site, sites, _log, writer) { Incarnation = _storage.Incarnation };
+            var group = new MergeGroup(new StepParts(_parts, store, _documents, _writer), TransferService.ClientOf(_parts.Context));
+            if (_isStarted)
+            {
+                store.SaveGroup();
+                group.Start();
+            }
+
+            All = All.Insert(All.Count(other => other.Id < group.Id), group);
+            return _groups[group.Id] = group;
+        }
+    }
+
+    private async Task TickGroupsAsync()
+    {
+        foreach (var group in All) await group.TickAsync();
+    }
+
+    private async Task ReportAsync(Task work)
+    {
+        try
+        {
+            await work;
+            _reported = "";
+        }
+        catch (IOException e)
+        {
+            if (e.Message != _reported) _parts.Context.Events.Publish(new HousekeepingFailed(_reported = e.Message));
+        }
+    }
+}

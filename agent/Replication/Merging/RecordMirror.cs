@@ -1,0 +1,76 @@
+using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Merging.Records;
+using Cheops.Agent.Replication.Merging.Storage;
+using Cheops.Proto.Operations;
+using Cheops.Store.Table;
+
+namespace Cheops.Agent.Replication.Merging;
+
+/// <summary>Keeps the site's other stores in step with a group's records: the index, the large bodies, and the journal.</summary>
+internal sealed class RecordMirror
+{
+    private readonly ProtocolParts _parts;
+    private readonly RecordStore _store;
+    private readonly HashSet<ReplicantKey> _stale = [];
+    private List<Operation> _released = [];
+
+    public RecordMirror(ProtocolParts parts, RecordStore store)
+    {
+        (_parts, _store) = (parts, store);
+        store.FactChanged += (slot, former, now) =>
+        {
+            if ((former ?? now) is Replica or Change { Kind: <= ChangeKind.Copy } && (former is null || now is null)) _stale.Add(slot.Key);
+            if (now is SiteProgress { Setbacks.IsEmpty: false }) _stale.Add(slot.Key);
+            if (ReferenceEquals(former?.Request, now?.Request)) return;
+
+            if (now?.Request is { } added) parts.Blobs.Retain(added.BodyHash);
+            if (former?.Request is { } removed) Release(removed);
+        };
+    }
+
+    /// <summary>Lets go of a request's large body at the next tick. The caller holds the group's lock.</summary>
+    public void Release(Operation request)
+    {
+        if (!request.BodyHash.IsEmpty) _released.Add(request);
+    }
+
+    /// <summary>Gives the index a replicant as it is now. The caller holds the group's lock.</summary>
+    public void Update(ReplicantKey key)
+    {
+        if (!_stale.Contains(key)) return;
+
+        try
+        {
+            _parts.Index.Mirror(_store.Id, key, _store.Find(key) is { } slot ? _store.ReplicantOf(slot) : null);
+            _stale.Remove(key);
+        }
+        catch (TableException)
+        {
+            // It is tried again at each tick.
+        }
+    }
+
+    /// <summary>Makes the records durable, and then lets go of what they no longer need.</summary>
+    /// <exception cref="IOException">The log cannot be written.</exception>
+    public async Task TickAsync(MergeBacklog backlog)
+    {
+        List<Operation> released;
+        List<OperationId> noted;
+        lock (_store.Gate)
+        {
+            foreach (var key in _stale.ToList()) Update(key);
+            (released, _released, noted) = (_released, [], _parts.Journal.NotedOf(_store.Id));
+            foreach (var slot in noted.Count > 0 ? _store.Slots : [])
+            {
+                if (slot.Intent is { } intent) noted.Remove(intent.Request.Id);
+                if (slot.Begun is { } begun) noted.Remove(begun.Id);
+            }
+
+            noted.RemoveAll(id => backlog.Locate(id) is var (slot, change) && !slot.Record.ProgressOf(_store.Site).IsPast(change));
+        }
+
+        await _store.SyncAsync();
+        foreach (var request in released) _parts.Blobs.Release(request.BodyHash);
+        if (noted.Count > 0) _parts.Journal.Forget(noted);
+    }
+}

@@ -1,0 +1,78 @@
+using System.Collections.Immutable;
+using Cheops.Agent.Replication.Merging.Documents;
+using Cheops.Proto;
+
+namespace Cheops.Agent.Replication.Merging.Records;
+
+/// <summary>
+/// Finds out whether the order of actions has mattered. Sites that have carried out the same changes compare the fields that actions have
+/// changed. The site whose last step was the newest user's change is right, since it has kept the order of the stamps.
+/// </summary>
+internal static class ActionOrder
+{
+    /// <summary>The step of a site that has nothing else to do; null for none.</summary>
+    public static NextStep? NextStep(MergeRecord record, string site, ImmutableArray<string> sites)
+    {
+        if (!sites.Any(one => record.ProgressOf(one).Deviates(Deviation.Reordered))) return null;
+
+        var own = record.ProgressOf(site);
+        var agrees = own.Deviates(Deviation.Reordered) ? new NextStep(StepKind.Agree) : null;
+        if (record.Touched.Count == 0) return agrees;
+        if (own.Observed.IsEmpty) return new(StepKind.Observe);
+
+        var ready = Ready(record, sites);
+        if (!ready.Contains(own)) return null;
+        if (ready.TrueForAll(other => Differences(own, other).Count == 0))
+            return sites.All(one => ready.Exists(other => other.Site == one) || IsWithoutReplica(record, one)) ? agrees : null;
+
+        return own.Insisted < Bounds.MergeInsistedMax && !ready.Exists(other => Outranks(other, own)) ? new(StepKind.Insist) : null;
+    }
+
+    /// <summary>Records a site's values where others differ, and the others' values as conflicts.</summary>
+    public static void Insist(RecordEdit edit, ImmutableArray<string> sites, Change insistence)
+    {
+        var (own, values) = (edit.Progress, new List<Field>());
+        foreach (var other in Ready(edit.Record, sites))
+        {
+            foreach (var kept in Differences(own, other))
+            {
+                if (!values.Contains(kept)) values.Add(kept);
+                if (other.Deviates(Deviation.Yields) && !own.Deviates(Deviation.Yields)) continue;
+
+                var lost = other.Observed.First(field => field.Path == kept.Path);
+                edit.Add(new ConflictNote(ConflictKind.Field, lost, AuthorAt(other), "the sites have run changes in different orders")
+                {
+                    Kept = kept.Content,
+                    KeptBy = AuthorAt(own),
+                });
+            }
+        }
+
+        if (values.Count > 0) edit.Make(insistence with { Values = [.. values] });
+
+        Author AuthorAt(SiteProgress progress) =>
+            edit.Record.Changes.FirstOrDefault(change => change.Stamp == progress.LastStep)?.Author
+            ?? new Author("", progress.Site, insistence.Author.AtUnixMs);
+    }
+
+    // A site with an action in doubt may lack it, and its values would undo that action everywhere.
+    private static List<SiteProgress> Ready(MergeRecord record, ImmutableArray<string> sites) =>
+    [
+        .. sites.Select(record.ProgressOf).Where(progress =>
+            !progress.Observed.IsEmpty && record.LiveReplicaOf(progress.Site) is not null && record.Ahead(progress.Passed, 1).Count == 0
+            && progress.Setbacks.All(setback => setback.Kind == SetbackKind.Skipped || record.Find(setback.Change) is null)),
+    ];
+
+    private static bool IsWithoutReplica(MergeRecord record, string site) =>
+        record.ReplicaOf(site) is null && record.Ahead(record.ProgressOf(site).Passed, 1).Count == 0;
+
+    private static List<Field> Differences(SiteProgress own, SiteProgress other) =>
+        [.. own.Observed.Where(field => other.Observed.Any(one => one.Path == field.Path && (field.Kind == FieldKind.Element
+            ? one.Content != field.Content
+            : !Field.AreAlike(one.Content, field.Content))))];
+
+    private static bool Outranks(SiteProgress one, SiteProgress other) =>
+        one.Deviates(Deviation.Yields) != other.Deviates(Deviation.Yields) ? other.Deviates(Deviation.Yields)
+        : one.LastStep != other.LastStep ? one.LastStep > other.LastStep
+        : string.CompareOrdinal(one.Site, other.Site) < 0;
+}

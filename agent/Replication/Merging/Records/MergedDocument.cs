@@ -1,0 +1,99 @@
+using Cheops.Agent.Replication.Merging.Documents;
+using Cheops.Agent.Translation.Resources;
+using Cheops.Agent.Translation.Text;
+
+namespace Cheops.Agent.Replication.Merging.Records;
+
+/// <summary>A value with the change that has set it.</summary>
+internal sealed record SetValue(Change Change, Field Field);
+
+/// <summary>The document that some changes of a record come to. It starts from the latest create, and the highest stamp wins.</summary>
+internal sealed class MergedDocument
+{
+    private readonly Dictionary<string, SetValue> _winners = new(StringComparer.Ordinal);
+    private readonly List<Change> _changes = [];
+
+    /// <param name="record">The record.</param>
+    /// <param name="counts">Chooses the changes; null for all.</param>
+    public MergedDocument(MergeRecord record, Func<Change, bool>? counts = null)
+    {
+        Base = record.Edits.LastOrDefault(change => change.Kind == ChangeKind.Create && counts?.Invoke(change) != false);
+        foreach (var change in record.Edits)
+        {
+            if (change.Values.IsEmpty || counts?.Invoke(change) == false) continue;
+            if (change.Kind == ChangeKind.Create ? !ReferenceEquals(change, Base) : !change.Creates.Any(record.IsLive)) continue;
+
+            _changes.Add(change);
+            foreach (var field in change.Values)
+            {
+                if (field.Kind != FieldKind.Empty || _winners.GetValueOrDefault(field.Path) is not { Field.IsTerminal: true })
+                    _winners[field.Path] = new(change, field);
+            }
+        }
+    }
+
+    public Change? Base { get; }
+
+    /// <summary>The values that show.</summary>
+    public IEnumerable<SetValue> Shown => _winners.Values.Where(value => Above(value) is null);
+
+    /// <summary>The value that shows at a path; null for none.</summary>
+    public SetValue? At(string path) => _winners.GetValueOrDefault(path) is { } value && Above(value) is null ? value : null;
+
+    public bool Shows(Change change, Field field) => At(field.Path)?.Change.Dot == change.Dot;
+
+    /// <summary>The value above a path that hides a value: a scalar, a removed element, or what has begun anew since.</summary>
+    public SetValue? Above(SetValue value)
+    {
+        for (var path = FieldPointer.Parent(value.Field.Path); path.Length > 0; path = FieldPointer.Parent(path))
+        {
+            if (_winners.GetValueOrDefault(path) is not { Field.Overrides: true } above) continue;
+
+            // A create's null is a field that nobody has set yet.
+            var isTerminal = above.Field.IsTerminal && !(above.Change.Kind == ChangeKind.Create && above.Field.Content == "null");
+            if (above.Change.IsAfter(value.Change) || (isTerminal && Above(above) is null)) return above;
+        }
+
+        return null;
+    }
+
+    /// <summary>The fields that make a replica show the merged values at some paths.</summary>
+    /// <param name="paths">The paths.</param>
+    /// <param name="mayWrite">Whether a change's values may be written. The others are still to come, each as its own user.</param>
+    public List<Field> ToWrite(IEnumerable<string> paths, Func<Change, bool> mayWrite)
+    {
+        var fields = new Dictionary<string, Field>(StringComparer.Ordinal);
+        foreach (var path in paths)
+        {
+            if (At(path) is { } value && (value.Field.Kind == FieldKind.Order || mayWrite(value.Change))) fields[path] = value.Field;
+        }
+
+        // What begins anew gets back the newer values within it.
+        if (fields.Values.Any(static field => field is { Overrides: true, IsTerminal: false }))
+        {
+            foreach (var value in Shown.Where(value => mayWrite(value.Change) && IsWithinWritten(value.Field.Path)).ToList())
+                fields[value.Field.Path] = value.Field;
+        }
+
+        return [.. fields.Values.Select(field => field.Kind == FieldKind.Order ? OrderAt(field) : field)];
+
+        bool IsWithinWritten(string path) => FieldPointer.Parent(path) is { Length: > 0 } above
+            && (fields.GetValueOrDefault(above) is { Overrides: true } || IsWithinWritten(above));
+    }
+
+    /// <summary>All fields of the document.</summary>
+    public List<Field> Fields() => ToWrite(_winners.Keys, static _ => true);
+
+    // The newest order counts first, and the older ones place the elements that it does not know.
+    private Field OrderAt(Field order)
+    {
+        var orders = new List<string>();
+        foreach (var change in _changes)
+        {
+            if (change.Values.FirstOrDefault(field => field.Path == order.Path) is { Content: { } content })
+                orders.Insert(0, ResourceContent.TextOf(Field.Parse(content)));
+        }
+
+        return order with { Content = Field.Quote(string.Join('/', orders)) };
+    }
+}

@@ -1,0 +1,166 @@
+using System.Collections.Immutable;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Merging.Documents;
+using Cheops.Proto;
+
+namespace Cheops.Agent.Replication.Merging.Records;
+
+/// <summary>Builds the next delta of a record at one site. The record itself stays as it is.</summary>
+/// <param name="record">The record.</param>
+/// <param name="site">The site.</param>
+/// <param name="last">The site's writer, with the highest number that it knows.</param>
+internal sealed class RecordEdit(MergeRecord record, string site, Dot last)
+{
+    private readonly List<Fact> _added = [];
+    private readonly List<Removal> _removed = [];
+    private Dot _last = last;
+
+    public MergeRecord Record => record;
+
+    /// <summary>The site's progress after the edit.</summary>
+    public SiteProgress Progress { get; set; } = record.ProgressOf(site);
+
+    /// <summary>The site's replica after the edit; null for none.</summary>
+    public Replica? Replica { get; set; } = record.ReplicaOf(site);
+
+    /// <summary>What the site's users have seen: the document of the changes that its replica holds.</summary>
+    public MergedDocument Seen => field ??= new(record, record.ProgressOf(site).Holds);
+
+    public Fact Add(Fact fact)
+    {
+        _added.Add(fact with { Dot = _last = _last with { Number = _last.Number + 1 }, Site = site });
+        return _added[^1];
+    }
+
+    public void Remove(Removal removal) => _removed.Add(removal);
+
+    public void Mark(Deviation deviation) => Progress = Progress with { Deviation = Progress.Deviation | deviation };
+
+    public void Unmark(Deviation deviation) => Progress = Progress with { Deviation = Progress.Deviation & ~deviation };
+
+    /// <summary>Records a change that this site's replica holds already.</summary>
+    public Change Make(Change change)
+    {
+        var isInsistence = change.Kind == ChangeKind.Insistence;
+        var values = change.Values.RemoveAll(FillsUnset);
+        TakeOutSeen(change);
+        change = (Change)Add(change with
+        {
+            Values = isInsistence ? ImmutableArray.CreateRange(values, static value => value.Marked(FieldMarks.Quiet)) : values,
+            Stamp = Math.Max(Math.Max(record.HighestStamp, Progress.Stamp) + 1, isInsistence ? 0 : change.Author.AtUnixMs * 1000),
+            Basis = Progress.Passed,
+            IsRepeatable = record.IsWhole(Progress) && !isInsistence,
+            Creates = change.Creates.IsEmpty ? Replica?.Creates ?? [] : change.Creates,
+        });
+
+        if (change.Kind == ChangeKind.Deletion) _removed.AddRange(change.Creates.Select(static create => new Removal(create)));
+        if (change.Kind == ChangeKind.Values) TrimReplaced();
+        if (!change.Touched.IsEmpty)
+            Progress = Progress with { Touched = [.. change.Touched.Union(Progress.Touched).Take(Bounds.MergeTouchedMax)] };
+
+        var lastStep = Progress.LastStep;
+        Pass(change);
+        if (isInsistence) Progress = Progress with { Insisted = (byte)(Progress.Insisted + 1), LastStep = lastStep };
+        return change;
+    }
+
+    /// <summary>Records that the site has passed a change: with a setback, or else for good.</summary>
+    public void Pass(Change change, Setback? setback = null)
+    {
+        var others = Progress.Setbacks.RemoveAll(one => one.Change == change.Dot || IsForgotten(one));
+        var isOfUser = change.Kind != ChangeKind.Insistence;
+        var isStep = change.Kind is ChangeKind.Action or ChangeKind.Create
+            || record.Progresses.Any(one => !one.Touched.IsEmpty && change.Values.Any(value => one.Touched.Contains(value.Path)));
+        Progress = Progress with
+        {
+            Passed = Progress.Passed.With(change.Basis).With(change.Dot),
+            Setbacks = setback is null ? others : others.Add(setback),
+            Stamp = Math.Max(Progress.Stamp, change.Stamp),
+            LastStep = !isStep ? Progress.LastStep : isOfUser ? change.Stamp : 0,
+            Insisted = isOfUser && !Progress.Passed.Covers(change.Dot) ? (byte)0 : Progress.Insisted,
+            Observed = [],
+        };
+
+        // Only the last of very many actions that were left out are told as such.
+        bool IsForgotten(Setback one) => one.Kind == SetbackKind.Skipped && Progress.Setbacks.Length > Bounds.MergeReplacedKept
+            && record.Find(one.Change) is { Values.IsEmpty: true };
+    }
+
+    /// <summary>The delta; null when nothing was edited.</summary>
+    public Delta? Finish()
+    {
+        if (record.ReplicaOf(site) is var former && !ReferenceEquals(former, Replica))
+        {
+            if (former is not null) Remove(new(former.Dot));
+            if (Replica is not null) Add(Replica);
+        }
+
+        if (_added.Count + _removed.Count == 0 && ReferenceEquals(Progress, record.ProgressOf(site))) return null;
+
+        if (Progress.Deviates(Deviation.Partial) && record.Ahead(Progress.Passed, 1).Count == 0) Unmark(Deviation.Partial);
+        if (Replica is null) Progress = Progress with { Deviation = Deviation.None, Touched = [] };
+        Add(Progress with { Setbacks = Progress.Setbacks.RemoveAll(setback => record.Find(setback.Change) is null) });
+        return new(record.Key, [.. _added], [.. _removed]);
+    }
+
+    // Two sites may each put a member where the create had a null. Neither must override the other's.
+    private bool FillsUnset(Field value) => value is { Content: null, Kind: FieldKind.Leaf }
+        && Seen.At(value.Path) is { Change.Kind: ChangeKind.Create, Field.Content: "null" };
+
+    // A value that had lost before was not seen, and stays a conflict, unless the user has set it again.
+    private void TakeOutSeen(Change change)
+    {
+        var replacesAll = change.Kind is ChangeKind.Deletion or ChangeKind.Create;
+        if (!replacesAll && change.Values.IsEmpty) return;
+
+        var (written, above) = (new Dictionary<string, Field>(StringComparer.Ordinal), new HashSet<string>(StringComparer.Ordinal));
+        foreach (var value in change.Values)
+        {
+            written[value.Path] = value;
+            for (var path = value.Path; value.Content is not null && (path = FieldPointer.Parent(path)).Length > 0;) above.Add(path);
+        }
+
+        foreach (var earlier in record.Edits.Where(earlier => !earlier.Values.IsEmpty && Progress.Holds(earlier)))
+        {
+            var ends = change.Kind == ChangeKind.Deletion && earlier.Kind == ChangeKind.Create;
+            var isOfReplica = earlier.Kind == ChangeKind.Create || earlier.Creates.Any(create => Replica?.Creates.Contains(create) == true);
+            foreach (var old in earlier.Values)
+            {
+                var isEqual = written.TryGetValue(old.Path, out var value) && Field.AreSame(value.Content, old.Content);
+
+                // If an insistence loses, the user's value that it stood for is the conflict.
+                if (isEqual && change.Kind == ChangeKind.Insistence && !old.IsQuiet && earlier.Kind != ChangeKind.Create) continue;
+
+                var isReplaced = replacesAll || value is not null || IsOverridden(old.Path) || (old.IsTerminal && above.Contains(old.Path));
+                if (!isEqual && !(isReplaced && isOfReplica)) continue;
+
+                var wasSeen = isEqual || old.IsQuiet || WasShown(earlier, old);
+                if (wasSeen && !ends) Remove(new(earlier.Dot, old.Path));
+                else if (!wasSeen && ends) Add(new ConflictNote(ConflictKind.Field, old, earlier.Author, "the resource was deleted"));
+            }
+        }
+
+        bool IsOverridden(string path) => FieldPointer.Parent(path) is { Length: > 0 } parent
+            && (written.GetValueOrDefault(parent) is { Overrides: true } || IsOverridden(parent));
+    }
+
+    // A change that the replica lacks may have taken out the winner, or the create. What it knew and has left had lost.
+    private bool WasShown(Change earlier, Field old) =>
+        (Field.AreSame(old.Content, Seen.At(old.Path)?.Field.Content) || Seen.Base is null)
+        && !record.Edits.Any(later => !Progress.Holds(later) && later.Basis.Covers(earlier.Dot) && (later.Kind == ChangeKind.Deletion
+            || (later.Kind == ChangeKind.Values && later.Values.Any(value => FieldPointer.IsWithin(old.Path, value.Path)))));
+
+    // A site that is a little behind repeats each request. One that is far behind gets only the state that each action has met.
+    private void TrimReplaced()
+    {
+        var kept = 0;
+        for (var at = record.Edits.Count - 1; at >= 0 && kept <= 2 * Bounds.MergeReplacedKept; at--)
+        {
+            if (record.Edits[at] is not { Kind: ChangeKind.Values, Values.IsEmpty: true } replaced) continue;
+
+            if (++kept > Bounds.MergeReplacedKept && Progress.Holds(replaced) && !IsFollowedByAction(replaced)) Remove(new(replaced.Dot));
+        }
+
+        bool IsFollowedByAction(Change change) => record.Ahead(change.Basis.With(change.Dot), 1) is [{ Kind: ChangeKind.Action }];
+    }
+}

@@ -1,0 +1,63 @@
+using System.Collections.Immutable;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Merging.Documents;
+
+namespace Cheops.Agent.Replication.Merging.Records;
+
+/// <summary>
+/// Drops from a record what all sites have carried out. Each site does so by itself, since a site's progress arrives after all changes
+/// that it has made before.
+/// </summary>
+internal static class RecordPruning
+{
+    public static void Prune(MergeRecord record, ImmutableArray<string> sites)
+    {
+        var progresses = ImmutableArray.CreateRange(sites, record.ProgressOf);
+        var isCompared = progresses.Any(static progress => progress.Deviates(Deviation.Reordered | Deviation.Stale));
+        List<Change>? deletions = null;
+        for (var next = record.Chains.Count - 1; next >= 0; next--)
+        {
+            var (chain, passed) = (record.Chains[next], long.MaxValue);
+            foreach (var progress in progresses) passed = Math.Min(passed, progress.Passed[chain[0].Dot.Writer]);
+
+            // A comparison needs a user to read and to insist as.
+            for (var at = Math.Min(MergeRecord.CountUpTo(chain, passed), chain.Count - (isCompared ? 1 : 0)) - 1; at >= 0; at--)
+            {
+                var change = chain[at];
+                if ((change.Request is null && IsNeeded(change) && !change.Values.Any(IsRemoval)) || !IsDone(change)) continue;
+
+                // Its site must still see that the deletion's user did not know it.
+                deletions ??= [.. record.Edits.Where(edit => edit.Kind == ChangeKind.Deletion && !IsDone(edit))];
+                if (deletions.TrueForAll(deletion => deletion.Basis.Covers(change.Dot))) Settle(record, change);
+            }
+        }
+
+        if (record.Chains.Count + record.Remarks.Count == 0 && !record.Replicas.Any(replica => sites.Contains(replica.Site)))
+            record.Clear();
+
+        bool IsDone(Change change) => progresses.All(progress => progress.IsPast(change));
+    }
+
+    private static bool IsNeeded(Change change) => change.Kind == ChangeKind.Create || !change.Values.IsEmpty;
+
+    private static bool IsRemoval(Field value) => value.Content is null;
+
+    // A removal stays while it hides a value. Data stay while they may be a conflict, since only their request can restore them.
+    private static void Settle(MergeRecord record, Change change)
+    {
+        var values = change.Values.RemoveAll(value => IsRemoval(value) && !HasRival(value, static other => !IsRemoval(other)));
+        var isOrphan = change.Kind != ChangeKind.Create && !change.Creates.Any(record.IsLive);
+        var keepsRequest = values.Any(value => value.IsOpaque && (isOrphan || HasRival(value, other => other.Content != value.Content)));
+        var settled = change with
+        {
+            Values = isOrphan ? values.RemoveAll(static value => value.IsQuiet) : values,
+            Request = keepsRequest ? change.Request : null,
+            Basis = VersionVector.Empty,
+        };
+        if (!IsNeeded(settled)) record.Remove(change.Dot);
+        else if (settled.Values.Length < change.Values.Length || !ReferenceEquals(settled.Request, change.Request)) record.Shrink(settled);
+
+        bool HasRival(Field value, Func<Field, bool> counts) => record.Edits.Any(other =>
+            other.Dot != change.Dot && other.Values.Any(rival => FieldPointer.IsWithin(rival.Path, value.Path) && counts(rival)));
+    }
+}

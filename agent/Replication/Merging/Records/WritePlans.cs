@@ -1,0 +1,100 @@
+using Cheops.Agent.Planning;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Merging.Documents;
+
+namespace Cheops.Agent.Replication.Merging.Records;
+
+/// <summary>Says which values a site writes into its replica, and on which it insists.</summary>
+internal static class WritePlans
+{
+    /// <summary>The winning values of some changes of one user.</summary>
+    /// <param name="record">The record.</param>
+    /// <param name="site">The site.</param>
+    /// <param name="changes">The changes. The first lends its request.</param>
+    /// <param name="restoresWinners">Whether their losing values may be in the replica, so that the winners are written again.</param>
+    public static ValueWrite OfChanges(MergeRecord record, string site, List<Change> changes, bool restoresWinners = false)
+    {
+        var (merged, progress) = (new MergedDocument(record), record.ProgressOf(site));
+        var paths = changes.SelectMany(change => change.Values
+            .Where(value => restoresWinners || value.Kind == FieldKind.Order || merged.Shows(change, value))
+            .Select(static value => value.Path));
+        var values = merged.ToWrite(paths, change => progress.Holds(change) || changes.Exists(one => one.Dot == change.Dot));
+        return Plan(record, progress, values, changes[0].Manager);
+    }
+
+    /// <summary>All that a replica needs to be the merged document, but for the changes that are still to come.</summary>
+    /// <param name="record">The record.</param>
+    /// <param name="site">The site.</param>
+    /// <param name="shape">The kind of resource.</param>
+    /// <param name="replica">The replica.</param>
+    /// <param name="keepsActions">Whether it is of the latest create already, so that what actions and its service have set stays.</param>
+    public static ValueWrite OfDocument(MergeRecord record, string site, DocumentShape shape, Document replica, bool keepsActions)
+    {
+        var (merged, progress, isOfController) = (new MergedDocument(record), record.ProgressOf(site), shape.OfControllers(replica));
+        var paths = merged.Shown.Select(static value => value.Field.Path);
+        var values = merged.ToWrite(paths, change => progress.Holds(change) || ReferenceEquals(change, merged.Base));
+        values.RemoveAll(value => value.Kind != FieldKind.Order && replica.Fields.Shows(value));
+
+        // Of a create that could not be read, nothing says which fields it lacks.
+        foreach (var own in merged.Base?.Values.Any(static value => !value.IsOpaque) == true ? replica.Fields.All : [])
+        {
+            if (!own.IsQuiet && own.Content != "null" && merged.At(own.Path) is null && !shape.LooksSiteOwn(own) && !isOfController(own.Path))
+                values.Add(own with { Content = null });
+        }
+
+        var touched = record.Touched;
+        if (keepsActions) values.RemoveAll(value => value.IsQuiet || value.IsWriteOnly || value.IsOpaque || touched.Contains(value.Path));
+        return Plan(record, progress, values, merged.Base?.Manager ?? "");
+    }
+
+    /// <summary>
+    /// The present values by which a site answers a change that its service refuses. There are none unless the change did not know one of
+    /// the site's own, since any other refusal is no matter of merging.
+    /// </summary>
+    public static List<Field> ToInsistOn(MergeRecord record, string site, Change refused, List<Field> written, Document replica)
+    {
+        var own = new List<Field>();
+        var isUnknown = false;
+        foreach (var change in record.Changes.Where(change => change.Site == site))
+        {
+            if (change.Kind != ChangeKind.Create && !change.Creates.Any(record.IsLive)) continue;
+
+            var isConcurrent = !refused.Basis.Covers(change.Dot);
+            isUnknown |= isConcurrent && !change.Touched.IsEmpty;
+            own.AddRange(change.Values.Where(value => !value.IsOpaque && (isConcurrent
+                || (change.Kind != ChangeKind.Create && !value.IsQuiet && refused.Kind == ChangeKind.Insistence && IsWritten(value)))));
+        }
+
+        if ((own.Count == 0 && !isUnknown) || written.Exists(static value => value.IsOpaque)) return [];
+
+        // An element that is insisted on begins anew at the other sites, so its members go with it.
+        var paths = written.Concat(own.Where(static value => !value.IsWriteOnly)).ToList();
+        var within = replica.Fields.All.Where(field => paths.Exists(one => one.Overrides && FieldPointer.IsBelow(field.Path, one.Path)));
+        return
+        [
+            .. paths.Where(value => value.Kind != FieldKind.Order || replica.Fields.Has(value.Path))
+                .Select(value => replica.Fields[value.Path] is { } shown
+                    ? shown with { Kind = value.Kind == FieldKind.Leaf ? value.Kind : shown.Kind }
+                    : new Field(value.Path, null, value.Kind))
+                .Concat(within)
+                .DistinctBy(static field => field.Path),
+        ];
+
+        bool IsWritten(Field value) => written.Exists(one => one.Path == value.Path);
+    }
+
+    private static ValueWrite Plan(MergeRecord record, SiteProgress progress, List<Field> values, string manager)
+    {
+        // A value that a later change has taken out is in the replica until that change comes, so its path counts too.
+        var (held, applied) = (new List<Field>(), new List<Field>());
+        foreach (var (change, field) in new MergedDocument(record).Shown)
+        {
+            if (field.IsDerived || (field.IsWriteOnly && !progress.Holds(change))) continue;
+
+            held.Add(field);
+            if (manager.Length > 0 && change.Manager == manager) applied.Add(field);
+        }
+
+        return new(values, [.. held, .. record.Touched.Select(static path => new Field(path, null))], applied);
+    }
+}

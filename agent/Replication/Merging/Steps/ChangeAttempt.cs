@@ -1,0 +1,131 @@
+using Cheops.Agent.Interception;
+using Cheops.Agent.Planning;
+using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Merging.Records;
+using Cheops.Agent.Replication.Merging.Storage;
+using Cheops.Agent.Replication.Model;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Merging.Steps;
+
+/// <summary>One attempt to carry out another site's change here, with the replica's turn. The record may change meanwhile.</summary>
+internal sealed class ChangeAttempt
+{
+    private readonly StepParts _parts;
+    private readonly Prerequisites _prerequisites;
+    private readonly long _passedBefore;
+    private readonly bool _mayUseSiteCredential;
+
+    /// <remarks>The caller holds the group's lock.</remarks>
+    public ChangeAttempt(StepParts parts, Prerequisites prerequisites, RecordSlot slot, Change change, RetryState retry)
+    {
+        (_parts, _prerequisites, _passedBefore, Slot, Change, Retry) = (parts, prerequisites, prerequisites.Passed, slot, change, retry);
+        var progress = slot.Record.ProgressOf(parts.Site);
+        (Replica, Replicant, Setback) = (slot.Record.ReplicaOf(parts.Site), parts.Store.ReplicantOf(slot), progress.SetbackOf(change.Dot));
+        IsConcurrent = !change.Basis.Covers(progress.Passed);
+        IsForgotten = Setback is null && parts.Store.MayBeForgotten(change);
+        IsInStep = change.IsRepeatable && !IsForgotten && slot.Record.IsWhole(progress) && progress.Passed.IsSameAs(change.Basis);
+        _mayUseSiteCredential = Rulings(slot.Record).Any(static ruling => ruling.IsForWaiting);
+    }
+
+    public RecordSlot Slot { get; }
+
+    public Change Change { get; }
+
+    public RetryState Retry { get; }
+
+    public Replica? Replica { get; }
+
+    public ReplicantRecord? Replicant { get; }
+
+    /// <summary>How an earlier attempt has ended; null at the first.</summary>
+    public Setback? Setback { get; }
+
+    /// <summary>Whether the replica holds changes that the change did not know.</summary>
+    public bool IsConcurrent { get; }
+
+    /// <summary>Whether the replica holds exactly what the change's own did.</summary>
+    public bool IsInStep { get; }
+
+    /// <summary>Whether this site may have carried it out before it lost data.</summary>
+    public bool IsForgotten { get; }
+
+    public bool IsOfReplica => Replica is not null && Change.Creates.Any(Replica.Creates.Contains);
+
+    public TimeSpan Age => _parts.Context.Time.GetElapsedTime(Retry.StartedAt);
+
+    /// <summary>Whether a refusal may only mean that another replicant's change comes first, or has come since the request.</summary>
+    public bool IsBlocked(BufferedResponse refusal) => _parts.Store.Read(() => Change.Request is not null
+        && ((_prerequisites.Passed != _passedBefore && Change.Kind != ChangeKind.Action && Age.TotalMilliseconds < Bounds.FollowPauseMinMs)
+            || _prerequisites.MayExplain(refusal, Slot, Change)));
+
+    public MergeExecution ExecutionOf(Operation request, Func<ExecutionJob, ExecutionJob>? edit = null)
+    {
+        var store = _parts.Store;
+        var job = new ExecutionJob(store.Id, request, store.ViewOf(Slot, Change), Replicant, Decides: false, Retry.MayBeExecuted)
+        {
+            IsForgotten = IsForgotten,
+            IsConfirmed = Setback is { Kind: SetbackKind.Retried },
+            MayUseSiteCredential = _mayUseSiteCredential,
+            BodyHolders = [Change.Site, .. store.Remaining.Remove(Change.Site)],
+        };
+        return new(_parts, Slot, edit?.Invoke(job) ?? job) { IsBlocked = IsBlocked };
+    }
+
+    /// <summary>Sends a request as it came. Null when it is to be tried again.</summary>
+    public Task<ExecutionOutcome?> SendAsync(Operation request, Func<ExecutionJob, ExecutionJob>? edit = null) =>
+        _parts.Shared.Executor.AttemptAsync(ExecutionOf(request, edit), Retry);
+
+    /// <summary>Lets the requests that this site makes for a user fall back to other credentials, as the executor's do.</summary>
+    public Permit AllowFallback(Operation request)
+    {
+        _parts.Instance.Client.SetFallback(request.Id, new(_mayUseSiteCredential, () => ExecutionOf(request).ReadSuccessorsAsync()));
+        return new(() => _parts.Instance.Client.ClearFallback(request.Id));
+    }
+
+    /// <summary>Records that the site has passed the change.</summary>
+    /// <returns>True, which says that the step is over.</returns>
+    public bool Pass(Action<RecordEdit>? also = null, SetbackKind? kind = null, ServiceResult? result = null)
+    {
+        _parts.Store.Edit(Slot.Key, edit =>
+        {
+            _prerequisites.Passed++;
+            if (Slot.Begun?.Dot == Change.Dot) _parts.Store.SaveUnderWay(Slot, Slot.Intent, null);
+
+            // A replica that has skipped changes lacks what they left to the ones that are still to come.
+            if (!edit.Progress.Passed.Covers(Change.Basis)) edit.Mark(Deviation.Partial);
+            edit.Pass(Change, kind is { } setback ? new(Change.Dot, setback, result!) : null);
+            foreach (var ruling in kind == SetbackKind.Deferred ? [] : Rulings(edit.Record)) edit.Remove(new(ruling.Dot));
+            also?.Invoke(edit);
+        });
+        return true;
+    }
+
+    public bool Skip(int status, string reason, Action<RecordEdit>? also = null) => Pass(also, SetbackKind.Skipped, new(status, "", reason));
+
+    public bool Fail(int status, string reason, Action<RecordEdit>? also = null)
+    {
+        _parts.Context.Events.Publish(new OperationFailed(_parts.Store.ViewOf(Slot, Change), reason));
+        return Pass(also, SetbackKind.Failed, new(status, "", Excerpts.Of(reason)));
+    }
+
+    /// <summary>Records the executor's outcome; false when there is none yet.</summary>
+    public bool End(ExecutionOutcome? outcome, Action<RecordEdit>? ifDone = null) => outcome?.Kind switch
+    {
+        null => false,
+        OutcomeKind.Done => Pass(edit =>
+        {
+            if (Change.Request?.Kind == OperationKind.Update) edit.Retie(outcome.Result.LocalId, null);
+            ifDone?.Invoke(edit);
+        }),
+        OutcomeKind.Absent => Pass(
+            outcome.Result.Status == ServiceResult.NoReplica ? static edit => edit.Replica = null : null, SetbackKind.Skipped, outcome.Result),
+        OutcomeKind.InDoubt => Pass(null, SetbackKind.InDoubt, outcome.Result),
+        _ => Pass(null, SetbackKind.Failed, outcome.Result),
+    };
+
+    private IEnumerable<Ruling> Rulings(MergeRecord record) =>
+        record.Remarks.OfType<Ruling>().Where(ruling => ruling.At == _parts.Site && ruling.Change == Change.Dot);
+}

@@ -1,0 +1,121 @@
+using Cheops.Agent.Planning;
+using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Merging.Documents;
+using Cheops.Agent.Replication.Merging.Records;
+using Cheops.Agent.Replication.Merging.Storage;
+using Cheops.Agent.Replication.Model;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Merging.Steps;
+
+/// <summary>Keeps what a deletion would destroy unseen, and ends the replicants that go with a container.</summary>
+internal sealed class Deletions(StepParts parts)
+{
+    private readonly RecordStore _store = parts.Store;
+    private readonly string _site = parts.Site;
+
+    /// <summary>Records a deletion that a client has made here.</summary>
+    public void Record(RecordSlot slot, Change deletion, bool isTerminating) => _store.Transact(() =>
+    {
+        foreach (var content in ContentsOf(deletion.Request!)) _store.Edit(content.Key, edit => EndContent(edit, deletion));
+        _store.Edit(slot.Key, edit =>
+        {
+            edit.Make(deletion);
+            Drop(edit, deletion.Request, isTerminating);
+        });
+    });
+
+    /// <summary>Keeps the documents that another site's deletion is about to destroy here, and that its user has not seen.</summary>
+    /// <exception cref="IOException">They cannot be read or stored now.</exception>
+    public async Task KeepUnseenAsync(RecordSlot slot, Change deletion)
+    {
+        var reader = parts.Documents.Admit(deletion.Request!, slot.Key);
+        foreach (var content in _store.Read(() => ContentsOf(reader)))
+        {
+            var document = await ReadAsync(content);
+            _store.Edit(content.Key, edit =>
+            {
+                if (edit.Record.LiveReplicaOf(_site) is null) return;
+
+                var reason = $"{deletion.Site} has deleted {slot.Key.DisplayPath()}";
+                edit.Add(parts.DocumentNote(edit, document, edit.Record.Base!.Author, reason) with { KeptBy = deletion.Author });
+                EndContent(edit, deletion);
+            });
+        }
+
+        // Each site speaks for its own users' changes.
+        var unseen = _store.Read(() => slot.Record.Changes.Where(change =>
+            change.Site == _site && !deletion.Basis.Covers(change.Dot) && change.Kind is ChangeKind.Values or ChangeKind.Action
+            && change.Creates.Any(deletion.Creates.Contains)).ToList());
+        var isAnyLost = unseen.Exists(static change => change.Kind == ChangeKind.Action || change.Values.Any(IsInDocument));
+        if (isAnyLost && await ReadAsync(slot) is { } own)
+        {
+            _store.Edit(slot.Key, edit =>
+            {
+                if (edit.Replica is not { Replicant.IsTerminating: false }) return;
+
+                var note = parts.DocumentNote(edit, own, unseen[^1].Author, $"{deletion.Site} has deleted it") with { KeptBy = deletion.Author };
+                if (!edit.Record.Remarks.OfType<ConflictNote>().Any(known => known.Lost == note.Lost)) edit.Add(note);
+                foreach (var change in unseen)
+                {
+                    foreach (var value in change.Values.Where(value => IsInDocument(value) && own.Fields.Shows(value)))
+                        edit.Remove(new(change.Dot, value.Path));
+                }
+            });
+        }
+
+        await _store.SyncAsync();
+
+        async Task<Document?> ReadAsync(RecordSlot of) => _store.ReplicantOf(of) is { } replicant && replicant.LocalIds.ContainsKey(_site)
+            ? (await parts.Documents.ReadAnyhowAsync(replicant, reader)).Final().Document
+            : null;
+    }
+
+    /// <summary>Records that this site's replica was deleted.</summary>
+    public void Drop(RecordEdit edit, Operation? request, bool isTerminating)
+    {
+        if (edit.Replica is not { } replica) return;
+
+        edit.Replica = isTerminating ? replica with { Replicant = replica.Replicant with { IsTerminating = true } } : null;
+        parts.Context.Events.Publish(new ReplicaDeleted(replica.Replicant with { Group = _store.Id }, request, isTerminating));
+    }
+
+    /// <summary>Records that a replica is gone. If another group's container has taken it along, other sites may lack its changes.</summary>
+    public void NoteGone(ReplicantRecord gone) => _store.Edit(gone.Key, edit =>
+    {
+        if (edit.Replica?.Replicant.CreatedBy != gone.CreatedBy) return;
+
+        var unshared = edit.Record.Changes.LastOrDefault(change =>
+            change.Site == _site && _store.Remaining.Any(site => !edit.Record.ProgressOf(site).Holds(change)));
+        if (unshared is not null && edit.Record.LiveReplicaOf(_site) is not null)
+            edit.Add(parts.DocumentNote(edit, null, unshared.Author, "what it was in has been deleted"));
+        edit.Replica = null;
+    });
+
+    private static bool IsInDocument(Field value) => value is { IsQuiet: false, IsOpaque: false, IsWriteOnly: false };
+
+    private List<RecordSlot> ContentsOf(Operation deletion)
+    {
+        if (parts.Context.ResourceOf(deletion) is not { Contains.Length: > 0 }) return [];
+
+        var container = new OperationDependencies(parts.Context.ProfileOf(deletion.Replicant), deletion);
+        return [.. _store.Slots.Where(slot => container.Holds(slot.Key) && slot.Record.LiveReplicaOf(_site) is not null)];
+    }
+
+    // It has a request of its own, since the container may stay at another site, or have been made anew there.
+    private void EndContent(RecordEdit edit, Change container)
+    {
+        var replicant = edit.Replica!.Replicant;
+        var request = parts.Instance.Origins.TakeOver(container.Request!).WithBody(default) with
+        {
+            Replicant = replicant.Key,
+            Resource = replicant.Resource,
+            Target = replicant.Key.ItemPath(),
+            HasBody = false,
+        };
+        edit.Make(parts.OwnChange(ChangeKind.Deletion, parts.Instance.Origins.Sign(request)));
+        Drop(edit, request, isTerminating: true);
+    }
+}

@@ -1,0 +1,134 @@
+using Cheops.Agent.Planning;
+using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Merging.Documents;
+using Cheops.Agent.Replication.Merging.Records;
+using Cheops.Agent.Replication.Merging.Storage;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Text;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Merging.Steps;
+
+/// <summary>Turns a request that this site's service has accepted from a client into a change, and ends its intent.</summary>
+/// <param name="parts">The group.</param>
+/// <param name="deletions">Knows what goes with a container.</param>
+/// <param name="release">Lets go of a request's large body, once all that was done so far is durable.</param>
+internal sealed class EffectRecorder(StepParts parts, Deletions deletions, Action<Operation> release)
+{
+    private readonly RecordStore _store = parts.Store;
+    private readonly string _site = parts.Site;
+
+    public void Begin(RecordSlot slot, Intent intent)
+    {
+        parts.Shared.Blobs.Retain(intent.Request.BodyHash);
+        _store.SaveUnderWay(slot, intent, slot.Begun);
+    }
+
+    /// <summary>Ends an intent. One that is in doubt becomes a conflict, since a site that is alone must go on without a person.</summary>
+    public void End(RecordSlot slot, bool isInDoubt) => _store.Transact(() =>
+    {
+        var request = slot.Intent!.Request;
+        var reason = $"it may have run at {_site}, and no other site runs it";
+        if (isInDoubt) _store.Edit(slot.Key, edit => edit.Add(StepParts.ActionNote(request, parts.AuthorOf(request), reason)));
+        release(request);
+        _store.SaveUnderWay(slot, null, slot.Begun);
+    });
+
+    /// <summary>The form of a request as it concerns a slot. A POST below a replicant is an action there.</summary>
+    public Task<RequestForm> FormOfAsync(RecordSlot slot, Operation request) => parts.Documents.FormOfAsync(
+        request.Replicant != slot.Key && _store.ReplicantOf(slot) is { } above
+            ? request with { Kind = OperationKind.Update, RetrySafety = RetrySafety.JournalFirst, Replicant = above.Key, Resource = above.Resource }
+            : request,
+        _store.Remaining);
+
+    /// <inheritdoc cref="RequestEffect.Of"/>
+    public RequestEffect? EffectOf(RecordSlot slot, RequestForm form, Document? before, Document? after, int status)
+    {
+        // An adoption's copies were read before such a request, which the service has got already.
+        if (form.Request.IsDoneAt(_site) || _store.Read(() => slot.Record.ReplicaOf(_site)) is { Replicant.IsTerminating: true })
+            return new([], [], IsAction: true);
+
+        MergedDocument? seen = null;
+        var effect = RequestEffect.Of(form, before, after, Recorded, isDeferred: status == 202);
+        return effect ?? (_store.Sites.Any(form.Request.TiesAt) ? new([], []) : null);
+
+        Field? Recorded(string path) =>
+            (seen ??= _store.Read(() => new MergedDocument(slot.Record, slot.Record.ProgressOf(_site).Holds))).At(path)?.Field;
+    }
+
+    public ReplicantRecord ReplicantOf(Operation create, ReplicantKey key, string localId, string identity) =>
+        AdoptedRecord.Of(create, _store.Id, null, _site, localId).WithReplicaOf(_site, localId, identity) with
+        {
+            Key = key,
+            Method = create.Method,
+        };
+
+    /// <param name="slot">The slot with the request's intent.</param>
+    /// <param name="request">The request.</param>
+    /// <param name="form">Its form for that slot.</param>
+    /// <param name="outcome">Its outcome.</param>
+    /// <param name="effect">What it has done to the slot's replica, unless it has made or deleted that.</param>
+    public async Task RecordAsync(RecordSlot slot, Operation request, RequestForm form, ExecutionOutcome outcome, RequestEffect? effect)
+    {
+        var hasMade = ReplicaAddress.Parse(outcome.Result.LocalId) is { Id.Length: > 0 } made && (!made.IsUncertain || outcome.Result.Status == 201);
+        if (request.Kind == OperationKind.Create && (form.Request.Kind == OperationKind.Create || hasMade))
+        {
+            await RecordCreateAsync(slot, request, outcome);
+            return;
+        }
+
+        var kind = request.Kind == OperationKind.Delete ? ChangeKind.Deletion : effect is { IsAction: true } ? ChangeKind.Action : ChangeKind.Values;
+        var change = effect is null && kind != ChangeKind.Deletion ? null : parts.ChangeOf(kind, form.Request) with
+        {
+            Values = [.. effect?.Values ?? []],
+            Touched = [.. effect?.Touched.Take(Bounds.MergeTouchedMax) ?? []],
+            Manager = form.Manager,
+        };
+        _store.Transact(() =>
+        {
+            if (change is not null && (slot.Record.ReplicaOf(_site) is not null || form.Shape.Kind.HasNoItems))
+            {
+                if (kind == ChangeKind.Deletion) deletions.Record(slot, change, outcome.IsTerminating);
+                else _store.Edit(slot.Key, edit => edit.Make(change));
+            }
+
+            End(slot, isInDoubt: false);
+        });
+    }
+
+    /// <summary>Records a create whose replica this site has. Other sites' replicas of an earlier one are brought to it.</summary>
+    public void Create(RecordEdit edit, Change create)
+    {
+        var replicant = create.Replicant!;
+        var earlier = edit.Replica?.Creates.RemoveAll(dot => !edit.Record.IsLive(dot)) ?? [];
+        var own = replicant.WithReplicaOf(_site, replicant.LocalIds[_site], replicant.Identities.GetValueOrDefault(_site, ""));
+        edit.Replica = new(own, earlier.Add(edit.Make(create).Dot));
+    }
+
+    private async Task RecordCreateAsync(RecordSlot slot, Operation request, ExecutionOutcome outcome)
+    {
+        var key = outcome.MetaId.Length > 0 ? request.Replicant with { MetaId = outcome.MetaId } : request.Replicant;
+        var replicant = ReplicantOf(request, key, outcome.Result.LocalId.Length > 0 ? outcome.Result.LocalId : key.MetaId, outcome.Result.Identity);
+        var form = await parts.Documents.FormOfAsync(request, _store.Remaining);
+        var created = parts.Documents.DocumentIn(outcome.Response, form, null);
+        if (created is null && outcome.Result.LocalId.Length > 0 && (form.Sent is not null || request.BodyHash.IsEmpty))
+        {
+            var read = await parts.Documents.ReadAsync(replicant, request);
+            created = read.Document ?? (read.IsTransient || read.IsGone ? form.Sent : null);
+        }
+
+        var create = parts.ChangeOf(ChangeKind.Create, request) with
+        {
+            Values = [.. RequestEffect.OfCreate(form, created)],
+            Manager = form.Manager,
+            Replicant = replicant,
+        };
+        _store.Transact(() =>
+        {
+            _store.Edit(key, edit => Create(edit, create));
+            End(slot, isInDoubt: false);
+        });
+    }
+}

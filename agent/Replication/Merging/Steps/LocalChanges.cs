@@ -1,0 +1,190 @@
+using System.Text;
+using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Merging.Documents;
+using Cheops.Agent.Replication.Merging.Records;
+using Cheops.Agent.Replication.Merging.Storage;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Support;
+using Cheops.Proto.Operations;
+using Cheops.Store.Log;
+
+namespace Cheops.Agent.Replication.Merging.Steps;
+
+/// <summary>
+/// Makes a client's change at this site: it reads the replica, logs the request with what was read, sends it, and records the difference.
+/// No other site is asked. After a crash, reading again finds the difference.
+/// </summary>
+internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder)
+{
+    private readonly RecordStore _store = parts.Store;
+    private readonly string _site = parts.Site;
+
+    /// <summary>The slot whose turn a request needs. A POST below a replicant that no profile describes may be an action on it.</summary>
+    public ReplicantKey SubjectOf(Operation request)
+    {
+        var key = request.Replicant;
+        if (key.MetaId.Length > 0) return key;
+
+        return parts.Context.ResourceOf(request) is { Collection.IsConvention: true }
+            && parts.Shared.Index.FindAbove(key.Service, Encoding.ASCII.GetBytes(key.Collection))?.Record is { } above
+            && above.Group == _store.Id
+                ? above.Key
+                : key with { MetaId = request.Id.ToString() };
+    }
+
+    /// <summary>Executes and records a request. The caller holds the slot's turn.</summary>
+    /// <exception cref="GroupException">The disk does not take it.</exception>
+    public async Task<ExecutionOutcome> MakeAsync(RecordSlot slot, Operation request)
+    {
+        Document? before = null;
+        try
+        {
+            if (slot.Intent is not null) await SettleAsync(slot, request);
+
+            var replicant = _store.ReplicantOf(slot);
+            var hasReplica = replicant?.LocalIds.ContainsKey(_site) == true;
+            if (!hasReplica && request is not { Kind: OperationKind.Create, Method: "POST" } && IsAwaited(slot))
+                throw new IOException($"{slot.Key} is not created at {_site} yet; 'cheops operations' there shows why");
+
+            // The replica may have come, or gone, since the request was planned.
+            if (request.Method is "PUT" or "PATCH" && RequestForm.BelowOf(parts.Context.ProfileOf(slot.Key), request).Length == 0)
+                request = request with { Kind = hasReplica ? OperationKind.Update : replicant is null ? OperationKind.Create : request.Kind };
+
+            if (hasReplica && (request.Kind == OperationKind.Update || request.Replicant != slot.Key))
+            {
+                var options = InstanceClient.IsSiteOperation(request) ? ReadOptions.WithFallback : ReadOptions.None;
+                var read = await parts.Documents.ReadAsync(replicant!, request, options);
+
+                // The service refuses a bad credential in its own words.
+                before = read.Reply.Response?.Status == 401 ? null : read.Final().IsGone ? Document.Nothing : read.Document;
+            }
+        }
+        catch (IOException e)
+        {
+            return ExecutionOutcome.Without(OutcomeKind.NotExecuted, 503, e.Message);
+        }
+
+        recorder.Begin(slot, new(request, before?.Json));
+        await SyncAsync(slot, isSent: false);
+        try
+        {
+            return await SendAsync(slot, request, before);
+        }
+        catch (IOException e) when (e is not GroupException)
+        {
+            return ExecutionOutcome.InDoubt(e.Message);
+        }
+    }
+
+    /// <summary>Finds out what a request has done whose response was lost, and records that. The caller holds the slot's turn.</summary>
+    /// <param name="slot">A slot with an intent.</param>
+    /// <param name="reader">A request with a newer credential; null for none.</param>
+    /// <exception cref="IOException">The service cannot be asked now.</exception>
+    public async Task SettleAsync(RecordSlot slot, Operation? reader = null)
+    {
+        var (intent, replicant) = (slot.Intent!, _store.ReplicantOf(slot));
+        var request = intent.Request with { IsOriginProven = true };
+        var form = await recorder.FormOfAsync(slot, request);
+        var before = form.Shape.Read(intent.Before);
+        ReplicaRead? read = null;
+        if (slot.Key.MetaId != request.Id.ToString())
+        {
+            // Whatever has the name shows at least that the service is there, and takes the credential.
+            var named = replicant?.LocalIds.ContainsKey(_site) == true ? replicant : recorder.ReplicantOf(request, slot.Key, slot.Key.MetaId, "");
+            read = await parts.Documents.ReadAnyhowAsync(named, request);
+            read = (read.IsTransient && reader is not null ? await parts.Documents.ReadAsync(named, reader) : read).Final();
+        }
+
+        var effect = form.Request.Kind == OperationKind.Update ? recorder.EffectOf(slot, form, before, read?.Document, intent.Status) : null;
+        if (form.EditsItem && read?.Document is { } after && form.Shape.OfControllers(after) is var isOfController)
+            effect?.Values.RemoveAll(value => isOfController(value.Path));
+
+        var done = new ExecutionOutcome(OutcomeKind.Done, new ServiceResult(200, "", ""));
+        var outcome = intent.Status != 0 || request.IsDoneAt(_site) ? done
+            : request.Kind == OperationKind.Delete && read is { IsGone: true } ? done
+            : effect is { IsVisible: true } && (!effect.IsAction || form.EditsItem) ? done
+            : !IsVerifiedByRead(form, before) ? await parts.Shared.Executor.FindOutcomeAsync(ExecutionOf(slot, request, mayBeExecuted: true))
+            : effect is { IsAction: true } or { Values.Count: > 0 } && !read!.IsGone ? ExecutionOutcome.InDoubt("")
+            : null;
+
+        // An action whose fields have changed is taken to have run. The sites compare in case a controller has changed them.
+        var isPresumed = outcome is { Kind: OutcomeKind.InDoubt } && effect is { IsVisible: true };
+        if (isPresumed || outcome is { Kind: OutcomeKind.Done })
+        {
+            if (isPresumed) _store.Edit(slot.Key, static edit => edit.Mark(Deviation.Reordered));
+            await recorder.RecordAsync(slot, request, form, isPresumed ? done : outcome!, effect);
+        }
+        else
+        {
+            recorder.End(slot, isInDoubt: outcome is { Kind: OutcomeKind.InDoubt });
+        }
+    }
+
+    private static bool IsVerifiedByRead(RequestForm form, Document? before) => form.EditsItem && before is not null;
+
+    private async Task<ExecutionOutcome> SendAsync(RecordSlot slot, Operation request, Document? before)
+    {
+        var form = await recorder.FormOfAsync(slot, request);
+        var outcome = await parts.Shared.Executor.RunAsync(ExecutionOf(slot, request, mayBeExecuted: false, IsVerifiedByRead(form, before)));
+        if (outcome.Kind == OutcomeKind.InDoubt) return outcome;
+
+        if (outcome.Kind != OutcomeKind.Done)
+        {
+            if (outcome is { Kind: OutcomeKind.Absent, Result.Status: ServiceResult.NoReplica })
+                _store.Edit(slot.Key, static edit => edit.Replica = null);
+            recorder.End(slot, isInDoubt: false);
+            await _store.SyncAsync().IgnoringErrors();
+            return outcome;
+        }
+
+        _store.Edit(slot.Key, edit => edit.Retie(request.Kind == OperationKind.Update ? outcome.Result.LocalId : null, null));
+        var after = before is null ? null : parts.Documents.DocumentIn(outcome.Response, form, before);
+        if (before is not null && after is null && _store.ReplicantOf(slot) is { } replicant && replicant.LocalIds.ContainsKey(_site))
+        {
+            var read = await parts.Documents.ReadAnyhowAsync(replicant, request);
+            if (read.IsTransient && form.EditsItem)
+            {
+                _store.SaveUnderWay(slot, slot.Intent! with { Status = outcome.Result.Status }, slot.Begun);
+                await SyncAsync(slot, isSent: true);
+                return outcome;
+            }
+
+            // A PUT that has made a lost replica anew has given it another identity.
+            after = read.Document;
+        }
+
+        var effect = form.Request.Kind == OperationKind.Update ? recorder.EffectOf(slot, form, before, after, outcome.Result.Status) : null;
+        await recorder.RecordAsync(slot, request, form, outcome, effect);
+        if (request.Kind != OperationKind.Update || effect is { IsVisible: false } or { IsAction: true }) await SyncAsync(slot, isSent: true);
+        return outcome;
+    }
+
+    private bool IsAwaited(RecordSlot slot) => _store.Read(() => slot.Record.Edits.Any(change =>
+        change.Kind <= ChangeKind.Copy && !slot.Record.ProgressOf(_site).Passed.Covers(change.Dot)));
+
+    private MergeExecution ExecutionOf(RecordSlot slot, Operation request, bool mayBeExecuted, bool isVerifiedByRead = false)
+    {
+        var replicant = request.Kind == OperationKind.Create ? null : _store.ReplicantOf(slot);
+        return new(parts, slot, new ExecutionJob(_store.Id, request, new(request, 0, _site, _store.Sites), replicant, true, mayBeExecuted)
+        {
+            IsVerifiedByRead = isVerifiedByRead,
+            IsForgotten = mayBeExecuted && !_store.Read(() => _store.HasHeardAll),
+            BodyHolders = _store.Remaining,
+        });
+    }
+
+    private async Task SyncAsync(RecordSlot slot, bool isSent)
+    {
+        try
+        {
+            await _store.SyncAsync();
+        }
+        catch (IOException e)
+        {
+            if (!isSent) recorder.End(slot, isInDoubt: false);
+            var error = e is OperationLogException { Error: OperationLogError.Full } ? GroupError.Full : GroupError.Closed;
+            throw new GroupException(error, e.Message, surelyNotCommitted: !isSent, e);
+        }
+    }
+}

@@ -1,0 +1,61 @@
+using Cheops.Agent.Interception;
+using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Merging.Records;
+using Cheops.Agent.Replication.Merging.Storage;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Merging.Steps;
+
+/// <summary>Finds another replicant's earlier change that this site must carry out first. All its methods run under the group's lock.</summary>
+/// <remarks>Only the first change that each replicant has left counts, and dots are in one order. So no two wait for each other.</remarks>
+internal sealed class Prerequisites(StepParts parts)
+{
+    // The slots with a worker, by their meta-ids.
+    private readonly Dictionary<string, List<RecordSlot>> _working = new(StringComparer.Ordinal);
+
+    /// <summary>Counts the steps that have passed a change.</summary>
+    public long Passed { get; set; }
+
+    private IEnumerable<RecordSlot> All => _working.Values.SelectMany(static slots => slots);
+
+    public void Add(RecordSlot slot)
+    {
+        if (!_working.TryGetValue(slot.Key.MetaId, out var slots)) _working[slot.Key.MetaId] = slots = [];
+        slots.Add(slot);
+    }
+
+    public void Remove(RecordSlot slot)
+    {
+        if (_working[slot.Key.MetaId] is var slots && slots.Remove(slot) && slots.Count == 0) _working.Remove(slot.Key.MetaId);
+    }
+
+    /// <summary>The container, the resource that is referred to, or for a container's deletion the content that comes first.</summary>
+    public RecordSlot? Before(RecordSlot slot, Change change)
+    {
+        if (change.Request is not { } request || (_working.Count == 1 && _working[slot.Key.MetaId].Count == 1)) return null;
+
+        var own = DependenciesOf(request);
+        var named = own.NamedIds.SelectMany(id => _working.GetValueOrDefault(id) ?? []);
+        return named.FirstOrDefault(other => EarlierIn(other, slot, change) is { } earlier && own.Needs(other.Key, earlier.Request!.Resource))
+            ?? (change.Kind == ChangeKind.Deletion && parts.Context.ResourceOf(request) is { Contains.Length: > 0 } or { Collection.IsConvention: true }
+                ? All.FirstOrDefault(other => own.Holds(other.Key) && EarlierIn(other, slot, change) is not null)
+                : null);
+    }
+
+    /// <summary>Whether a refusal may come of an earlier change that is still to be carried out here.</summary>
+    public bool MayExplain(BufferedResponse refusal, RecordSlot slot, Change change)
+    {
+        var own = DependenciesOf(change.Request!);
+        return All.Take(Bounds.NestedEarlierMax).Any(other => EarlierIn(other, slot, change) is { } earlier
+            && (own.MayBeCausedBy(refusal, parts.Store.ViewOf(other, earlier)) || own.IsRelatedTo(DependenciesOf(earlier.Request!))));
+    }
+
+    private Change? EarlierIn(RecordSlot other, RecordSlot slot, Change change) =>
+        other != slot && other.Record.Ahead(other.Record.ProgressOf(parts.Site).Passed, 1) is [{ Request: not null } first]
+        && first.Dot.IsBefore(change.Dot)
+            ? first
+            : null;
+
+    private OperationDependencies DependenciesOf(Operation request) => new(parts.Context.ProfileOf(request.Replicant), request);
+}

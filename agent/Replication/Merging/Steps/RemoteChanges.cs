@@ -1,0 +1,173 @@
+using System.Text;
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Planning;
+using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Merging.Records;
+using Cheops.Agent.Replication.Merging.Storage;
+using Cheops.Agent.Replication.Model;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Merging.Steps;
+
+/// <summary>Carries out other sites' creates, actions and deletions. <see cref="RemoteValues"/> writes their values.</summary>
+/// <remarks>Each method returns whether the step is over, and throws <see cref="IOException"/> to say why it waits.</remarks>
+internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deletions deletions)
+{
+    private readonly RecordStore _store = parts.Store;
+    private readonly string _site = parts.Site;
+
+    public async Task<bool> CarryOutAsync(ChangeAttempt attempt)
+    {
+        var change = attempt.Change;
+
+        // A fact does not prove its site, since any member passes facts on. So every member must be allowed.
+        foreach (var member in parts.Context.Mesh.Policy.Narrows && change is not { Kind: ChangeKind.Deletion, Request: null } ? _store.Remaining : [])
+        {
+            if (parts.Context.Mesh.WhyNotWriter(attempt.Slot.Key.Service, member, [_site]) is { } reason) throw new IOException(reason);
+        }
+
+        if (change.Kind <= ChangeKind.Copy) return await CreateAsync(attempt);
+        if (change.Kind == ChangeKind.Deletion) return await DeleteAsync(attempt);
+        if (change.Request is null || change.Replicant?.LocalIds.ContainsKey(_site) == true) return attempt.Pass();
+        if (attempt.Replica is null && !change.Creates.IsEmpty) return attempt.Skip(ServiceResult.NoReplica, $"{_site} has no replica of it");
+
+        return await (change.Kind == ChangeKind.Action ? ActAsync(attempt) : values.WriteAsync(attempt));
+    }
+
+    /// <summary>Finds the replica of a create that may have been sent, and that a deletion has taken out since.</summary>
+    public async Task<bool> FindBegunAsync(ChangeAttempt attempt)
+    {
+        var change = attempt.Change;
+        var outcome = attempt.Replica is not null || !attempt.Retry.MayBeExecuted ? null
+            : await parts.Shared.Executor.FindOutcomeAsync(attempt.ExecutionOf(change.Request!, static job => job with { Replicant = null }));
+        outcome = attempt.Retry.Accepted ?? outcome;
+        if (outcome is { Kind: OutcomeKind.InDoubt } && parts.Instance.Limiters.Of(attempt.Slot.Key.Service).WhyUnreachable is { } reason)
+            throw new IOException(reason);
+
+        return attempt.Pass(edit =>
+        {
+            if (outcome is { Kind: OutcomeKind.Done }) Tie(edit, change, outcome.Result.LocalId, outcome.Result.Identity);
+            if (outcome is { Kind: OutcomeKind.InDoubt })
+                edit.Add(StepParts.ActionNote(change.Request!, change.Author, $"it was deleted, and may have left a resource at {_site}"));
+        });
+    }
+
+    /// <summary>Follows a person's decision about a change.</summary>
+    public void Obey(RecordSlot slot, Ruling ruling, Change? change) => _store.Edit(slot.Key, edit =>
+    {
+        edit.Remove(new(ruling.Dot));
+        if (change is null || edit.Progress.IsPast(change) || ruling is { How: Resolve.Retry, IsForWaiting: true }) return;
+
+        if (slot.Begun?.Dot == change.Dot) _store.SaveUnderWay(slot, slot.Intent, null);
+        if (ruling.How == Resolve.Retry && change.Request is { } request) parts.Shared.Journal.Forget(request.Id);
+        var kind = ruling.How == Resolve.Retry ? SetbackKind.Retried : SetbackKind.Skipped;
+        edit.Pass(change, ruling.How == Resolve.Done ? null : new(change.Dot, kind, new(0, "", "by decision of a person")));
+        if (ruling.How == Resolve.Retry) return;
+
+        if (change.Kind == ChangeKind.Action) edit.Mark(Deviation.Reordered | Deviation.Yields);
+        if (change.Kind == ChangeKind.Deletion && edit.Record.LiveReplicaOf(_site) is null) edit.Replica = null;
+        if (change.Kind <= ChangeKind.Copy && ruling.How == Resolve.Done && edit.Replica is null) Tie(edit, change, ruling.LocalId, ServiceResult.Given);
+    });
+
+    private async Task<bool> CreateAsync(ChangeAttempt attempt)
+    {
+        var (slot, change, made) = (attempt.Slot, attempt.Change, attempt.Change.Replicant!);
+        var tied = made.LocalIds.GetValueOrDefault(_site);
+        if (change.Kind == ChangeKind.Copy && !_store.Read(() => change.Creates.Any(slot.Record.IsLive))) return attempt.Pass();
+        if (attempt.Replica is { Replicant: var own } && (own.IsTerminating || (change.Kind == ChangeKind.Copy && tied is null)))
+        {
+            var reader = change.Request is null ? null : parts.Documents.Admit(change.Request, slot.Key);
+            if ((await parts.Documents.ReadAnyhowAsync(own, reader)).Final().IsGone)
+            {
+                _store.Edit(slot.Key, static edit => edit.Replica = null);
+                return true;
+            }
+
+            if (own.IsTerminating) throw new IOException("an earlier resource of its name is still being deleted");
+        }
+
+        if (attempt.Replica is not null)
+            return change.Kind == ChangeKind.Copy ? attempt.Pass() : await values.RebaseAsync(attempt, isNeeded: IsLatest(attempt));
+        if (parts.Shared.Index.Find(slot.Key) is { } other && other.Group != _store.Id && other.LocalIds.ContainsKey(_site)
+            && other.CreatedBy != made.CreatedBy && !other.IsTerminating)
+        {
+            return attempt.Age.TotalMilliseconds < Bounds.FollowFreshMs
+                ? false
+                : attempt.Fail(409, $"what has its name at {_site} is replicated with other sites, or by another operator");
+        }
+
+        if (tied is not null) return attempt.Pass(edit => Tie(edit, change, tied, made.Identities.GetValueOrDefault(_site, "")));
+        if (change.Request is not { } request) return attempt.Skip(ServiceResult.NoReplica, $"{_site} has got no copy of it");
+
+        if (slot.Begun?.Dot != change.Dot) _store.SaveUnderWay(slot, slot.Intent, change);
+        await _store.SyncAsync();
+        var parent = parts.Shared.Index.FindLackingAbove(slot.Key.Service, Encoding.ASCII.GetBytes(slot.Key.ItemPath()));
+        var outcome = await attempt.SendAsync(request, job => job with
+        {
+            LackingParent = parent?.Key,
+            IsParentAwaited = parent is not null && parts.Shared.Index.IsAwaitedHere(parent),
+        });
+        return attempt.End(outcome, edit => Tie(edit, change, outcome!.Result.LocalId, outcome.Result.Identity));
+    }
+
+    private bool IsLatest(ChangeAttempt attempt) => _store.Read(() => attempt.Slot.Record.Base?.Dot) == attempt.Change.Dot;
+
+    // A replica that comes late has what its create knew, and is then brought to what was left out meanwhile.
+    private void Tie(RecordEdit edit, Change create, string localId, string identity)
+    {
+        var replicant = create.Replicant!.WithReplicaOf(_site, localId.Length > 0 ? localId : edit.Record.Key.MetaId, identity);
+        edit.Replica = new(replicant, create.Kind == ChangeKind.Create ? create.Creates.Add(create.Dot) : create.Creates);
+        var missed = edit.Progress.Setbacks.RemoveAll(setback => setback.Kind != SetbackKind.Skipped);
+        edit.Progress = edit.Progress with { Setbacks = edit.Progress.Setbacks.RemoveRange(missed) };
+        if (missed.Any(setback => !create.Basis.Covers(setback.Change) && edit.Record.Find(setback.Change)?.Creates.Any(edit.Record.IsLive) != false))
+            edit.Mark(Deviation.Stale | Deviation.Reordered | Deviation.Yields);
+    }
+
+    private async Task<bool> ActAsync(ChangeAttempt attempt)
+    {
+        var (change, request) = (attempt.Change, attempt.Change.Request!);
+        if (!change.Creates.IsEmpty && !attempt.IsOfReplica) return attempt.Skip(0, "it was deleted before this could be carried out");
+        if (request.IsRepair() && request.RepairsAt(_site) && attempt.IsConcurrent)
+            return attempt.Fail(409, $"{_site} has changes that the repair did not know; repeat it");
+        if (attempt.IsForgotten && parts.Shared.Journal.Find(request.Id) is null && !request.IsRepair())
+            return Note($"{_site} has lost data and may have run it before, so it does not run it", 0, Deviation.Yields);
+
+        // After a crash the earlier changes must not be written again, over what the action has done.
+        await _store.SyncAsync();
+        var outcome = await attempt.SendAsync(request);
+        if (outcome is { Kind: OutcomeKind.Refused or OutcomeKind.NotExecuted } && change.Replicant is null && !request.IsRepair())
+        {
+            return attempt.Replica is { Replicant.IsTerminating: true }
+                ? attempt.Pass(null, SetbackKind.Skipped, outcome.Result)
+                : Note($"{_site} has refused it with {outcome.Result.Status}", outcome.Result.Status, Deviation.None);
+        }
+
+        return attempt.End(outcome, edit => edit.Mark(attempt.IsInStep ? Deviation.None : Deviation.Reordered));
+
+        bool Note(string reason, int status, Deviation deviation) => attempt.Skip(status, reason, edit =>
+        {
+            edit.Add(StepParts.ActionNote(request, change.Author, reason));
+
+            // A refusal that no other change explains must not undo the action where it has run.
+            edit.Mark(Deviation.Reordered | (attempt.IsConcurrent ? deviation : Deviation.Yields));
+        });
+    }
+
+    private async Task<bool> DeleteAsync(ChangeAttempt attempt)
+    {
+        var (slot, change) = (attempt.Slot, attempt.Change);
+        if (!attempt.IsOfReplica) return attempt.Pass();
+
+        // The replica also stands for a create that the deletion did not know.
+        if (_store.Read(() => slot.Record.LiveReplicaOf(_site)) is not null && !attempt.Replica!.Replicant.IsTerminating)
+            return await values.RebaseAsync(attempt, isNeeded: true);
+        if (change.Request is not { } request) return attempt.Pass(static edit => edit.Replica = null);
+
+        using (attempt.AllowFallback(request)) await deletions.KeepUnseenAsync(slot, change);
+        var outcome = await attempt.SendAsync(request);
+        return attempt.End(outcome, edit => deletions.Drop(edit, request, outcome!.IsTerminating));
+    }
+}

@@ -1,0 +1,177 @@
+using Cheops.Agent.Planning;
+using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Merging.Documents;
+using Cheops.Agent.Replication.Merging.Records;
+using Cheops.Agent.Replication.Merging.Storage;
+using Cheops.Agent.Replication.Model;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Merging.Steps;
+
+/// <summary>
+/// Gives the replica another site's values. A replica that holds just what the change's own did gets the request as it came. Any other gets
+/// only the winning values, in a request that is fitted to it.
+/// </summary>
+/// <remarks>Each method returns whether the step is over, and throws <see cref="IOException"/> to say why it waits.</remarks>
+internal sealed class RemoteValues(StepParts parts)
+{
+    private readonly RecordStore _store = parts.Store;
+    private readonly string _site = parts.Site;
+
+    public async Task<bool> WriteAsync(ChangeAttempt attempt)
+    {
+        var (slot, change, retry, request) = (attempt.Slot, attempt.Change, attempt.Retry, attempt.Change.Request!);
+        if (attempt.Replica is not { Replicant.IsTerminating: false } replica) return attempt.Pass();
+        if (!attempt.IsOfReplica && !_store.Read(() => change.Creates.Any(slot.Record.IsLive))) return attempt.Pass();
+        if (replica.Replicant.IsProvisionalAt(_site)) return attempt.End(await attempt.SendAsync(request));
+        if (!_store.Read(() => _store.Durable.Covers(change.Dot))) await _store.SyncAsync();
+
+        // A request below the item cannot be fitted. Nor can data.
+        var isOpaque = change.Values.Any(static value => value.IsOpaque);
+        var isWhole = isOpaque || (change.Kind == ChangeKind.Values && !change.Values.Any(static value => FieldPointer.IsPart(value.Path))
+            && RequestForm.BelowOf(parts.Context.ProfileOf(slot.Key), request).Length > 0);
+        var mayRepeat = !retry.MayBeExecuted || isOpaque || (isWhole && request.RetrySafety == RetrySafety.Idempotent);
+        var isInStep = attempt.IsInStep && attempt.Age.TotalMilliseconds < Bounds.MergeSettleMs && !retry.MayBeExecuted;
+        var isSent = false;
+        if (retry.Accepted is not null || isInStep || (isWhole && mayRepeat && Plan([change]).Values.Count > 0))
+        {
+            var outcome = await attempt.SendAsync(request, job => job with { IsVerifiedByRead = !isOpaque });
+            isSent = outcome is { Kind: OutcomeKind.Done };
+            if (outcome is null or { Kind: OutcomeKind.Absent } || isOpaque || (isSent && attempt.IsInStep)) return attempt.End(outcome);
+
+            retry.MayBeExecuted = true;
+            if (isWhole && outcome.Response is { } refusal && !isSent) return await JudgeAsync(attempt, new(refusal), Plan([change]).Values);
+        }
+
+        // Changes that were refused one by one may be valid together.
+        var batch = _store.Read(() => slot.Record.ProgressOf(_site).Setbacks
+            .Where(other => attempt.Setback is not null && other.Kind == SetbackKind.Deferred && other.Change != change.Dot)
+            .Select(other => slot.Record.Find(other.Change)).OfType<Change>()
+            .Where(other => other is { Kind: ChangeKind.Values, Request: not null } && parts.Instance.Client.IsSameUser(request, other.Request))
+            .Prepend(change).ToList());
+        if (batch.Count > 1 && await FitAsync(attempt, request, _ => Plan(batch)) is { IsDone: true })
+            return attempt.Pass(edit => batch.ForEach(one => Merged(attempt, edit).Pass(one)));
+
+        var write = Plan([change], isSent);
+        if (write.Values.Count == 0) return attempt.Pass(edit => Merged(attempt, edit));
+
+        return await JudgeAsync(attempt, await FitAsync(attempt, request, _ => write), write.Values);
+
+        ValueWrite Plan(List<Change> changes, bool restoresWinners = false) =>
+            _store.Read(() => WritePlans.OfChanges(slot.Record, _site, changes, restoresWinners));
+    }
+
+    /// <summary>Lets the replica stand for another create too, or for one less, and brings it to the latest.</summary>
+    public async Task<bool> RebaseAsync(ChangeAttempt attempt, bool isNeeded)
+    {
+        var (slot, change) = (attempt.Slot, attempt.Change);
+        if (change.Kind == ChangeKind.Create && !attempt.Replica!.Creates.Contains(change.Dot) && attempt.Setback is { Kind: SetbackKind.Retried })
+            _store.Edit(slot.Key, edit => Merged(attempt, edit));
+
+        var latest = _store.Read(() => slot.Record.Base);
+        var isToCome = latest is null || (latest.Dot != change.Dot && !attempt.Replica!.Creates.Contains(latest.Dot));
+        if (!isNeeded || isToCome) return attempt.Pass(edit => Merged(attempt, edit));
+
+        await _store.SyncAsync();
+        var request = latest!.Request ?? change.Request ?? parts.Documents.AsOperator(attempt.Replicant!);
+        if (latest.Values.FirstOrDefault(static value => value.IsOpaque) is { } data)
+        {
+            var isShown = _store.Read(() => new MergedDocument(slot.Record).Shows(latest, data));
+            if (!isShown) return attempt.Pass(edit => Merged(attempt, edit));
+            if (request.Method != "PUT") return attempt.Fail(409, $"{_site} has made one of that name too", edit => Merged(attempt, edit));
+
+            return attempt.End(await attempt.SendAsync(request with { Kind = OperationKind.Update }), edit => Merged(attempt, edit));
+        }
+
+        var (shape, written) = (parts.Documents.ShapeOf(slot.Key, request.Resource), new List<Field>());
+        var result = await FitAsync(attempt, request, replica =>
+        {
+            var write = _store.Read(() => WritePlans.OfDocument(slot.Record, _site, shape, replica, keepsActions: false));
+            written = write.Values;
+            return write;
+        });
+        return await JudgeAsync(attempt, result, written);
+    }
+
+    private static RecordEdit Merged(ChangeAttempt attempt, RecordEdit edit)
+    {
+        edit.Mark(attempt.IsConcurrent && edit.Record.Touched.Count > 0 ? Deviation.Partial | Deviation.Reordered : Deviation.Partial);
+        if (attempt.Change.Kind == ChangeKind.Create && edit.Replica is { } replica && !replica.Creates.Contains(attempt.Change.Dot))
+            edit.Replica = replica with { Creates = replica.Creates.Add(attempt.Change.Dot) };
+        return edit;
+    }
+
+    // Null when another resource has the replica's name.
+    private async Task<WriteResult?> FitAsync(ChangeAttempt attempt, Operation request, Func<Document, ValueWrite> plan)
+    {
+        request = parts.Documents.Admit(request, attempt.Slot.Key);
+        using var fallback = attempt.AllowFallback(request);
+        var read = (await parts.Documents.ReadAsync(attempt.Replicant!, request)).Final();
+        if (read.Document is null)
+            return read.IsAnother ? null : read.Reply.Response is { Status: >= 400 } refusal ? new(refusal) : new(null, "its whole content");
+
+        if (await parts.Instance.References.CompareAsync(request, isQuiet: false, ReadOptions.WithFallback, parts.Context.Closing) is { } other)
+            return new(null, $"what it refers to: {other.Reason}");
+
+        // Data that are only there to name the user are not fetched.
+        var form = await parts.Documents.FormOfAsync(request, _store.Remaining);
+        return await parts.Writer.WriteAsync(form, attempt.Replicant!, read, plan(read.Document));
+    }
+
+    private async Task<bool> JudgeAsync(ChangeAttempt attempt, WriteResult? result, List<Field> written)
+    {
+        var (slot, change) = (attempt.Slot, attempt.Change);
+        if (result is null) return Lost();
+        if (result.IsDone) return attempt.Pass(Merge);
+        if (result.Refusal is not { } refusal) return attempt.Fail(409, $"the replica differs in {result.Lacking}", Merge);
+
+        // A service that has just started may not know its users and kinds yet.
+        var refusedFor = parts.Context.Time.GetElapsedTime(attempt.Retry.NoteRefusal(parts.Context.Time.GetTimestamp()));
+        if ((refusal.Status is 403 or 404 && refusedFor.TotalMilliseconds < Bounds.FollowRefusedMs) || attempt.IsBlocked(refusal))
+            throw new IOException($"its service answers {refusal.Status}");
+
+        var refused = new ServiceResult(refusal.Status, "", Excerpts.Of(refusal));
+        var isInvalid = refusal.Status is 400 or 409 or 422;
+        if (isInvalid && attempt.Setback is null && HasOthersLeft(attempt)) return attempt.Pass(Merge, SetbackKind.Deferred, refused);
+
+        // Only the site itself can tell a lost replica from one that is hidden from this user.
+        var reader = isInvalid && change.Request is { } request ? parts.Documents.Admit(request, slot.Key) : null;
+        var read = await parts.Documents.ReadAnyhowAsync(attempt.Replicant!, reader);
+        var isOpen = change.Request is not { Credentials.IsEmpty: false } || parts.Instance.Client.HasSiteCredential(slot.Key.Service);
+        if (read.IsGone && isOpen) return Lost();
+
+        var present = !isInvalid || change.Request is null || read.Final().Document is not { } replica ? [] : _store.Read(() =>
+            slot.Record.ProgressOf(_site).Insisted < Bounds.MergeInsistedMax || (attempt.Setback is null && change.Kind != ChangeKind.Insistence)
+                ? WritePlans.ToInsistOn(slot.Record, _site, change, written, replica)
+                : []);
+        if (present.Count == 0)
+        {
+            parts.Context.Events.Publish(new OperationRefused(_store.ViewOf(slot, change), refusal.Status, IsInDoubt: false));
+            return attempt.Pass(Merge, SetbackKind.Failed, refused);
+        }
+
+        // The refused values were never seen here, so the insistence leaves them in the record, as conflicts.
+        var insistence = parts.OwnChange(ChangeKind.Insistence, change.Request) with { Values = [.. present], Manager = change.Manager };
+        _store.Transact(() =>
+        {
+            attempt.Pass(Merge, SetbackKind.Failed, refused);
+            _store.Edit(slot.Key, edit =>
+            {
+                edit.Make(insistence);
+                edit.Pass(change);
+            });
+        });
+        return true;
+
+        void Merge(RecordEdit edit) => Merged(attempt, edit);
+
+        bool Lost() => attempt.End(ExecutionOutcome.NoReplica($"the replica at {_site} is gone"));
+    }
+
+    private bool HasOthersLeft(ChangeAttempt attempt) => _store.Read(() => attempt.Slot.Record.ProgressOf(_site) is var progress
+        && (attempt.Slot.Record.Ahead(progress.Passed.With(attempt.Change.Dot), 1).Count > 0
+            || progress.Setbacks.Any(static setback => setback.Kind == SetbackKind.Deferred)));
+}

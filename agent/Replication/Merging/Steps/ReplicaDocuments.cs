@@ -1,0 +1,113 @@
+using System.Collections.Immutable;
+using System.Text;
+using Cheops.Agent.Interception;
+using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Merging.Documents;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Resources;
+using Cheops.Proto;
+using Cheops.Proto.Http;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Merging.Steps;
+
+/// <summary>What a read of a replica has shown.</summary>
+/// <param name="Reply">The service's reply.</param>
+/// <param name="Document">The replica; null when it is gone, is no JSON object, or cannot be read.</param>
+internal sealed record ReplicaRead(ServiceReply Reply, Document? Document = null)
+{
+    public ResourceContent? Content { get; init; }
+
+    /// <summary>Whether another resource has the replica's name.</summary>
+    public bool IsAnother { get; init; }
+
+    public bool IsGone => IsAnother || Reply.Response is { Status: 404 or 410 };
+
+    /// <summary>Whether a later read may show more.</summary>
+    public bool IsTransient => Reply.Response is not { } response || (ServiceStatus.IsTransient(response.Status) && response.Status != 501);
+
+    /// <exception cref="IOException">The read has shown nothing yet.</exception>
+    public ReplicaRead Final() => IsTransient ? throw new IOException($"the replica cannot be read: {Reply.Describe()}") : this;
+}
+
+/// <summary>Reads replicas and requests as documents. What it reads is shown to no client.</summary>
+internal sealed class ReplicaDocuments(ReplicationContext context, LocalInstance instance, RequestBuilder requests)
+{
+    private static readonly ReplicaRead Unreadable = new(new(ReplyKind.Responded, new BufferedResponse(405, default, default), ""));
+
+    /// <exception cref="IOException">The profile here lacks the kind.</exception>
+    public DocumentShape ShapeOf(ReplicantKey key, string resource) => DocumentShape.Of(
+        context.ResourceOf(key, resource) ?? context.ProfileOf(key).Paths.Match(Encoding.ASCII.GetBytes(key.ItemPath())).Resource
+        ?? throw new IOException($"the profile at {context.Site} does not name the kind of {key}"));
+
+    /// <summary>The site's own read of a replicant, for work that no user's request stands behind.</summary>
+    public Operation AsOperator(ReplicantRecord replicant) =>
+        instance.Operations.Read(Principal.OperatorOf(replicant, context.ProfileOf(replicant.Key)), replicant) with
+        {
+            Operator = Operation.Mergeable,
+        };
+
+    /// <summary>A recorded request, as the template of what this site sends for its user.</summary>
+    public Operation Admit(Operation request, ReplicantKey key) => instance.Origins.Admit(request) with { Replicant = key };
+
+    /// <exception cref="IOException">A large body cannot be had now.</exception>
+    public async Task<RequestForm> FormOfAsync(Operation request, ImmutableArray<string> holders)
+    {
+        var job = request is { BodyHash.IsEmpty: false, BodySize: <= Bounds.OperationResponseSizeMax } && request.IsJson()
+            ? ExecutionJob.Direct(request, context.Site, null) with { BodyHolders = holders }
+            : null;
+        var body = job is null ? request.Body : await requests.LoadBodyAsync(job, context.Closing);
+        return new(context.ProfileOf(request.Replicant), ShapeOf(request.Replicant, request.Resource), request, body);
+    }
+
+    /// <summary>Reads a replica: as the agent where the profile allows that, else as a request's user.</summary>
+    /// <param name="replicant">The replicant, with this site's id.</param>
+    /// <param name="request">The request. A kind with several paths is read at this one's, so that both have one shape.</param>
+    /// <param name="options">Whether another credential may stand in.</param>
+    public async Task<ReplicaRead> ReadAsync(ReplicantRecord replicant, Operation request, ReadOptions options = ReadOptions.WithFallback)
+    {
+        var (key, localId, shape) = (replicant.Key, replicant.LocalIds[context.Site], ShapeOf(replicant.Key, replicant.Resource));
+        if (ReplicaContents.WhyNoPath(localId) is not null) return Unreadable;
+
+        var path = request.Target.Split('?')[0];
+        if (!shape.Kind.Interchangeable.IsEmpty && request.Method is "PUT" or "PATCH" && FieldPointer.LastName(path) == key.MetaId
+            && RequestForm.BelowOf(context.ProfileOf(key), request).Length == 0)
+        {
+            key = key with { Collection = FieldPointer.Parent(path) };
+        }
+
+        var reader = Principal.HasOperators(context.ProfileOf(key)) ? AsOperator(replicant) : request with { Resource = replicant.Resource };
+        var query = new ContentQuery(reader with { Replicant = key }, localId, options | ReadOptions.Outline);
+        var read = await instance.Contents.ReadAsync(query, context.Closing);
+        if (read.Content is null || read.Reply.Response!.IsOutline) return new(read.Reply);
+
+        return read.IsOtherThan(replicant.TiedAt(context.Site), context.Site)
+            ? new(read.Reply) { IsAnother = true }
+            : new(read.Reply, shape.Read(read.Content)) { Content = read.Content };
+    }
+
+    /// <summary>The same, but the site itself reads where the user's credential has expired.</summary>
+    public async Task<ReplicaRead> ReadAnyhowAsync(ReplicantRecord replicant, Operation? request) =>
+        request is not null && await ReadAsync(replicant, request) is { Reply.Response: null or { Status: not 401 } } read
+            ? read
+            : await ReadAsync(replicant, AsOperator(replicant));
+
+    /// <summary>The replica in the response to a change of it; null unless that looks just like a read.</summary>
+    public Document? DocumentIn(BufferedResponse? response, RequestForm form, Document? before)
+    {
+        var (shape, key) = (form.Shape, form.Request.Replicant);
+        if (response is not { Status: 200 or 201, IsOutline: false } || shape.NeedsOwnReads || form.Below.Length > 0) return null;
+        if (response.Body.Span.TrimStart(" \t\r\n"u8) is not [(byte)'{', ..] || !(shape.IsDescribed || form.EditsItem)) return null;
+
+        var body = instance.Ids.ToMeta(key, instance.Ids.LocalPath(form.Request), response.Body);
+        if (shape.Read(ResourceContent.Of(body.Span)) is not { } after) return null;
+
+        // A client may ask for a table, or for the metadata alone.
+        if (shape.IsDescribed) return form.Request.Header("Accept").Contains("as=", StringComparison.Ordinal) ? null : after;
+
+        var isAlike = before?.Fields.All.Count == after.Fields.All.Count && after.Fields.All.All(field => before.Fields.Has(field.Path));
+        return isAlike ? after : null;
+    }
+}

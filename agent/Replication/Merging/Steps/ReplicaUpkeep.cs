@@ -1,0 +1,112 @@
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Merging.Documents;
+using Cheops.Agent.Replication.Merging.Records;
+using Cheops.Agent.Replication.Merging.Storage;
+using Cheops.Agent.Translation.Resources;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Merging.Steps;
+
+/// <summary>The steps that belong to no change: they compare this site's replica with the record, or with other sites' replicas.</summary>
+/// <remarks>The caller holds the replica's turn. A step that has to wait throws <see cref="IOException"/>.</remarks>
+internal sealed class ReplicaUpkeep(StepParts parts)
+{
+    private readonly RecordStore _store = parts.Store;
+    private readonly string _site = parts.Site;
+
+    /// <summary>After a loss of data, keeps a replica that differs as a conflict: it may have changes that no other site has got.</summary>
+    public async Task VerifyAsync(RecordSlot slot, Change? next)
+    {
+        var replicant = _store.ReplicantOf(slot);
+        var read = replicant?.LocalIds.ContainsKey(_site) == true ? await parts.Documents.ReadAnyhowAsync(replicant, UserOf(slot)) : null;
+        var isRefused = read?.Reply.Response?.Status is 401 or 403;
+        if (slot.LacksReader = isRefused && next is null) return;
+
+        var document = isRefused ? null : read?.Final().Document;
+        _store.Edit(slot.Key, edit =>
+        {
+            edit.Unmark(Deviation.Unverified);
+            edit.Mark(Deviation.Partial | Deviation.Reordered | Deviation.Yields);
+            if (read is { IsGone: true }) edit.Replica = null;
+            if (document is null || edit.Record.LiveReplicaOf(_site) is null) return;
+
+            var shape = parts.Documents.ShapeOf(slot.Key, replicant!.Resource);
+            var differing = WritePlans.OfDocument(edit.Record, _site, shape, document, keepsActions: true).Values;
+            if (differing.Count == 0) return;
+
+            // A new service counts its ids anew, so a resource that has nothing else of the replica is another one.
+            var isAnother = replicant.AddressAt(_site)?.NumberInPath is not null
+                && replicant.Identities.GetValueOrDefault(_site, "") is "" or ResourceIdentity.ByName
+                && new MergedDocument(edit.Record).Fields().Count(value => !value.IsQuiet && document.Fields.Shows(value)) < differing.Count;
+            if (isAnother)
+            {
+                edit.Replica = null;
+                return;
+            }
+
+            var author = new Author("", _site, parts.Instance.Operations.NowUnixMs);
+            edit.Add(parts.DocumentNote(edit, document, author, $"{_site} has lost data, and its replica differed"));
+            edit.Mark(Deviation.Stale);
+        });
+    }
+
+    /// <summary>Brings the replica to the merged document.</summary>
+    public async Task RebaseAsync(RecordSlot slot)
+    {
+        var replicant = _store.ReplicantOf(slot)!;
+        var request = UserOf(slot) ?? parts.Documents.AsOperator(replicant);
+        var (read, result) = ((await parts.Documents.ReadAsync(replicant, request)).Final(), new WriteResult(null, "its content"));
+        if (read.Document is { } document)
+        {
+            await _store.SyncAsync();
+            var form = await parts.Documents.FormOfAsync(request, _store.Remaining);
+            var write = _store.Read(() => WritePlans.OfDocument(slot.Record, _site, form.Shape, document, keepsActions: true));
+            result = await parts.Writer.WriteAsync(form, replicant, read, write);
+        }
+
+        _store.Edit(slot.Key, edit =>
+        {
+            edit.Unmark(Deviation.Stale);
+            var reason = $"the replica at {_site} lacks changes; {slot.Key.Advice("repair")} at another site brings them";
+            if (read.IsGone) edit.Replica = null;
+            else if (!result.IsDone && edit.Record.Base is { } create) edit.Pass(create, new(create.Dot, SetbackKind.Failed, new(409, "", reason)));
+        });
+    }
+
+    /// <summary>Tells the other sites what the replica has in the fields that actions have changed.</summary>
+    public async Task ObserveAsync(RecordSlot slot)
+    {
+        var read = (await parts.Documents.ReadAnyhowAsync(_store.ReplicantOf(slot)!, UserOf(slot))).Final();
+        _store.Edit(slot.Key, edit => edit.Progress = edit.Progress with
+        {
+            Observed = read.Document is not { Fields: var fields } ? [new(FieldPointer.Opaque(""), null)] : [.. edit.Record.Touched.Select(path =>
+                new Field(path, fields[path]?.Content, FieldPointer.IsElement(FieldPointer.Segments(path)[^1]) ? FieldKind.Element : FieldKind.Leaf))],
+        });
+    }
+
+    public void Insist(RecordSlot slot) => _store.Edit(slot.Key, edit =>
+    {
+        if (ActionOrder.NextStep(slot.Record, _site, _store.Remaining)?.Kind != StepKind.Insist) return;
+
+        var request = NewestIn(slot.Record) ?? parts.Instance.Origins.Sign(parts.Documents.AsOperator(_store.ReplicantOf(slot)!));
+        ActionOrder.Insist(edit, _store.Remaining, parts.OwnChange(ChangeKind.Insistence, request));
+    });
+
+    /// <summary>Ends a replicant without a request to any service.</summary>
+    public void Forget(ReplicantKey key) => _store.Edit(key, edit =>
+    {
+        var creates = edit.Record.Edits.Where(change => change.Kind == ChangeKind.Create && edit.Progress.Passed.Covers(change.Dot));
+        edit.Replica = null;
+        var merged = new MergedDocument(edit.Record);
+        foreach (var value in merged.Shown) edit.Remove(new(value.Change.Dot, value.Field.Path));
+        if (creates.Any()) edit.Make(parts.OwnChange(ChangeKind.Deletion, null) with { Creates = [.. creates.Select(static one => one.Dot)] });
+    });
+
+    private Operation? UserOf(RecordSlot slot) =>
+        _store.Read(() => NewestIn(slot.Record)) is { } request ? parts.Documents.Admit(request, slot.Key) : null;
+
+    private static Operation? NewestIn(MergeRecord record) => record.Chains.Select(static chain => chain[^1])
+        .Where(static change => change.Request is not null)
+        .Aggregate((Change?)null, static (newest, change) => newest is null || change.IsAfter(newest) ? change : newest)?.Request;
+}

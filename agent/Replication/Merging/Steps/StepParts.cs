@@ -1,0 +1,60 @@
+using System.Text;
+using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Merging.Documents;
+using Cheops.Agent.Replication.Merging.Records;
+using Cheops.Agent.Replication.Merging.Storage;
+using Cheops.Agent.Replication.Model;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Merging.Steps;
+
+/// <summary>What the steps of one group are built on.</summary>
+internal sealed record StepParts(ProtocolParts Shared, RecordStore Store, ReplicaDocuments Documents, ValueWriter Writer)
+{
+    public ReplicationContext Context => Shared.Context;
+
+    public LocalInstance Instance => Shared.Instance;
+
+    public string Site => Store.Site;
+
+    /// <summary>A change of a request that this site has executed for its client.</summary>
+    public Change ChangeOf(ChangeKind kind, Operation request) =>
+        new() { Kind = kind, Id = request.Id, Author = AuthorOf(request), Request = Instance.Origins.Sign(request) };
+
+    /// <summary>A change that this site makes itself, as the user of a recorded request or without any request.</summary>
+    public Change OwnChange(ChangeKind kind, Operation? request) => new()
+    {
+        Kind = kind,
+        Id = Instance.Operations.NewId(),
+        Author = new(request is null ? "" : Instance.Client.UserNameOf(request), Site, Instance.Operations.NowUnixMs),
+        Request = request,
+    };
+
+    public Author AuthorOf(Operation request) => new(Instance.Client.UserNameOf(request), Site, request.AtUnixMs);
+
+    /// <summary>A conflict that keeps a whole document: the one that was read, else the one that the record knows.</summary>
+    public ConflictNote DocumentNote(RecordEdit edit, Document? read, Author author, string reason)
+    {
+        var replicant = edit.Replica!.Replicant;
+        var shape = Documents.ShapeOf(replicant.Key, replicant.Resource);
+        var written = new HashSet<string>(StringComparer.Ordinal);
+        foreach (var value in edit.Record.Edits.SelectMany(static change => change.Values).Where(static value => !value.IsDerived))
+            written.Add(value.Path);
+
+        // A time or a link may be the user's. An id or a version would stand in the way of a new resource.
+        var fields = read is null ? new MergedDocument(edit.Record).Fields() : read.Fields.All.Where(field =>
+            written.Contains(field.Path) || !shape.LooksSiteOwn(field)
+            || (!shape.IsDescribed && FieldPointer.LastName(field.Path) is not ("id" or "_id" or "uuid" or "_rev")));
+        return new(ConflictKind.Document, new("", DocumentEditor.With([], fields).ToJsonString()), author, reason) { Replicant = replicant };
+    }
+
+    /// <summary>A conflict that keeps a request.</summary>
+    public static ConflictNote ActionNote(Operation request, Author author, string reason)
+    {
+        var body = request.Body.Length <= Bounds.ResponseExcerptSizeMax && request.IsJson() ? Encoding.UTF8.GetString(request.Body.Span) : "";
+        var text = Field.Quote($"{request.Method} {request.Target} {body}".TrimEnd());
+        return new(ConflictKind.Action, new("", text), author, reason) { Request = request };
+    }
+}

@@ -1,0 +1,187 @@
+using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Merging.Records;
+using Cheops.Agent.Replication.Merging.Storage;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Support;
+using Cheops.Proto;
+
+namespace Cheops.Agent.Replication.Merging.Steps;
+
+/// <summary>
+/// Takes the steps of each replicant that has any, one after the other. A worker holds the replica's turn only while it talks to the
+/// service, so a change that waits never holds up this site's own users.
+/// </summary>
+internal sealed class StepRunner(StepParts parts, LocalChanges local, RemoteChanges remote, ReplicaUpkeep upkeep)
+{
+    private readonly RecordStore _store = parts.Store;
+    private readonly Prerequisites _prerequisites = new(parts);
+
+    // What a worker remembers between the attempts of one step.
+    private sealed class Work(RecordSlot slot)
+    {
+        public RecordSlot Slot => slot;
+
+        public NextStep? Step { get; set; }
+
+        public RetryState Retry { get; set; } = new(0, false);
+
+        /// <summary>The changes that may have been sent, while others have come before them.</summary>
+        public HashSet<Dot> Sent { get; } = [];
+
+        /// <summary>Completes when the prerequisite of the step has changed; null when it has none.</summary>
+        public Task? Prerequisite { get; set; }
+    }
+
+    /// <summary>Starts a slot's worker if it has a step to take. The caller holds the group's lock.</summary>
+    public void Wake(RecordSlot slot)
+    {
+        if (slot.IsWorking || !HasWork(slot)) return;
+
+        slot.IsWorking = true;
+        _prerequisites.Add(slot);
+        _ = RunAsync(new(slot));
+    }
+
+    // An intent is its client's own work as long as anybody has the turn.
+    private bool HasWork(RecordSlot slot) => (slot.Intent is not null && slot.LastTurn.IsCompleted) || NextOf(slot) is not null;
+
+    private NextStep? NextOf(RecordSlot slot) => slot.Begun is { } begun && slot.Record.Find(begun.Dot) is null
+        ? new(StepKind.CarryOut, begun)
+        : NextStep.Of(slot.Record, parts.Site, _store.Remaining, _store.HasHeardAll, slot.LacksReader);
+
+    private async Task RunAsync(Work work)
+    {
+        var (slot, context, limiter) = (work.Slot, parts.Context, parts.Instance.Limiters.Of(work.Slot.Key.Service));
+        await Scheduling.Yield();
+        try
+        {
+            while (!TryEnd(slot))
+            {
+                // A request whose response is lost may still be under way in the service.
+                if (slot is { Intent: not null, LastTurn.IsCompleted: true, Waiting: null })
+                    await Task.Delay(TimeSpan.FromMilliseconds(Bounds.MergeSettleMs), context.Time, context.Closing);
+                if (await TryStepAsync(work, limiter)) continue;
+
+                await (work.Prerequisite?.OrCancelled(context.Closing) ?? PauseAsync(work, limiter));
+            }
+        }
+        catch (OperationCanceledException) when (context.Closing.IsCancellationRequested)
+        {
+            // The next start finds the step in the record.
+        }
+    }
+
+    // A person's decision, or a change that makes the step void, ends the pause.
+    private async Task PauseAsync(Work work, ServiceLimiter limiter)
+    {
+        var pause = limiter.BackOffAsync(work.Retry.NextPauseMs());
+        var remarks = _store.Read(() => work.Slot.Record.Remarks.Count);
+        while (!pause.IsCompleted && _store.Read(() => IsAsBefore() ? work.Slot.Changed : null) is { } changed)
+            await Task.WhenAny(pause, changed.OrCancelled(parts.Context.Closing));
+        parts.Context.Closing.ThrowIfCancellationRequested();
+
+        bool IsAsBefore() => !parts.Context.Closing.IsCancellationRequested
+            && (work.Slot.Intent is not null || (NextOf(work.Slot) == work.Step && work.Slot.Record.Remarks.Count == remarks));
+    }
+
+    private bool TryEnd(RecordSlot slot)
+    {
+        lock (_store.Gate)
+        {
+            if (HasWork(slot) && !parts.Context.Closing.IsCancellationRequested) return false;
+
+            (slot.IsWorking, slot.Waiting) = (false, null);
+            _prerequisites.Remove(slot);
+            slot.Wake();
+            _store.DropIfUnused(slot);
+            return true;
+        }
+    }
+
+    private async Task<bool> TryStepAsync(Work work, ServiceLimiter limiter)
+    {
+        var slot = work.Slot;
+        work.Prerequisite = null;
+        using var permit = await limiter.AcquireFollowingAsync();
+        using var turn = await _store.TakeTurnAsync(slot.Key, parts.Context.Closing);
+        try
+        {
+            if (slot.Intent is not null) await local.SettleAsync(slot);
+
+            var isOver = await StepAsync(work);
+            slot.Waiting = isOver ? null : slot.Waiting ?? "its service has not finished it";
+            if (isOver) work.Step = null;
+            return isOver;
+        }
+        catch (Exception e) when (e is not OperationCanceledException)
+        {
+            slot.Waiting = e.Message;
+            if (e is not IOException) parts.Context.Events.Publish(new HousekeepingFailed($"{slot.Key}: {e}"));
+            else if (work.Step?.Change is { } change && work.Retry.ShouldReport())
+                parts.Context.Events.Publish(new OperationWaiting(_store.ViewOf(slot, change), e.Message));
+            return false;
+        }
+    }
+
+    private async Task<bool> StepAsync(Work work)
+    {
+        var slot = work.Slot;
+        ChangeAttempt? attempt = null;
+        var isTakenOut = false;
+        lock (_store.Gate)
+        {
+            Choose(work);
+            switch (work.Step)
+            {
+                case { Kind: StepKind.CarryOut, Change: { } change } when _prerequisites.Before(slot, change) is { } other:
+                    (slot.Waiting, work.Prerequisite) = ($"an earlier change of {other.Key.DisplayPath()} comes first", Task.WhenAny(other.Changed));
+                    work.Step = null;
+                    return false;
+                case { Kind: StepKind.CarryOut, Change: { } change }:
+                    (attempt, isTakenOut) = (new(parts, _prerequisites, slot, change, work.Retry), slot.Record.Find(change.Dot) is null);
+                    break;
+                case { Kind: StepKind.Obey } step:
+                    remote.Obey(slot, step.Ruling!, step.Change);
+                    break;
+                case { Kind: StepKind.GiveUp } step:
+                    _store.Edit(slot.Key, edit => edit.Pass(step.Change!));
+                    break;
+                case { Kind: StepKind.Agree }:
+                    _store.Edit(slot.Key, static edit => edit.Unmark(Deviation.Reordered | Deviation.Yields));
+                    break;
+                case { Kind: StepKind.Insist }:
+                    upkeep.Insist(slot);
+                    break;
+                case { Kind: StepKind.Forget }:
+                    upkeep.Forget(slot.Key);
+                    break;
+            }
+        }
+
+        if (attempt is not null) return await (isTakenOut ? remote.FindBegunAsync(attempt) : remote.CarryOutAsync(attempt));
+
+        await (work.Step?.Kind switch
+        {
+            StepKind.Verify => upkeep.VerifyAsync(slot, work.Step.Change),
+            StepKind.Rebase => upkeep.RebaseAsync(slot),
+            StepKind.Observe => upkeep.ObserveAsync(slot),
+            _ => Task.CompletedTask,
+        });
+        return true;
+    }
+
+    private void Choose(Work work)
+    {
+        var (last, next) = (work.Step, NextOf(work.Slot));
+        work.Step = next;
+        if (last?.Change is { } interrupted && (work.Retry.MayBeExecuted || work.Retry.Accepted is not null)) work.Sent.Add(interrupted.Dot);
+        if (last is not null && last.Kind == next?.Kind && last.Change?.Dot == next.Change?.Dot) return;
+
+        var mayBeExecuted = next?.Change is { } change && (work.Sent.Contains(change.Dot) || (change.Kind <= ChangeKind.Copy
+            ? work.Slot.Begun?.Dot == change.Dot || _store.MayBeForgotten(change)
+            : _store.SeenAtStart.Covers(change.Dot) || _store.MayBeForgotten(change)));
+        work.Retry = new RetryState(parts.Context.Time.GetTimestamp(), mayBeExecuted);
+    }
+}

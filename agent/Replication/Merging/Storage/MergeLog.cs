@@ -1,0 +1,161 @@
+using System.Buffers;
+using System.Security.Cryptography;
+using Cheops.Agent.Identity;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Support;
+using Cheops.Proto.Operations;
+using Cheops.Store.Log;
+
+namespace Cheops.Agent.Replication.Merging.Storage;
+
+/// <summary>
+/// Seals frames and makes them durable, in their order. They wait in memory until somebody needs them on the disk, and then go as one
+/// batch, which a crash leaves whole or not at all.
+/// </summary>
+internal sealed class MergeLog(MergeStorage storage, CredentialSeal seal, RandomBytes random) : IAsyncDisposable
+{
+    private const int PieceSize = 32 * 1024, NonceSize = 12, TagSize = 16;
+    private const byte Piece = 4, First = 1, Last = 2;
+
+    private readonly Lock _gate = new();
+    private List<ReadOnlyMemory<byte>> _waiting = [];
+    private TaskCompletionSource? _next;
+    private Task _last = Task.CompletedTask;
+    private bool _isWriting;
+    private IOperationLog? _log;
+    private AesGcm? _cipher;
+
+    /// <summary>Why the last batch is not stored; null when it is. Its frames go with the next one.</summary>
+    public IOException? Problem { get; private set; }
+
+    /// <summary>The position of the last durable batch.</summary>
+    public long LastBatch { get; private set; }
+
+    public long Size => _log is null ? 0 : _log.Tail - _log.Begin;
+
+    private AesGcm Cipher => _cipher ??= new AesGcm(seal.DeriveKey("cheops merge log 1"), TagSize);
+
+    /// <summary>Shows each stored frame, oldest first.</summary>
+    /// <returns>Whether frames may be lost that were durable.</returns>
+    /// <exception cref="IOException">The log cannot be opened, or was sealed with another key.</exception>
+    public bool Recover(Action<ReadOnlyMemory<byte>> visit)
+    {
+        if (!storage.Exists) return false;
+
+        var batch = new ArrayBufferWriter<byte>();
+        _log = storage.Open((_, in record, payload) =>
+        {
+            if ((record.Kind & First) != 0) batch.ResetWrittenCount();
+            batch.Write(Unseal(payload));
+            var reader = new EntryReader((record.Kind & Last) == 0 ? default : batch.WrittenMemory);
+            while (reader.Bytes(int.MaxValue) is { IsEmpty: false } frame) visit(frame);
+        });
+        return _log.Recovery.Damage is not null;
+    }
+
+    /// <summary>Appends frames, all to one batch.</summary>
+    public void Append(List<ReadOnlyMemory<byte>> frames)
+    {
+        lock (_gate) _waiting.AddRange(frames);
+    }
+
+    /// <summary>Completes when all frames so far are durable.</summary>
+    /// <exception cref="IOException">They are not.</exception>
+    public Task SyncAsync()
+    {
+        Task durable;
+        lock (_gate)
+        {
+            if (_waiting.Count == 0) return _last;
+
+            durable = (_next ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+            if (_isWriting) return durable;
+
+            _isWriting = true;
+        }
+
+        _ = WriteAsync();
+        return durable;
+    }
+
+    /// <summary>Lets go of all batches before one.</summary>
+    public ValueTask TruncateAsync(long batch) => _log!.TruncateAsync(batch);
+
+    public async ValueTask DisposeAsync()
+    {
+        await SyncAsync().IgnoringErrors();
+        if (_log is not null) await _log.DisposeAsync();
+        _cipher?.Dispose();
+    }
+
+    private async Task WriteAsync()
+    {
+        while (true)
+        {
+            List<ReadOnlyMemory<byte>> frames;
+            TaskCompletionSource durable;
+            lock (_gate)
+            {
+                if (!(_isWriting = _next is not null)) return;
+
+                (frames, durable, _last, _waiting, _next) = (_waiting, _next!, _next!.Task, [], null);
+            }
+
+            try
+            {
+                LastBatch = await WriteAsync(frames);
+                Problem = null;
+                durable.SetResult();
+            }
+            catch (Exception e) when (e is IOException or ObjectDisposedException or UnauthorizedAccessException)
+            {
+                lock (_gate) _waiting.InsertRange(0, frames);
+                durable.SetException(Problem = e as IOException ?? new IOException(e.Message, e));
+            }
+        }
+    }
+
+    private async Task<long> WriteAsync(List<ReadOnlyMemory<byte>> frames)
+    {
+        _log ??= storage.Open(static (_, in _, _) => { });
+        var batch = new EntryWriter();
+        foreach (var frame in frames) batch.Bytes(frame.Span);
+
+        var (first, last, size) = (0L, 0L, batch.Written.Length);
+        for (var at = 0; at < size; at += PieceSize)
+        {
+            var kind = Piece | (at == 0 ? First : 0) | (at + PieceSize >= size ? Last : 0);
+            var payload = Seal(batch.Written.Span[at..Math.Min(size, at + PieceSize)]);
+            last = await _log.AppendAsync(new LogRecord { Group = default, Kind = (byte)kind, Payload = payload });
+            if (at == 0) first = last;
+        }
+
+        await _log.WaitDurableAsync(last);
+        return first;
+    }
+
+    private byte[] Seal(ReadOnlySpan<byte> clear)
+    {
+        var bytes = new byte[NonceSize + TagSize + clear.Length];
+        random(bytes.AsSpan(0, NonceSize));
+        Cipher.Encrypt(bytes.AsSpan(0, NonceSize), clear, bytes.AsSpan(NonceSize + TagSize), bytes.AsSpan(NonceSize, TagSize));
+        return bytes;
+    }
+
+    private byte[] Unseal(ReadOnlySpan<byte> bytes)
+    {
+        try
+        {
+            var clear = new byte[bytes.Length - NonceSize - TagSize];
+            Cipher.Decrypt(bytes[..NonceSize], bytes[(NonceSize + TagSize)..], bytes.Slice(NonceSize, TagSize), clear);
+            return clear;
+        }
+        catch (CryptographicException e)
+        {
+            throw new IOException(
+                "the data directory's 'merge' was sealed with another 'sealing.key': put that key back, or remove 'merge', "
+                + "and the other sites send what they have of it",
+                e);
+        }
+    }
+}

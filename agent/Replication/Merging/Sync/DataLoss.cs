@@ -1,0 +1,39 @@
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Merging.Records;
+using Cheops.Agent.Replication.Merging.Storage;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Merging.Sync;
+
+/// <summary>Records that this site may have done more than its data know: they are new, damaged, or from a backup.</summary>
+internal static class DataLoss
+{
+    /// <param name="store">The group.</param>
+    /// <param name="passed">What the site has passed by its own forgotten reports; null when no report has shown the loss.</param>
+    public static void Note(RecordStore store, Dictionary<ReplicantKey, VersionVector>? passed) => store.Transact(() =>
+    {
+        // Each site that is heard may bring more reports of the same loss.
+        var isNew = passed is null || store.HasHeardAll;
+        if (isNew) store.HeardSinceLoss = new(StringComparer.Ordinal);
+        store.SaveGroup();
+        foreach (var slot in store.Slots.Where(slot => !slot.Record.IsEmpty && (isNew || passed!.ContainsKey(slot.Key))).ToList())
+        {
+            store.Edit(slot.Key, edit =>
+            {
+                var known = edit.Progress.Passed.With(passed?.GetValueOrDefault(slot.Key) ?? VersionVector.Empty);
+                edit.Progress = edit.Progress with { Passed = known, Observed = [] };
+                edit.Mark(Deviation.Unverified);
+            });
+        }
+    });
+
+    /// <summary>Notes that this site has all that another one has. That site's later changes are for these data.</summary>
+    /// <returns>Whether it was the last to be heard.</returns>
+    public static bool NoteHeard(RecordStore store, string site, VersionVector seenThere)
+    {
+        if (store.HeardSinceLoss is not { } heard || !store.Seen.Covers(seenThere) || !heard.TryAdd(site, seenThere.Highest)) return false;
+
+        store.SaveGroup();
+        return store.HasHeardAll;
+    }
+}

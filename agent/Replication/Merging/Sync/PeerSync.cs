@@ -1,0 +1,118 @@
+using Cheops.Agent.Calls;
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Merging.Records;
+using Cheops.Agent.Replication.Merging.Storage;
+using Cheops.Agent.Replication.Model;
+using Cheops.Proto;
+using Cheops.Proto.Problems;
+
+namespace Cheops.Agent.Replication.Merging.Sync;
+
+/// <summary>Sends one other site what it lacks of a group, whoever has made it. At rest it sends nothing.</summary>
+/// <remarks>
+/// This site's own changes go at once. Anything else waits for a heartbeat, and for the question what the site has by then, since it mostly
+/// gets that first-hand. The group's lock guards the fields.
+/// </remarks>
+internal sealed class PeerSync(ReplicationContext context, RecordStore store, AgentClient client, string site, Action onAllHeard)
+{
+    private bool _isSending;
+    private bool _isUrgent;
+    private bool _isAsked;
+    private string _incarnation = "";
+    private long _askedAt;
+    private int _pauseTicks;
+    private int _failures;
+
+    public string Site => site;
+
+    /// <summary>What the site has said that it has seen.</summary>
+    public VersionVector Seen { get; private set; } = VersionVector.Empty;
+
+    /// <summary>Why the last transfer has failed; empty when it has not.</summary>
+    public string Problem { get; private set; } = "";
+
+    /// <summary>Takes the site's word for what it has seen. That may be less than before.</summary>
+    public void Heard(VersionVector seen)
+    {
+        if (!seen.Covers(Seen)) _isAsked = false;
+        Seen = Seen.With(seen);
+        if (DataLoss.NoteHeard(store, site, seen)) onAllHeard();
+    }
+
+    /// <summary>Sends what the site lacks in a moment.</summary>
+    public void Hasten()
+    {
+        _isUrgent = true;
+        if (!_isSending && _pauseTicks == 0 && StatusIfReachable() is not null) _ = RunAsync();
+    }
+
+    public void Tick()
+    {
+        if (StatusIfReachable() is not { } status)
+        {
+            (_isAsked, _pauseTicks, _failures) = (false, 0, 0);
+            return;
+        }
+
+        var isPollDue = status.IsOccasional && context.Time.GetElapsedTime(_askedAt).TotalMilliseconds > Bounds.MergeIdlePollMs;
+        var isNew = status.Incarnation.Length > 0 && status.Incarnation != _incarnation;
+        if (_isSending || (_pauseTicks > 0 && --_pauseTicks > 0)) return;
+        if (_isAsked && !isPollDue && !isNew && Seen.Covers(store.Seen) && store.HeardSinceLoss?.ContainsKey(site) != false) return;
+
+        (_isAsked, _incarnation) = (false, isNew ? status.Incarnation : _incarnation);
+        _ = RunAsync();
+    }
+
+    private SiteStatus? StatusIfReachable() =>
+        store.Remaining.Contains(site) && context.Mesh.WhyNotAmong(null, site, [context.Site]) is null
+            ? context.Mesh.Sites.FirstOrDefault(known => known.Name == site && known.State == SiteState.Up)
+            : null;
+
+    private async Task RunAsync()
+    {
+        _isSending = true;
+        try
+        {
+            while (true)
+            {
+                await Task.Delay(TimeSpan.FromMilliseconds(Bounds.MergeLingerMs), context.Time, context.Closing);
+                if (!_isAsked) await SendAsync(isQuestion: true);
+                await SendAsync(isQuestion: false);
+                lock (store.Gate)
+                {
+                    (Problem, _failures) = ("", 0);
+                    if (!(_isSending = _isUrgent)) return;
+                }
+            }
+        }
+        catch (Exception e) when (e is IOException or OperationCanceledException or TimeoutException)
+        {
+            lock (store.Gate)
+            {
+                _pauseTicks = Math.Min(++_failures, Bounds.FollowPauseMaxMs / Bounds.HeartbeatMs);
+                (Problem, _isAsked, _isSending) = (e.Message, false, false);
+            }
+        }
+    }
+
+    private async Task SendAsync(bool isQuestion)
+    {
+        ReadOnlyMemory<byte> transfer;
+        lock (store.Gate)
+        {
+            _isUrgent = false;
+            if (!isQuestion && Seen.Covers(store.Seen)) return;
+
+            transfer = Transfer.Encode(store, isQuestion ? store.Seen : Seen);
+        }
+
+        await store.SyncAsync();
+        var seen = await TransferService.SendAsync(client, site, store.Sites, transfer);
+        lock (store.Gate)
+        {
+            (Seen, _isAsked, _askedAt) = (seen, true, context.Time.GetTimestamp());
+            Heard(seen);
+        }
+    }
+}

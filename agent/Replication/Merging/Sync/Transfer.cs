@@ -1,0 +1,100 @@
+using System.Buffers.Binary;
+using System.Collections.Immutable;
+using System.Security.Cryptography;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Merging.Records;
+using Cheops.Agent.Replication.Merging.Storage;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Merging.Sync;
+
+/// <summary>What one site sends another of a group: all that it has seen and that the other lacks.</summary>
+/// <param name="Seen">What the sender has seen.</param>
+/// <param name="Since">What it takes the receiver to have seen. A receiver that has less takes nothing, and says what it has.</param>
+/// <param name="Items">Deltas in the order of their causes; or the whole records that have news.</param>
+/// <param name="Unchanged">With whole records, 8 bytes of hash for each other record of the sender. It has none beside these.</param>
+internal sealed record Transfer(VersionVector Seen, VersionVector Since, ImmutableArray<Delta> Items, byte[]? Unchanged)
+{
+    /// <summary>Encodes what a site lacks, under the group's lock.</summary>
+    public static ReadOnlyMemory<byte> Encode(RecordStore store, VersionVector since)
+    {
+        var writer = new EntryWriter().Put(store.Seen).Put(since);
+        if (store.Tail.Since(since) is { } deltas)
+        {
+            writer.Small(deltas.Count);
+            foreach (var delta in deltas) writer.Append(delta.Span);
+            return writer.Byte(0).Written;
+        }
+
+        // Each delta leaves its site's progress in the record, so a record has news exactly when one of its facts is new.
+        var (records, unchanged) = (new List<Delta>(), new EntryWriter());
+        foreach (var slot in store.Slots.Where(static slot => !slot.Record.IsEmpty))
+        {
+            if (slot.Record.Facts.All(fact => since.Covers(fact.Dot))) unchanged.Number(HashOf(slot.Key));
+            else records.Add(new(slot.Key, [.. slot.Record.Facts], []));
+        }
+
+        return writer.List(records, FactFormat.Put).Byte(1).Bytes(unchanged.Written.Span).Written;
+    }
+
+    /// <returns>Null when it is malformed.</returns>
+    public static Transfer? Decode(ReadOnlyMemory<byte> bytes)
+    {
+        var reader = new EntryReader(bytes);
+        var transfer = new Transfer(
+            FactFormat.ReadVector(ref reader),
+            FactFormat.ReadVector(ref reader),
+            FactFormat.ReadList(ref reader, FactFormat.ReadDelta),
+            reader.Byte() == 0 ? null : reader.Bytes(Bounds.MergeMessageSizeMax).ToArray());
+        return reader.IsWhole && transfer.Items.All(static item => !item.Added.IsEmpty) ? transfer : null;
+    }
+
+    /// <summary>Takes it into a store, all at once: a site that knew only some records would act on an old state.</summary>
+    /// <returns>Whether it has shown that this site has lost data.</returns>
+    public bool ApplyTo(RecordStore store)
+    {
+        var forgotten = new Dictionary<ReplicantKey, VersionVector>();
+        store.Transact(() =>
+        {
+            if (!store.Seen.Covers(Since) || store.Seen.Covers(Seen)) return;
+
+            foreach (var item in Items)
+            {
+                foreach (var own in item.Added.OfType<SiteProgress>().Where(fact => fact.Site == store.Site && !store.Seen.Covers(fact.Dot)))
+                    forgotten[item.Key] = own.Passed.With(store.SlotOf(item.Key).Record.ProgressOf(store.Site).Passed)
+                        .With(forgotten.GetValueOrDefault(item.Key, VersionVector.Empty));
+                if (Unchanged is null && !store.Seen.Covers(item.Dot)) store.Apply(item);
+            }
+
+            if (Unchanged is not null) Join(store);
+            if (forgotten.Count > 0) DataLoss.Note(store, forgotten);
+        });
+        return forgotten.Count > 0;
+    }
+
+    private static long HashOf(ReplicantKey key) =>
+        BinaryPrimitives.ReadInt64LittleEndian(SHA256.HashData(new EntryWriter().Put(key).Written.Span));
+
+    // A record that the sender lacks is joined with nothing. Its absence proves its end, so no tombstone has to expire.
+    private void Join(RecordStore store)
+    {
+        var named = new HashSet<long>();
+        for (var at = 0; at + sizeof(long) <= Unchanged!.Length; at += sizeof(long))
+            named.Add(BinaryPrimitives.ReadInt64LittleEndian(Unchanged.AsSpan(at)));
+        foreach (var item in Items) named.Add(HashOf(item.Key));
+
+        var absent = store.Slots.Where(slot => !named.Contains(HashOf(slot.Key))).Select(static slot => new Delta(slot.Key, [], []));
+        foreach (var item in Items.AddRange(absent.ToList()))
+        {
+            var slot = store.SlotOf(item.Key);
+            slot.Record.Join(store.Seen, item.Added, Seen);
+            RecordPruning.Prune(slot.Record, store.Remaining);
+            store.SaveRecord(slot, isChanged: true);
+        }
+
+        store.Tail.Skip(new(Seen.Dots.RemoveAll(store.Seen.Covers)));
+        store.Seen = store.Seen.With(Seen);
+        store.SaveGroup();
+    }
+}
