@@ -8,8 +8,9 @@ internal static class ReplicationPaths
     public const string Groups = "/_cheops/v1/groups";
     public const string Replicants = "/_cheops/v1/replicants";
     public const string Operations = "/_cheops/v1/operations";
+    public const string Conflicts = "/_cheops/v1/conflicts";
     public const string RemovedSites = "/_cheops/v1/removed-sites";
 
     /// <summary>All of them.</summary>
-    public static readonly ImmutableArray<string> All = [Groups, Replicants, Operations, RemovedSites];
+    public static readonly ImmutableArray<string> All = [Groups, Replicants, Operations, Conflicts, RemovedSites];
 }

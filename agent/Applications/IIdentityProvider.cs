@@ -27,6 +27,10 @@ public interface IIdentityProvider
     /// <exception cref="IOException">The identity service is unreachable, or its response is invalid.</exception>
     Task<string[]> FindRightsAsync(IServiceClient client, string token, CancellationToken cancellation);
 
+    /// <summary>The name of a token's user, for people; empty when it is not known.</summary>
+    /// <exception cref="IOException">The identity service is unreachable, or its response is invalid.</exception>
+    Task<string> FindUserNameAsync(IServiceClient client, string token, CancellationToken cancellation);
+
     /// <summary>The headers with which this site vouches for a user's expired token by its own credential.</summary>
     ReadOnlyMemory<byte> Delegate(ReadOnlyMemory<byte> userHeaders, ReadOnlyMemory<byte> ownHeaders);
 

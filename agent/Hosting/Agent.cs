@@ -316,7 +316,8 @@ public sealed partial class Agent : IAgent, IAgentStatus
             .Select(service => new ServedService(service.Name, service.Counters));
         InterceptionMetrics.Write(metrics, [.. served, new ServedService(ServedService.Links, _listeners.LinkCounters)]);
         AgentMetrics.Write(metrics, _services.Values, _mesh, _workflows, _bodies);
-        CollaborationMetrics.Write(metrics, _plans, _calls, _replication.Opened?.Status.Lookups);
+        var replication = _replication.Opened;
+        CollaborationMetrics.Write(metrics, _plans, _calls, replication?.Status.Lookups, replication?.Merging.ConflictCount ?? 0);
     }
 
     private void MeshLine(string line, bool serious)

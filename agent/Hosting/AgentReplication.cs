@@ -11,8 +11,10 @@ using Cheops.Agent.Replication;
 using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Consensus;
 using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Support;
 using Cheops.Agent.Transport;
+using Cheops.Store.Log;
 
 namespace Cheops.Agent.Hosting;
 
@@ -59,6 +61,7 @@ internal sealed class AgentReplication(
         var isCopy = !context.Data.IsNew && DataOrigin.IsCopy(context.Data);
         if (!isCopy) MarkAsOriginal();
 
+        var merge = context.Data.PathOf("merge");
         var opened = await SiteReplication.OpenAsync(new SiteReplicationParts
         {
             Site = _site,
@@ -66,9 +69,15 @@ internal sealed class AgentReplication(
             Mesh = mesh,
             Table = _stores.Table,
             Journal = _stores.Journal,
+            MergeStorage = new(visit => FasterOperationLog.Open(merge, visit, MergeStorage.Options), Directory.Exists(merge))
+            {
+                Incarnation = context.Data.Incarnation,
+                IsCopy = isCopy,
+            },
             Blobs = new BlobStore(_site, _stores.Contents, mesh, deadlines, context.Time),
             Service = new PooledReplicaService(_site, services),
             Credentials = credentials,
+            Tokens = new TokenUsers(new LocalServiceClient(_site, services), context.Time),
             Seal = _seal,
             SiteKeys = new SiteKeys(context.Data.Read("sites.keys"), text => context.Data.Keep("sites.keys", text), warn),
             SiteVersions = new SiteKeys(context.Data.Read("sites.versions"), text => context.Data.Keep("sites.versions", text), warn, "what other sites' agents understand"),

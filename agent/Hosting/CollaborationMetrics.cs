@@ -9,8 +9,10 @@ namespace Cheops.Agent.Hosting;
 /// <summary>Metrics of plans, and of requests sent to instances here and at other sites, under OpenTelemetry's name for HTTP clients.</summary>
 internal static class CollaborationMetrics
 {
-    public static void Write(MetricsWriter metrics, PlanCounters plans, CallCounters calls, LocatorCounters? elsewhere)
+    public static void Write(MetricsWriter metrics, PlanCounters plans, CallCounters calls, LocatorCounters? elsewhere, int conflicts)
     {
+        metrics.Metric("cheops_conflicts", MetricKind.Gauge, "Acknowledged changes that have lost in a merge, and wait for a person.");
+        metrics.Sample(conflicts);
         metrics.Metric("cheops_elsewhere_paths_total", MetricKind.Counter, "Paths that the instance here answered with 404 and that may name a replicant of other sites: these were asked, or left alone since too much was asked.");
         metrics.Sample(elsewhere?.Asked ?? 0, new MetricLabel("asked", "yes"));
         metrics.Sample(elsewhere?.Shed ?? 0, new MetricLabel("asked", "no"));

@@ -1,3 +1,4 @@
+using System.Buffers.Text;
 using System.Security.Cryptography;
 using System.Text;
 using Cheops.Agent.Applications;
@@ -54,6 +55,38 @@ public sealed class TokenUsers(IServiceClient client, TimeProvider time)
         {
             return false;
         }
+    }
+
+    /// <summary>The name that a request's credential has, for people; empty when nothing tells it. It proves nothing.</summary>
+    public async Task<string> FindNameAsync(IIdentityProvider? provider, RequestHead head, CancellationToken cancellation)
+    {
+        if (TokenOf(provider, head) is not { Length: > 0 } token) return BasicNameIn(head);
+
+        var key = ("", Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(token))));
+        if (_users.TryGet(key, out var user)) return user?.Name ?? "";
+
+        try
+        {
+            user = new(await provider!.FindUserNameAsync(client, token, cancellation), []);
+        }
+        catch (Exception e) when (e is IOException or OperationCanceledException)
+        {
+            // The identity service may be at a site that is away, and the request must not wait for it again.
+        }
+
+        _users.Set(key, user);
+        return user?.Name ?? "";
+    }
+
+    // Some services take a key in the place of the name, with a password that says nothing.
+    private static string BasicNameIn(RequestHead head)
+    {
+        var value = Encoding.ASCII.GetString(new HeadFields(head).Find("Authorization"));
+        return value.StartsWith("Basic ", StringComparison.OrdinalIgnoreCase) && Base64.IsValid(value.AsSpan(6))
+            && Encoding.UTF8.GetString(Convert.FromBase64String(value[6..])).Split(':', 2) is [{ Length: < 128 } name, { Length: > 1 }]
+            && (name.Length < 20 || name.Contains('@', StringComparison.Ordinal))
+                ? name
+                : "";
     }
 
     private static string TokenOf(IIdentityProvider? provider, RequestHead head) =>

@@ -3,8 +3,8 @@ using Cheops.Proto;
 
 namespace Cheops.Agent.Replication;
 
-/// <summary>The one timer of replication. Once a heartbeat it ticks the work queues, and then the protocol.</summary>
-internal sealed class Housekeeping(ReplicationContext context, IReplicationProtocol protocol, params Action[] ticks)
+/// <summary>The one timer of replication. Once a heartbeat it ticks the work queues, and then the protocols.</summary>
+internal sealed class Housekeeping(ReplicationContext context, IReplicationProtocol[] protocols, params Action[] ticks)
 {
     /// <summary>Runs until the agent shuts down.</summary>
     public async Task RunAsync()
@@ -16,7 +16,7 @@ internal sealed class Housekeeping(ReplicationContext context, IReplicationProto
             {
                 if (!await timer.WaitForNextTickAsync(context.Closing)) return;
                 foreach (var tick in ticks) tick();
-                await protocol.TickAsync();
+                foreach (var protocol in protocols) await protocol.TickAsync();
             }
             catch (OperationCanceledException) when (context.Closing.IsCancellationRequested)
             {

@@ -1,11 +1,13 @@
 using Cheops.Agent.Calls;
 using Cheops.Agent.Planning;
+using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Reads;
 using Cheops.Agent.Replication.Writes;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Requests;
 using Cheops.Agent.Support;
+using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Replication;
 
@@ -26,6 +28,15 @@ internal sealed class ReplicatedRequests(WriteParts parts, WritePipeline pipelin
             var isProbe = RequestPlanner.AsksBeforeUpload(request.Exchange, request.Profile);
             await (isProbe ? probes.RespondAsync(request, sites) : applyReads.RespondAsync(request, sites));
             return;
+        }
+
+        // What no profile describes below a replicant may be an action on it, and so goes by that replicant's protocol.
+        if (all.Replicant is null && request.Profile.Paths.Match(request.Exchange.Path).Kind == PathKind.Convention
+            && parts.Index.FindAbove(request.Service, request.Exchange.Path) is { } above && above.Sites.SequenceEqual(sites)
+            && parts.Policies.Of(above.Operator).Protocol != parts.Policies.Of(all.Operator).Protocol
+            && all.Operator != ReplicationOperator.Strong)
+        {
+            all = all with { Operator = above.Operator };
         }
 
         var policy = parts.Policies.Of(all.Operator);

@@ -5,6 +5,7 @@ using Cheops.Agent.Replication.Admin;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Merging;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Replication.Reads;
@@ -61,7 +62,7 @@ internal sealed class SiteReplication : IAsyncDisposable
 
         // Ordering.
         var (silent, versions) = (new SilentSites(parts.Mesh, parts.Time), new PeerVersions(parts.Mesh, parts.SiteVersions));
-        Protocol = parts.Protocol(new ProtocolParts
+        var shared = new ProtocolParts
         {
             Context = context,
             Table = parts.Table,
@@ -72,8 +73,11 @@ internal sealed class SiteReplication : IAsyncDisposable
             Journal = parts.Journal,
             Silent = silent,
             EntryVersionOf = versions.Of,
-        });
+        };
+        Protocol = parts.Protocol(shared);
+        Merging = new MergeProtocol(shared, parts.MergeStorage, new(parts.MergeStorage, parts.Seal, parts.Random), requests, sender);
         groups.Register(Protocol);
+        groups.Register(Merging);
 
         // Probing and reconciliation.
         var dryRuns = new DryRuns(context, instance, sender);
@@ -114,17 +118,18 @@ internal sealed class SiteReplication : IAsyncDisposable
             Policies = new OperatorPolicies(
                 new OperatorPolicy(ReplicationOperator.Eventual, Protocol),
                 new StrongPolicy(context, Protocol, _current, instance.Reader),
+                new MergePolicy(context, Merging, parts.Tokens),
                 new DividedPolicy(context, Protocol, Index, dryRuns, reporter)),
         };
         Guard = new ReplicantGuard(_writes);
         _locator = new RemoteReplicantLocator(context, groups, Index);
         Replicants = new KnownReplicants(context, groups, Index, deletions);
-        Services = [parts.Blobs, _locator, preflight, probe, .. Protocol.Services];
+        Services = [parts.Blobs, _locator, preflight, probe, .. Protocol.Services, .. Merging.Services];
 
         // Status and commands.
         var administration = Protocol.Administration;
         var finder = new ReplicantFinder(context, new ReplicantSearch(parts.Site, parts.Profiles, parts.Table, Index));
-        var confirmation = new ReplicaConfirmation(context, Index, instance);
+        var confirmation = new ReplicaConfirmation(context, groups, Index, instance);
         Status = new ReplicationStatus(parts.Site, parts.Mesh, groups, administration, Index, checks, conflicts, _locator);
         var (outcomes, gone) = (new RepairOutcomes(context, Index, reconciler), new GoneReplicants(groups, Index, checks));
         Api = new ReplicationApi(
@@ -132,11 +137,12 @@ internal sealed class SiteReplication : IAsyncDisposable
             new ReplicantCommands(context, groups, Protocol, finder, Status, checks, reconciler, outcomes, gone, confirmation, divider),
             new SiteCommands(context, groups, Protocol, finder, Index, checks, reconciler, outcomes),
             new OperationCommands(context, administration, Status),
+            new ConflictCommands(context, groups, Index, Merging),
             new GroupCommands(context, groups, administration, Status, parts.RemoveFromMesh));
 
         _housekeeping = new Housekeeping(
             context,
-            Protocol,
+            [Merging, Protocol],
             credentials.RememberKeys,
             versions.Tick,
             silent.Tick,
@@ -149,6 +155,9 @@ internal sealed class SiteReplication : IAsyncDisposable
     }
 
     public IReplicationProtocol Protocol { get; }
+
+    /// <summary>The protocol of <c>&amp;~</c>. <see cref="Protocol"/> serves all other operators.</summary>
+    public MergeProtocol Merging { get; }
 
     public ResourceIndex Index { get; }
 
@@ -174,6 +183,7 @@ internal sealed class SiteReplication : IAsyncDisposable
     {
         var replication = new SiteReplication(parts);
         replication.Index.Store.AddCommonPaths();
+        await replication.Merging.StartAsync();
         await replication.Protocol.StartAsync();
         replication._running = replication._housekeeping.RunAsync();
         return replication;
@@ -215,6 +225,7 @@ internal sealed class SiteReplication : IAsyncDisposable
 
         _closing.Cancel();
         await _running;
+        await Merging.DisposeAsync();
         await Protocol.DisposeAsync();
         await _table.DisposeAsync();
         _closing.Dispose();

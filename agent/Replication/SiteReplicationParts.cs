@@ -5,6 +5,7 @@ using Cheops.Agent.Replication.Admin;
 using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Transport;
 using Cheops.Store.Table;
@@ -24,6 +25,8 @@ internal sealed record SiteReplicationParts
 
     public required Journal Journal { get; init; }
 
+    public required MergeStorage MergeStorage { get; init; }
+
     public required BlobStore Blobs { get; init; }
 
     public required IReplicaService Service { get; init; }
@@ -38,6 +41,9 @@ internal sealed record SiteReplicationParts
 
     /// <summary>This site's own credentials for its services.</summary>
     public IServiceCredentials Credentials { get; init; } = NoServiceCredentials.Instance;
+
+    /// <summary>Finds the names of users for conflicts; null to name only asserted users.</summary>
+    public TokenUsers? Tokens { get; init; }
 
     public required Deadlines Deadlines { get; init; }
 

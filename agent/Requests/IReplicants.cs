@@ -1,3 +1,4 @@
+using Cheops.Agent.Calls;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Planning;
 
@@ -21,6 +22,9 @@ internal interface IReplicants
 
     /// <summary>How far each replica is, for <c>Cheops-Replicas</c>; empty when that is not known.</summary>
     string Describe(Replicant replicant);
+
+    /// <summary>What a response about a replicant is to warn of.</summary>
+    IEnumerable<string> WarningsOf(Replicant replicant) => [];
 }
 
 /// <summary>What both kinds of requests do with replicants.</summary>
@@ -40,6 +44,7 @@ internal static class ReplicantsOfRequests
     public static void Tell(this IReplicants replicants, Exchange exchange, Replicant replicant)
     {
         if (replicants.Describe(replicant) is { Length: > 0 } replicas) exchange.ForAdmitted.Add("Cheops-Replicas"u8, replicas);
+        foreach (var warning in replicants.WarningsOf(replicant)) exchange.ForAdmitted.Add("Warning"u8, WarningHeader.Unattributed(warning));
     }
 }
 

@@ -113,7 +113,8 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
 
     // Whoever reads a resource to see what is to be changed there asks all of its sites.
     private AllPlan? AskedToApply(in Planned planned, Exchange exchange, ServiceProfile profile) =>
-        mayReplicate && planned.Asked is AllPlan whole && profile.Apply?.IsBy(exchange.Request) == true && profile.KindOf(exchange.Path) == ReadKind.One ? whole : null;
+        mayReplicate && planned is { Asked: AllPlan whole, Replicant: null or { Operator: not ReplicationOperator.Mergeable } }
+        && profile.Apply?.IsBy(exchange.Request) == true && profile.KindOf(exchange.Path) == ReadKind.One ? whole : null;
 
     // A service that asks for something which belongs to its site means this one, where the scope has others beside it.
     private Planned FitToOthers(Exchange exchange, ServiceProfile profile, in Planned planned, Plan plan, Scope scope, bool isOfService)

@@ -44,6 +44,9 @@ internal sealed class KeystoneIdentity : IIdentityProvider
     public Task<string[]> FindRightsAsync(IServiceClient client, string token, CancellationToken cancellation) =>
         ReadAsync(client, token, RightsOf, cancellation);
 
+    public async Task<string> FindUserNameAsync(IServiceClient client, string token, CancellationToken cancellation) =>
+        string.Concat(await ReadAsync(client, token, static known => [TextOf(known, "user", "name")], cancellation));
+
     private static string[] RightsOf(JsonElement token)
     {
         List<string> rights = [TextOf(token, "project", "id"), token.TryGetProperty("user", out _) ? TextOf(token, "user", "id") : ""];

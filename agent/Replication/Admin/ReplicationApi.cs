@@ -8,7 +8,12 @@ namespace Cheops.Agent.Replication.Admin;
 
 /// <summary>Routes the API's requests about replication, and turns exceptions into its errors.</summary>
 internal sealed class ReplicationApi(
-    string site, ReplicantCommands replicants, SiteCommands sites, OperationCommands operations, GroupCommands groups) : IApiSection
+    string site,
+    ReplicantCommands replicants,
+    SiteCommands sites,
+    OperationCommands operations,
+    ConflictCommands conflicts,
+    GroupCommands groups) : IApiSection
 {
     /// <inheritdoc/>
     public ImmutableArray<string> Paths => ReplicationPaths.All;
@@ -21,6 +26,8 @@ internal sealed class ReplicationApi(
         {
             return (path, request.Method is HttpMethod.Get or HttpMethod.Head) switch
             {
+                (["conflicts"], true) => conflicts.List(request),
+                (["conflicts", var id], true) => conflicts.Show(id, request),
                 (["groups"], true) => groups.List(),
                 (["replicants"], true) => await replicants.ListAsync(request),
                 (["operations"], true) => operations.List(request),
@@ -41,6 +48,8 @@ internal sealed class ReplicationApi(
                 (["replicants", var name, "divide"], _) => await replicants.DivideAsync(Uri.UnescapeDataString(name), request),
                 (["replicants", var name, "confirm"], _) => await replicants.ConfirmAsync(Uri.UnescapeDataString(name), request),
                 (["groups", var id, "lead", var to], _) => await groups.LeadAsync(id, Uri.UnescapeDataString(to)),
+                (["conflicts", "restore" or "dismiss"], _) => await conflicts.EndAsync(null, path[^1] == "restore"),
+                (["conflicts", var id, "restore" or "dismiss"], _) => await conflicts.EndAsync(id, path[^1] == "restore"),
                 (["removed-sites", var name], _) => await groups.RemoveSiteAsync(Uri.UnescapeDataString(name), request),
                 _ => NotFound(request.Path),
             };
@@ -73,6 +82,7 @@ internal sealed class ReplicationApi(
 
     private static string TitleFor(string[] path) => path switch
     {
+        ["conflicts", ..] => "The conflict is not ended",
         ["replicants", "check"] => "The replicant is not checked",
         ["replicants", _, "repair"] => "The replicant is not repaired",
         ["replicants", _, "divide"] => "The replicant is not divided anew",

@@ -12,6 +12,13 @@ internal sealed class DirectSender(ReplicationContext context, InstanceClient cl
     public Task<ServiceReply> SendAsync(Operation operation, ReplicantRecord? replicant, ResponseSpools? spools) => SendAsync(
         ExecutionJob.Direct(operation, context.Site, replicant), request => request with { Spools = spools }, context.Closing);
 
+    /// <summary>Sends a request that the agent has fitted to the replica. No client waits, so another credential may stand in.</summary>
+    public Task<ServiceReply> SendUnattendedAsync(Operation operation, ReplicantRecord replicant) => client.SendAsync(
+        operation,
+        mayFallBack: true,
+        caller => requests.BuildAsync(ExecutionJob.Direct(operation, context.Site, replicant), caller, default, context.Closing),
+        context.Closing);
+
     /// <summary>Sends a job's request after a last edit.</summary>
     public Task<ServiceReply> SendAsync(ExecutionJob job, Func<InstanceRequest, InstanceRequest> edit, CancellationToken cancellation)
     {

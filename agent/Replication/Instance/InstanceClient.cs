@@ -124,6 +124,13 @@ internal sealed class InstanceClient(
         };
     }
 
+    /// <summary>Whether the service gets two operations from one user, with the same rights.</summary>
+    public bool IsSameUser(Operation one, Operation other) =>
+        one.Origin == other.Origin && context.ProfileOf(one.Replicant) is var profile
+        && Principal.AssertedIn(one, profile).IsSameAs(Principal.AssertedIn(other, profile))
+        && (CallerOf(one), CallerOf(other)) is var (first, second) && first.Headers.Span.SequenceEqual(second.Headers.Span)
+        && first.Query.AsSpan().SequenceEqual(second.Query.AsSpan());
+
     public bool HasSiteCredential(string name) => credentials.Has(name);
 
     private static Func<Caller, Task<(InstanceRequest Request, IAsyncDisposable? Body)>> WithHeaders(

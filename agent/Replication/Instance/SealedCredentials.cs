@@ -33,6 +33,8 @@ internal sealed class SealedCredentials(ReplicationContext context, SiteSigner s
     /// <summary>Stores the keys that other sites have announced. It is called once a heartbeat.</summary>
     public void RememberKeys() => keys.Heard(context.Mesh.Sites.Where(site => !site.IsSelf).Select(site => (site.Name, site.SealingKey)));
 
+    public bool HasKeyOf(string site) => signer.KeyOf(site) is { Length: > 0 };
+
     /// <summary>A request's credentials for each of the sites. There are none for a user that the agent asserts.</summary>
     /// <remarks>The seals open only with <paramref name="operation"/>, so no other operation can use them.</remarks>
     public ImmutableArray<(string Site, ReadOnlyMemory<byte> Sealed)> For(

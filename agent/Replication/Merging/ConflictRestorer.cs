@@ -112,7 +112,8 @@ internal sealed class ConflictRestorer(ProtocolParts parts, ReplicaDocuments doc
     private Operation CreateOf(ReplicantRecord former, JsonObject document)
     {
         var (kind, key, content) = (parts.Context.ResourceOf(former), former.Key, ResourceContent.Of(ResourceContent.BytesOf(document)));
-        var original = new Original(parts.Instance.Contents.AsCopy(documents.AsOperator(former)), former, new(default, key) { Content = content });
+        var read = new ContentRead(new(ReplyKind.Responded, new BufferedResponse(200, default, default), ""), key) { Content = content };
+        var original = new Original(parts.Instance.Contents.AsCopy(documents.AsOperator(former)), former, read);
         var create = parts.Instance.Copier.CreateOf(original);
         if (create.Method == "PUT") return create;
         if (kind is not { IdChosenBy: IdChooser.Client }) return create with { Replicant = key with { MetaId = "" } };

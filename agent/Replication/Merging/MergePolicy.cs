@@ -1,11 +1,14 @@
+using Cheops.Agent.Identity;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Proto;
 using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Replication.Merging;
 
 /// <summary>The policy of <c>&amp;~</c>: a write asks no other site, and waits for none.</summary>
-internal sealed class MergePolicy(string site, MergeProtocol protocol) : OperatorPolicy(ReplicationOperator.Mergeable, protocol)
+internal sealed class MergePolicy(ReplicationContext context, MergeProtocol protocol, TokenUsers? tokens)
+    : OperatorPolicy(ReplicationOperator.Mergeable, protocol)
 {
     public override bool IsLocalFirst => true;
 
@@ -20,7 +23,18 @@ internal sealed class MergePolicy(string site, MergeProtocol protocol) : Operato
         // What a site's controllers write stays at their site. What they delete is deleted, as with '&'.
         return request.Workflow is null && request.Profile.IsOfSite(request.User?.Name) && write.Replicant is not null
             && request.Exchange.Request.Method != Proto.Http.HttpMethod.Delete
-                ? new WriteOutcome.Forward(site)
+                ? new WriteOutcome.Forward(context.Site)
                 : null;
+    }
+
+    /// <summary>Finds the user's name, which a conflict is to show.</summary>
+    public override async ValueTask<WriteOutcome?> AdmitAsync(WriteContext write)
+    {
+        if (tokens is null || write.Operation.Credentials.IsEmpty) return null;
+
+        using var deadline = context.DeadlineIn(Bounds.MergeSettleMs);
+        var name = await tokens.FindNameAsync(write.Request.Profile.Rules.Identity, write.Request.Exchange.Request, deadline.Token);
+        if (name.Length > 0 && write.Operation.By(name) is var named && named.ExceededLimit() is null) write.Operation = named;
+        return null;
     }
 }

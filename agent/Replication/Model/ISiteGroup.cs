@@ -28,6 +28,9 @@ internal interface IOperationBacklog
     /// <summary>The operations that are unfinished or have diverged, and that pass a filter, oldest first.</summary>
     ImmutableArray<OperationView> Open(Func<OperationView, bool> filter);
 
+    /// <summary>The operations that some site's service has refused, oldest first.</summary>
+    ImmutableArray<OperationView> Diverged() => Open(static operation => operation.IsDiverged);
+
     /// <summary>The operations that have finished lately, followed by the open ones.</summary>
     ImmutableArray<OperationView> History();
 
@@ -49,6 +52,17 @@ internal interface ISiteGroup : IOperationBacklog
 
     /// <summary>False for a moment after the start, while the group can be read but takes no operations.</summary>
     bool IsReady { get; }
+
+    /// <summary>Whether changes merge. A retry then writes only what still wins, and so may come at any time.</summary>
+    bool Merges => false;
+
+    /// <summary>What each response about a replicant is to warn of.</summary>
+    IEnumerable<string> WarningsOf(ReplicantKey key) => [];
+
+    /// <summary>Tells a group that keeps its own records which identity a person has given this site's replica.</summary>
+    void Confirm(ReplicantKey key, string identity)
+    {
+    }
 
     /// <summary>The member that is to take the group's own initiatives, as of the last barrier; null when there is none.</summary>
     string? Coordinator { get; }

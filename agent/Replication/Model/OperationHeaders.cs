@@ -29,6 +29,7 @@ internal static class OperationHeaders
     private const string Replaces = "Cheops-Replaces";
     private const string Done = "Cheops-Done";
     private const string Ties = "Cheops-Ties";
+    private const string Author = "Cheops-Author";
 
     /// <summary>The header with the sites that a request had passed before its operation's origin (<see cref="Mesh.Via"/>).</summary>
     public const string Via = "Cheops-Via";
@@ -78,6 +79,13 @@ internal static class OperationHeaders
 
     /// <summary>An operation in another agent's question. Its origin is the site that the link proves, whatever it says.</summary>
     public static Operation SentBy(this Operation operation, string site) => operation with { Origin = site, IsOriginProven = true };
+
+    /// <summary>Records whose credential an operation has. That is for people, and proves nothing.</summary>
+    public static Operation By(this Operation operation, string name) => operation.WithHeader(Author, Uri.EscapeDataString(name));
+
+    /// <summary>The asserted user, or else what <see cref="By"/> has recorded; empty when it is not known.</summary>
+    public static string UserName(this Operation operation) =>
+        operation.User.Length > 0 || operation.Credentials.IsEmpty ? operation.User : Uri.UnescapeDataString(operation.Header(Author));
 
     public static Operation Through(this Operation operation, string via) => operation.WithHeader(Via, via);
 

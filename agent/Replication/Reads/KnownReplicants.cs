@@ -26,6 +26,9 @@ internal sealed class KnownReplicants(
     }
 
     /// <inheritdoc/>
+    public IEnumerable<string> WarningsOf(Replicant replicant) =>
+        replicant.Record is { } record && groups.Find(record.Group) is { } group ? group.WarningsOf(record.Key) : [];
+
     public string Describe(Replicant replicant)
     {
         if (replicant.Record is not { } record || groups.Find(record.Group) is not { } group) return "";

@@ -40,7 +40,7 @@ internal sealed class FailedReplicaRetrier
     public void Tick()
     {
         var refused = _groups.All.SelectMany(group =>
-            group.Open(IsRetriable).Select(failed => (group.Id, failed.Key)).Distinct().Take(Bounds.RepairsMax));
+            group.Diverged().Where(IsRetriable).Select(failed => (group.Id, failed.Key)).Distinct().Take(Bounds.RepairsMax));
         _queue.Sync(refused, Bounds.RepairPauseMinMs);
         _queue.Tick();
     }
@@ -66,7 +66,7 @@ internal sealed class FailedReplicaRetrier
         if (refused.IsEmpty || ResponsibleSite.ForRetry(_context.Mesh.Sites, record, refused[0].Origin) != _context.Site)
             return WorkResult.Retry;
 
-        var remedy = RepairPlanner.RemedyFor(refused, _recent.Of(item.Key).LastOrDefault()?.Id);
+        var remedy = group.Merges ? RefusalRemedy.Retry : RepairPlanner.RemedyFor(refused, _recent.Of(item.Key).LastOrDefault()?.Id);
         if (remedy == RefusalRemedy.Retry)
         {
             foreach (var site in group.Sites.Where(site => IsRetriableAt(refused[0], site)))

@@ -8,7 +8,7 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Reconciliation;
 
 /// <summary>Records, on a person's word, that the resource under a replica's name at this site is the replica.</summary>
-internal sealed class ReplicaConfirmation(ReplicationContext context, ResourceIndex index, LocalInstance instance)
+internal sealed class ReplicaConfirmation(ReplicationContext context, GroupRegistry groups, ResourceIndex index, LocalInstance instance)
 {
     /// <returns>Why the resource is not taken for the replica; null when it is.</returns>
     public async Task<string?> ConfirmAsync(ReplicantRecord record, CancellationToken cancellation)
@@ -25,7 +25,9 @@ internal sealed class ReplicaConfirmation(ReplicationContext context, ResourceIn
         if (reply.Response is not { Status: 200 } item) return $"it cannot be read here: {reply.Describe()}";
 
         var identity = ResourceIdentity.Of(context.ResourceOf(record), item.Body.Span);
-        index.RememberIdentity(record.Group, record.Key, record.CreatedBy, identity.Length > 0 ? identity : ResourceIdentity.ByName);
+        if (identity.Length == 0) identity = ResourceIdentity.ByName;
+        index.RememberIdentity(record.Group, record.Key, record.CreatedBy, identity);
+        groups.Find(record.Group)?.Confirm(record.Key, identity);
         return null;
     }
 }

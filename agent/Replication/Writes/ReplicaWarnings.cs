@@ -70,7 +70,7 @@ internal static class ReplicaWarnings
         };
     }
 
-    private static string WhyPending(OperationView operation, SiteStatus? site, IReadOnlyList<OperationView> queue)
+    private static string? WhyPending(OperationView operation, SiteStatus? site, IReadOnlyList<OperationView> queue)
     {
         if (site is not ({ IsSelf: true } or { State: SiteState.Up or SiteState.Draining }))
         {
@@ -80,6 +80,13 @@ internal static class ReplicaWarnings
 
         if (site.Troubles.TryGetValue(operation.Key.Service, out var trouble))
             return $"not done there yet: {operation.Key.Service} does not answer ({trouble})";
+        // Nobody has waited for the site, so only a change that it has had for a while tells of trouble.
+        if (operation.Operator == Operation.Mergeable
+            && !queue.Any(earlier => earlier.IsOpenAt(site.Name) && operation.AtUnixMs - earlier.AtUnixMs > Bounds.FollowFreshMs))
+        {
+            return null;
+        }
+
         return queue.Any(earlier => earlier.Position < operation.Position && earlier.IsOpenAt(site.Name))
             ? $"waits there for an earlier change of it; 'cheops operations' at {site.Name} tells why"
             : $"still under way there; 'cheops operations' at {site.Name} tells if its service refuses";

@@ -54,7 +54,7 @@ internal sealed class WritePipeline
             When(w => w.IsPlanned, w => moves.WhyNotReplicated(w.Request, w.Replicant)),
             When(w => w.IsPlanned && w.Shape.Resource.Upload is not null, new Uploads(verbatim, openGroup)),
             When(w => w.IsPlanned && siteBound.MayHaveAny, w => siteBound.WhyNotWithToken(w)),
-            When(NamesItem, new BlockedSiteRouting(context, parts.Groups, parts.Index)),
+            When(w => NamesItem(w) && !w.Policy.IsLocalFirst, new BlockedSiteRouting(context, parts.Groups, parts.Index)),
             When(NamesItem, new MissingReplicaRouting(context, parts.Index, instance.Operations, parts.Credentials, own)),
 
             // Capture: the body may show that the write concerns this site alone, or which sites it concerns.

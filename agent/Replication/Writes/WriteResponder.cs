@@ -120,6 +120,7 @@ internal sealed class WriteResponder(
         if (decided.RepairWarning is { } warning) AddWarnings(exchange, [WarningHeader.Unattributed(warning)]);
         var backlog = submission.Group.BacklogOf(operation.Key);
         AddWarnings(exchange, ReplicaWarnings.OfLapses(backlog));
+        AddWarnings(exchange, [.. submission.Group.WarningsOf(operation.Key).Select(WarningHeader.Unattributed)]);
         AddWarnings(exchange, ReplicaWarnings.Of(shown, context.Mesh.Sites, backlog.Queue, isOwn: decided.Copy is null));
         if (IsAdmitted(operation)) exchange.Admit();
 

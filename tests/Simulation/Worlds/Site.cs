@@ -247,6 +247,7 @@ internal sealed partial class Site
                 Mesh = _mesh,
                 Table = _site._disk.Table,
                 Journal = _site._disk.Open(),
+                MergeStorage = new(static _ => new Store.Log.MemoryOperationLog(), Exists: false),
                 Blobs = contents,
                 Service = new PooledReplicaService(name, services),
                 Seal = seal,

@@ -35,7 +35,10 @@ public sealed class ArchitectureTests
         "Replication/Consensus/State", "Replication/Consensus/Groups", "Replication/Consensus/Moves", "Replication/Consensus",
         "Replication/Reconciliation", "Replication/Writes/Context", "Replication/Writes/Steps",
         "Replication/Writes/Verbatim", "Replication/Writes",
-        "Replication/Reads", "Replication/Shares", "Replication/Strong", "Replication/Status", "Replication/Admin", "Replication",
+        "Replication/Reads", "Replication/Shares", "Replication/Strong",
+        "Replication/Merging/Documents", "Replication/Merging/Records", "Replication/Merging/Storage", "Replication/Merging/Sync",
+        "Replication/Merging/Steps", "Replication/Merging",
+        "Replication/Status", "Replication/Admin", "Replication",
 
         // The applications' own code, the composition, the command line, and Program.cs.
         "Applications/Rest", "Applications/Kubernetes", "Applications/OpenStack",

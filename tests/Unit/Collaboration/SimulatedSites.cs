@@ -235,6 +235,9 @@ internal sealed class SimulatedSites : IAsyncDisposable
 
         public MemoryOperationLog OperationLog { get; } = new();
 
+        /// <summary>The log of its mergeable replicants; null before it has one.</summary>
+        public MemoryOperationLog? MergeLog { get; set; }
+
         /// <summary>The state machines of its groups.</summary>
         public Dictionary<GroupId, Cheops.Raft.IGroupMachine> Machines { get; } = [];
 
@@ -253,7 +256,9 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 Mesh = this,
                 Table = Table,
                 Journal = new Journal.Recovery().Open(OperationLog, new LogRetention()),
+                MergeStorage = new(visit => MergeLog = MergeLog?.Crash(new Random(1), visit) ?? new(), Exists: MergeLog is not null),
                 Blobs = contents,
+                Tokens = _parts.Tokens,
                 Service = new PooledReplicaService(Name, _parts.Services),
                 Seal = seal,
                 SiteKeys = SiteKeys,

@@ -83,7 +83,7 @@ public sealed class PublicNameTests
         var metrics = new MetricsWriter();
         InterceptionMetrics.Write(metrics, []);
         ProcessMetrics.Write(metrics, "0.1.0", "Site1", time.GetUtcNow());
-        CollaborationMetrics.Write(metrics, new PlanCounters(), new CallCounters(time), null);
+        CollaborationMetrics.Write(metrics, new PlanCounters(), new CallCounters(time), null, 0);
         SiteMetrics.Write(metrics, [], time.GetUtcNow(), TimeSpan.Zero);
         var lines = Encoding.UTF8.GetString(metrics.Written.Span).Split('\n');
         _golden.AddSet("types", lines.Where(line => line.StartsWith("# TYPE ", StringComparison.Ordinal)).Select(line => line[7..]));

@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
+using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Merging.Documents;
 using Cheops.Proto;
+using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Merging.Records;
 
@@ -37,6 +39,16 @@ internal sealed class RecordEdit(MergeRecord record, string site, Dot last)
     public void Mark(Deviation deviation) => Progress = Progress with { Deviation = Progress.Deviation | deviation };
 
     public void Unmark(Deviation deviation) => Progress = Progress with { Deviation = Progress.Deviation & ~deviation };
+
+    /// <summary>Records the id that a change has given the replica or has confirmed, or its new identity. Either may be empty.</summary>
+    public void Retie(string? localId, string? identity)
+    {
+        if (Replica is null || string.IsNullOrEmpty(localId + identity)) return;
+
+        var (tied, known) = (Replica.Replicant.TiedAt(site), Replica.Replicant.LocalIds[site]);
+        identity ??= localId == known ? tied.Identities.GetValueOrDefault(site, "") : ServiceResult.Given;
+        Replica = Replica with { Replicant = tied.WithReplicaOf(site, localId ?? known, identity) };
+    }
 
     /// <summary>Records a change that this site's replica holds already.</summary>
     public Change Make(Change change)

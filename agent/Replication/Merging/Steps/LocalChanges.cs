@@ -150,7 +150,6 @@ internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder)
                 return outcome;
             }
 
-            // A PUT that has made a lost replica anew has given it another identity.
             after = read.Document;
         }
 
@@ -169,6 +168,7 @@ internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder)
         return new(parts, slot, new ExecutionJob(_store.Id, request, new(request, 0, _site, _store.Sites), replicant, true, mayBeExecuted)
         {
             IsVerifiedByRead = isVerifiedByRead,
+            MayUseSiteCredential = InstanceClient.IsSiteOperation(request),
             IsForgotten = mayBeExecuted && !_store.Read(() => _store.HasHeardAll),
             BodyHolders = _store.Remaining,
         });

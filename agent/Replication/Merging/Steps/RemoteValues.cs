@@ -68,9 +68,6 @@ internal sealed class RemoteValues(StepParts parts)
     public async Task<bool> RebaseAsync(ChangeAttempt attempt, bool isNeeded)
     {
         var (slot, change) = (attempt.Slot, attempt.Change);
-        if (change.Kind == ChangeKind.Create && !attempt.Replica!.Creates.Contains(change.Dot) && attempt.Setback is { Kind: SetbackKind.Retried })
-            _store.Edit(slot.Key, edit => Merged(attempt, edit));
-
         var latest = _store.Read(() => slot.Record.Base);
         var isToCome = latest is null || (latest.Dot != change.Dot && !attempt.Replica!.Creates.Contains(latest.Dot));
         if (!isNeeded || isToCome) return attempt.Pass(edit => Merged(attempt, edit));
@@ -116,7 +113,6 @@ internal sealed class RemoteValues(StepParts parts)
         if (await parts.Instance.References.CompareAsync(request, isQuiet: false, ReadOptions.WithFallback, parts.Context.Closing) is { } other)
             return new(null, $"what it refers to: {other.Reason}");
 
-        // Data that are only there to name the user are not fetched.
         var form = await parts.Documents.FormOfAsync(request, _store.Remaining);
         return await parts.Writer.WriteAsync(form, attempt.Replicant!, read, plan(read.Document));
     }

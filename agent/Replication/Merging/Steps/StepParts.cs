@@ -28,11 +28,11 @@ internal sealed record StepParts(ProtocolParts Shared, RecordStore Store, Replic
     {
         Kind = kind,
         Id = Instance.Operations.NewId(),
-        Author = new(request is null ? "" : Instance.Client.UserNameOf(request), Site, Instance.Operations.NowUnixMs),
+        Author = new(request?.UserName() ?? "", Site, Instance.Operations.NowUnixMs),
         Request = request,
     };
 
-    public Author AuthorOf(Operation request) => new(Instance.Client.UserNameOf(request), Site, request.AtUnixMs);
+    public Author AuthorOf(Operation request) => new(request.UserName(), Site, request.AtUnixMs);
 
     /// <summary>A conflict that keeps a whole document: the one that was read, else the one that the record knows.</summary>
     public ConflictNote DocumentNote(RecordEdit edit, Document? read, Author author, string reason)

@@ -136,7 +136,7 @@ internal sealed class StepRunner(StepParts parts, LocalChanges local, RemoteChan
             switch (work.Step)
             {
                 case { Kind: StepKind.CarryOut, Change: { } change } when _prerequisites.Before(slot, change) is { } other:
-                    (slot.Waiting, work.Prerequisite) = ($"an earlier change of {other.Key.DisplayPath()} comes first", Task.WhenAny(other.Changed));
+                    (slot.Waiting, work.Prerequisite) = ($"an earlier change of {other.Key.DisplayPath()} comes first", other.Changed);
                     work.Step = null;
                     return false;
                 case { Kind: StepKind.CarryOut, Change: { } change }:

@@ -22,7 +22,7 @@ internal sealed record WriteResult(BufferedResponse? Refusal = null, string Lack
 }
 
 /// <summary>Writes values into this site's replica as one user, until a read shows them. It is safe to repeat.</summary>
-internal sealed class ValueWriter(ReplicationContext context, LocalInstance instance, ReplicaDocuments documents, DirectSender sender)
+internal sealed class ValueWriter(LocalInstance instance, ReplicaDocuments documents, DirectSender sender)
 {
     /// <param name="form">The user's request.</param>
     /// <param name="replicant">The replicant.</param>

@@ -32,7 +32,7 @@ internal sealed class RecordStore(string site, ImmutableArray<string> sites, Mer
 
     public string Site => site;
 
-    public ImmutableArray<string> Sites => sites;
+    public ImmutableArray<string> Sites { get; } = sites;
 
     /// <summary>The sites that were not removed. Nothing waits for the others.</summary>
     public ImmutableArray<string> Remaining { get; set; } = sites;
@@ -82,7 +82,7 @@ internal sealed class RecordStore(string site, ImmutableArray<string> sites, Mer
 
     public ReplicantRecord? ReplicantOf(RecordSlot slot) => Read(() => RecordViews.ReplicantAt(slot.Record, site, Id, Remaining));
 
-    public OperationView ViewOf(RecordSlot slot, Change change) => Read(() => RecordViews.OperationOf(slot.Record, change, sites, Remaining));
+    public OperationView ViewOf(RecordSlot slot, Change change) => Read(() => RecordViews.OperationOf(slot.Record, change, Sites, Remaining));
 
     /// <summary>Waits until all who have asked before are done with a replica.</summary>
     public async Task<Turn> TakeTurnAsync(ReplicantKey key, CancellationToken cancellation)
@@ -90,7 +90,12 @@ internal sealed class RecordStore(string site, ImmutableArray<string> sites, Mer
         var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         RecordSlot slot;
         Task before;
-        lock (Gate) (before, slot.LastTurn) = ((slot = SlotOf(key)).LastTurn, done.Task);
+        lock (Gate)
+        {
+            slot = SlotOf(key);
+            (before, slot.LastTurn) = (slot.LastTurn, done.Task);
+        }
+
         try
         {
             if (!before.IsCompleted) await before.OrCancelled(cancellation);

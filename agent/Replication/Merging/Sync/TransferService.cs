@@ -12,7 +12,7 @@ using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Merging.Sync;
 
-/// <summary>Carries transfers between agents, compressed and in parts. The response to the last part says what the site has seen.</summary>
+/// <summary>Carries transfers between agents, in parts. The response to the last part says what the site has seen.</summary>
 /// <param name="context">The site.</param>
 /// <param name="receive">Takes a site's transfer for a set of sites, durably.</param>
 internal sealed class TransferService(ReplicationContext context, Func<string, ImmutableArray<string>, Transfer, Task<VersionVector>> receive)

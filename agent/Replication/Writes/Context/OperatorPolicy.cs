@@ -26,6 +26,9 @@ internal class OperatorPolicy(ReplicationOperator replicationOperator, IReplicat
     /// <summary>Whether a site that allows none of a replicant's other sites changes its replica alone.</summary>
     public virtual bool MayChangeAlone => true;
 
+    /// <summary>Whether a write asks no other site and waits for none, unless it makes a replicant of an existing resource.</summary>
+    public virtual bool IsLocalFirst => false;
+
     /// <summary>Runs before any other step, while the body is unread.</summary>
     public virtual WriteOutcome? Route(WriteContext write) => null;
 

@@ -24,7 +24,7 @@ internal sealed class AdoptExisting(
         var (site, request, translation) = (context.Site, write.Request, instance.Translation);
 
         // For other changes of a replicant an extra round trip is not worth it. RepairMissing follows them where a site reports a loss.
-        if (write.Plan.Replicant is not null && !AppliesManifest(write)) return null;
+        if (write.Plan.Replicant is not null && (!AppliesManifest(write) || write.Policy.IsLocalFirst)) return null;
         if (!write.Group.Sites.Contains(site)) return null;
 
         RepairResult result;

@@ -17,7 +17,7 @@ internal sealed class AwaitReplicas(ReplicationContext context) : IWriteStep
     /// <summary>Waits for each site that is up, whose service responds, and that has no earlier operation on the replicant.</summary>
     public async Task<OperationView> WaitAsync(WriteContext write, OperationView operation)
     {
-        if (operation.IsFinished || operation.Decision is null) return operation;
+        if (operation.IsFinished || operation.Decision is null || write.Policy.IsLocalFirst) return operation;
         var awaited = context.Mesh.Sites
             .Where(site => site.State == SiteState.Up && !site.Troubles.ContainsKey(operation.Key.Service))
             .Select(site => site.Name)

@@ -40,6 +40,8 @@ internal sealed class CheckReferences(
         }
 
         write.Operation = recorded;
+        if (write.Policy.IsLocalFirst) return null;
+
         return await preflight.AskOfReferencesAsync(recorded, sites) is { } refusal ? ReplicationProblems.OtherReferent(refusal) : null;
 
         bool IsShared(ReplicantKey key) =>

@@ -53,7 +53,7 @@ internal sealed class OperationCapture(ReplicationContext context, SealedCredent
         var (request, shape, exchange) = (write.Request, write.Shape, write.Request.Exchange);
         if (shape.Collection.Length == 0) return ReplicationProblems.NotReplicable(NoCollection);
         var id = instance.Operations.NewId();
-        var sealedCredentials = await SealAsync(request, write.Sites, id);
+        var sealedCredentials = await SealAsync(write, write.Sites, id);
         var headers = HeadersOf(request);
         var (method, sentTarget) = (Encoding.ASCII.GetString(exchange.Request.MethodBytes), Encoding.ASCII.GetString(exchange.Target));
         var isJson = RequestBodies.IsJson(HeaderLines.MediaType(HeaderLines.ValueOf(headers.Span, "Content-Type")));
@@ -122,15 +122,15 @@ internal sealed class OperationCapture(ReplicationContext context, SealedCredent
     public async Task<Operation> ReissueAsync(WriteContext write, ImmutableArray<string> sites)
     {
         var id = instance.Operations.NewId();
-        return write.Operation = write.Operation with { Id = id, Credentials = await SealAsync(write.Request, sites, id) };
+        return write.Operation = write.Operation with { Id = id, Credentials = await SealAsync(write, sites, id) };
     }
 
     // A site announces its sealing key over its link, and links are made on demand.
     private async ValueTask<ImmutableArray<(string Site, ReadOnlyMemory<byte> Sealed)>> SealAsync(
-        PlannedRequest request, ImmutableArray<string> sites, OperationId id)
+        WriteContext write, ImmutableArray<string> sites, OperationId id)
     {
-        await context.Mesh.ReachAllAsync(sites);
-        return credentials.For(request, sites, id);
+        await context.Mesh.ReachAllAsync(write.Policy.IsLocalFirst ? sites.RemoveAll(credentials.HasKeyOf) : sites);
+        return credentials.For(write.Request, sites, id);
     }
 
     // The agent generates an id that the client could have chosen and did not: a UUID, or a name after the client's prefix. All replicas
