@@ -5,12 +5,14 @@ using Cheops.Agent.Replication.Admin;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Merging;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Replication.Reads;
 using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Agent.Replication.Shares;
 using Cheops.Agent.Replication.Status;
+using Cheops.Agent.Replication.Strong;
 using Cheops.Agent.Replication.Writes;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Replication.Writes.Steps;
@@ -29,6 +31,7 @@ internal sealed class SiteReplication : IAsyncDisposable
     private readonly IReplicantTable _table;
     private readonly ReplicationContext _context;
     private readonly RemoteReplicantLocator _locator;
+    private readonly CurrentReplicas _current;
     private readonly WriteParts _writes;
     private readonly Housekeeping _housekeeping;
     private Task _running = Task.CompletedTask;
@@ -59,7 +62,7 @@ internal sealed class SiteReplication : IAsyncDisposable
 
         // Ordering.
         var (silent, versions) = (new SilentSites(parts.Mesh, parts.Time), new PeerVersions(parts.Mesh, parts.SiteVersions));
-        Protocol = parts.Protocol(new ProtocolParts
+        var shared = new ProtocolParts
         {
             Context = context,
             Table = parts.Table,
@@ -70,8 +73,11 @@ internal sealed class SiteReplication : IAsyncDisposable
             Journal = parts.Journal,
             Silent = silent,
             EntryVersionOf = versions.Of,
-        });
+        };
+        Protocol = parts.Protocol(shared);
+        Merging = new MergeProtocol(shared, parts.MergeStorage, new(parts.MergeStorage, parts.Seal, parts.Random), requests, sender);
         groups.Register(Protocol);
+        groups.Register(Merging);
 
         // Probing and reconciliation.
         var dryRuns = new DryRuns(context, instance, sender);
@@ -88,6 +94,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         var divider = new ShareDivider(context, groups, instance.Operations);
         var reporter = new LocalShareReporter(context, groups, Index, instance, divider);
         var credentials = new SealedCredentials(context, instance.Signer, parts.SiteKeys);
+        _current = new CurrentReplicas(context, groups, Protocol, Index, Ids);
         _writes = new WriteParts
         {
             Context = context,
@@ -107,19 +114,22 @@ internal sealed class SiteReplication : IAsyncDisposable
             SiteBound = new SiteBoundValues(context),
             Deletions = new RecentDeletions(context, Index, instance),
             Blobs = parts.Blobs,
+            Versions = versions,
             Policies = new OperatorPolicies(
                 new OperatorPolicy(ReplicationOperator.Eventual, Protocol),
+                new StrongPolicy(context, Protocol, _current, instance.Reader),
+                new MergePolicy(context, Merging, parts.Tokens),
                 new DividedPolicy(context, Protocol, Index, dryRuns, reporter)),
         };
         Guard = new ReplicantGuard(_writes);
         _locator = new RemoteReplicantLocator(context, groups, Index);
         Replicants = new KnownReplicants(context, groups, Index, deletions);
-        Services = [parts.Blobs, _locator, preflight, probe, .. Protocol.Services];
+        Services = [parts.Blobs, _locator, preflight, probe, .. Protocol.Services, .. Merging.Services];
 
         // Status and commands.
         var administration = Protocol.Administration;
         var finder = new ReplicantFinder(context, new ReplicantSearch(parts.Site, parts.Profiles, parts.Table, Index));
-        var confirmation = new ReplicaConfirmation(context, Index, instance);
+        var confirmation = new ReplicaConfirmation(context, groups, Index, instance);
         Status = new ReplicationStatus(parts.Site, parts.Mesh, groups, administration, Index, checks, conflicts, _locator);
         var (outcomes, gone) = (new RepairOutcomes(context, Index, reconciler), new GoneReplicants(groups, Index, checks));
         Api = new ReplicationApi(
@@ -127,11 +137,12 @@ internal sealed class SiteReplication : IAsyncDisposable
             new ReplicantCommands(context, groups, Protocol, finder, Status, checks, reconciler, outcomes, gone, confirmation, divider),
             new SiteCommands(context, groups, Protocol, finder, Index, checks, reconciler, outcomes),
             new OperationCommands(context, administration, Status),
+            new ConflictCommands(context, groups, Index, Merging),
             new GroupCommands(context, groups, administration, Status, parts.RemoveFromMesh));
 
         _housekeeping = new Housekeeping(
             context,
-            Protocol,
+            [Merging, Protocol],
             credentials.RememberKeys,
             versions.Tick,
             silent.Tick,
@@ -144,6 +155,9 @@ internal sealed class SiteReplication : IAsyncDisposable
     }
 
     public IReplicationProtocol Protocol { get; }
+
+    /// <summary>The protocol of <c>&amp;~</c>. <see cref="Protocol"/> serves all other operators.</summary>
+    public MergeProtocol Merging { get; }
 
     public ResourceIndex Index { get; }
 
@@ -169,6 +183,7 @@ internal sealed class SiteReplication : IAsyncDisposable
     {
         var replication = new SiteReplication(parts);
         replication.Index.Store.AddCommonPaths();
+        await replication.Merging.StartAsync();
         await replication.Protocol.StartAsync();
         replication._running = replication._housekeeping.RunAsync();
         return replication;
@@ -178,7 +193,7 @@ internal sealed class SiteReplication : IAsyncDisposable
     public ICollaboration ReplicatedRequests(ICollaboration oneSite, Places places, IBodyStore bodies) => new ReplicatedRequests(
         _writes,
         PipelineOver(oneSite, places, bodies),
-        new ApplyReads(_context, Index, _writes.Instance, _writes.Credentials, _writes.Probe, oneSite),
+        new ApplyReads(_context, Index, _writes.Instance, _writes.Credentials, _writes.Probe, oneSite, places),
         new ContentProbes(VerbatimOver(places), _writes.SiteBound, oneSite));
 
     /// <summary>The collaboration for requests that may concern replicants although their plans name none.</summary>
@@ -189,6 +204,9 @@ internal sealed class SiteReplication : IAsyncDisposable
     /// <summary>The collaboration for requests that may name a replicant of other sites.</summary>
     public ICollaboration RemoteReplicantRequests(ICollaboration oneSite, Places places, UserFinder users, IBodyStore bodies) =>
         new RemoteReplicantRequests(places, oneSite, _locator, bodies, users);
+
+    /// <summary>What stands before this site's services for replicants of <c>&amp;&amp;</c>.</summary>
+    public IStrongCalls StrongCalls(UserFinder users) => new StrongCalls(_context, _writes.Groups, Index, _current, _writes.Versions, users);
 
     /// <summary>What responds with the errors that tell of replicants.</summary>
     public RefusalGate GateOver(Places places) => new(_context.Site, Index, _writes.Probe, places);
@@ -207,6 +225,7 @@ internal sealed class SiteReplication : IAsyncDisposable
 
         _closing.Cancel();
         await _running;
+        await Merging.DisposeAsync();
         await Protocol.DisposeAsync();
         await _table.DisposeAsync();
         _closing.Dispose();

@@ -15,7 +15,8 @@ namespace Cheops.Agent.Replication.Writes.Steps;
 /// A site that allows none of a replicant's other sites goes on by itself: a write that names no sites changes its replica alone. The
 /// replica is noted, so that the others are shown as behind when they are allowed again.
 /// </remarks>
-internal sealed class AdmitSites(ReplicationContext context, GroupRegistry groups, ResourceIndex index) : IWriteStep
+internal sealed class AdmitSites(ReplicationContext context, GroupRegistry groups, ResourceIndex index, OperatorPolicies policies)
+    : IWriteStep
 {
     private readonly string _site = context.Site;
     private readonly IMesh _mesh = context.Mesh;
@@ -27,7 +28,7 @@ internal sealed class AdmitSites(ReplicationContext context, GroupRegistry group
     /// <inheritdoc/>
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
-        await _mesh.ReachAllAsync(write.Sites);
+        if (!write.Policy.IsLocalFirst) await _mesh.ReachAllAsync(write.Sites);
         for (var waitedMs = 0; ; waitedMs += Bounds.FollowPauseMinMs)
         {
             // The removal of a site, or the move away from it, takes a moment, which the client need not notice.
@@ -48,7 +49,8 @@ internal sealed class AdmitSites(ReplicationContext context, GroupRegistry group
         var (service, record) = (write.Request.Service, write.Replicant);
         var entry = write.Request.Exchange.Origin.Link?.FromSite ?? _site;
         var namesSites = write.NamesSites || write.Source == SiteSource.DefaultScope || (write.IsPlanned && record is null);
-        if (namesSites || !write.Sites.Contains(_site) || groups.Find(record?.Group ?? GroupId.Of(write.Sites.AsSpan())) is not { } group)
+        var groupId = record?.Group ?? GroupId.Of(write.Sites.AsSpan(), (byte)write.Policy.Operator);
+        if (namesSites || !write.Sites.Contains(_site) || groups.Find(groupId) is not { } group)
         {
             var reason = _mesh.WhyNotWriter(service, entry, write.Sites) ?? _mesh.WhyNotTogether(service, write.Sites);
             var byDefault = write.Source == SiteSource.DefaultScope ? ". The sites are a default scope's: the scope 'here' avoids it" : "";
@@ -56,7 +58,7 @@ internal sealed class AdmitSites(ReplicationContext context, GroupRegistry group
         }
 
         var sites = SitesOf(group);
-        if (StandsApart(service, group))
+        if (StandsApart(service, group) && write.Policy.MayChangeAlone)
         {
             // The client has read the sum of all shares, and would write it into this site's.
             if (record is { Shares.Length: > 0 } && write.Request.Exchange.Request.Method != Proto.Http.HttpMethod.Delete)
@@ -91,8 +93,8 @@ internal sealed class AdmitSites(ReplicationContext context, GroupRegistry group
 
     private WriteOutcome? AdmitMembers(WriteContext write)
     {
-        var apart = write.Members.RemoveAll(member =>
-            groups.Find(member.Record!.Group) is not { } group || !StandsApart(write.Request.Service, group));
+        var apart = write.Members.RemoveAll(member => !policies.Of(member.Operator).MayChangeAlone
+            || groups.Find(member.Record!.Group) is not { } group || !StandsApart(write.Request.Service, group));
         var shared = write.Members.RemoveRange(apart);
         foreach (var member in shared)
         {
