@@ -1,4 +1,6 @@
 
+using Cheops.Tests.Simulation.Merging;
+
 namespace Cheops.Tests.Simulation.Worlds;
 
 /// <summary>Leaves out of a scenario whatever it breaks its promise without: many steps at once first, then fewer.</summary>
@@ -14,6 +16,8 @@ internal static class Shrinker
     {
         var promise = outcome.Violations[0].Promise;
         var runs = 0;
+        if (scenario.Merges is not null)
+            Try(scenario with { Steps = scenario.Steps.RemoveAll(one => one is AskOfItem ask && !outcome.Concerned.Contains(ask.Item)) });
         foreach (var calmer in (Func<Scenario, Scenario>[])[
             one => one with { Loss = 0 }, one => one with { Duplication = 0 }, one => one with { JitterMs = 0 }, one => one with { DriftPpm = 0 }, one => one with { BulkDelayMs = 0 },
             one => one with { LeaderLostPerMille = 0 }, one => one with { ForgetsCommit = false }])

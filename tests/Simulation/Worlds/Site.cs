@@ -216,6 +216,7 @@ internal sealed partial class Site
         public async Task StartAsync()
         {
             var name = _site.Name;
+            var incarnation = (_world.Stores?.History.LostAtMs.ContainsKey(name) == true ? "second of " : "of ") + name;
             _deadlines = new Deadlines(Clock);
             var seal = Seals.Of(_site._number);
             var profiles = _world.Profiles;
@@ -226,7 +227,7 @@ internal sealed partial class Site
                     Peers = [.. _world.Scenario.Sites.Where(other => other != name).Select(other => new MeshPeer(other, null, 0))],
                     Directory = "",
                     AgentVersion = "1.0.0",
-                    Incarnation = "of " + name,
+                    Incarnation = incarnation,
                     Services = _world.Services.ToImmutableDictionary(service => service, _ => ""),
                 },
                 peer => new Link(_world.Links.Connect(name, peer), Life),
@@ -236,7 +237,7 @@ internal sealed partial class Site
                 Warn)
             { StreamHandler = ServeLinkAsync };
             if (_world.Vaults is { } vaults) _mesh.SetPolicy(vaults.PolicyOf(name));
-            _mesh.SetData("of " + name, seal.PublicKey);
+            _mesh.SetData(incarnation, seal.PublicKey);
             var services = _world.Services.Select(service => new LocalService(service, profiles.For(service), new UpstreamPool((_, _) => new(Dial()), _deadlines, Clock)))
                 .ToFrozenDictionary(service => service.Name);
             var contents = new BlobStore(name, _site._disk.Contents, _mesh, _deadlines, Clock);
@@ -247,7 +248,7 @@ internal sealed partial class Site
                 Mesh = _mesh,
                 Table = _site._disk.Table,
                 Journal = _site._disk.Open(),
-                MergeStorage = new(static _ => new Store.Log.MemoryOperationLog(), Exists: false),
+                MergeStorage = _site._disk.OpenMerges(),
                 Blobs = contents,
                 Service = new PooledReplicaService(name, services),
                 Seal = seal,

@@ -1,5 +1,6 @@
 using Cheops.Agent.Identity;
 using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Proto.Operations;
 using Cheops.Store.Contents;
 using Cheops.Store.Log;
@@ -12,6 +13,7 @@ internal sealed class SiteDisk(World world, Random chance)
 {
     private readonly LifeClock _clock = world.Clock;
     private MemoryOperationLog? _log;
+    private MemoryOperationLog? _merges;
     private bool _isFull;
 
     public MemoryReplicantTable Table { get; private set; } = new();
@@ -30,18 +32,35 @@ internal sealed class SiteDisk(World world, Random chance)
         return recovery.Open(new SyncedLog(_log, _clock, chance), new LogRetention());
     }
 
+    /// <summary>The log of <c>&amp;~</c>. Worlds are short, so in half of them it is compacted early, and whole records travel.</summary>
+    public MergeStorage OpenMerges()
+    {
+        var storage = new MergeStorage(Reopen, Exists: _merges is not null);
+        return world.Scenario.Seed % 2 == 0 ? storage : storage with { TailSizeMax = 2_000, LogSlack = 4_000 };
+
+        IOperationLog Reopen(LogRecordVisitor visit)
+        {
+            _merges = _merges?.Crash(chance, visit) ?? new MemoryOperationLog(syncsByItself: false);
+            Fill(_isFull);
+            return new SyncedLog(_merges, _clock, chance);
+        }
+    }
+
     /// <summary>Whether the disk has no room for anything more.</summary>
     public void Fill(bool isFull)
     {
         _isFull = isFull;
         Table.Capacity = isFull ? Table.DiskBytes : long.MaxValue;
         if (_log is not null) _log.Capacity = isFull ? _log.DiskBytes : long.MaxValue;
+        if (_merges is not null) _merges.Capacity = isFull ? _merges.DiskBytes : long.MaxValue;
     }
 
     /// <summary>The agent ends: nothing more of it reaches the disk, which may have lost more than that.</summary>
     public void Crash(DataLoss? loss)
     {
         _log?.Fail();
+        _merges?.Fail();
+        if (loss == DataLoss.Everything) _merges = null;
         Table = loss == DataLoss.Everything ? new MemoryReplicantTable { Capacity = Table.Capacity } : Table.Crash(loss == DataLoss.Table ? "a block was not what was written" : null);
         Contents = loss == DataLoss.Everything ? new MemoryContentStore(_clock) : Contents.Crash(chance);
 

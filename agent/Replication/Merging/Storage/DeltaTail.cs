@@ -1,11 +1,10 @@
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Merging.Records;
-using Cheops.Proto;
 
 namespace Cheops.Agent.Replication.Merging.Storage;
 
 /// <summary>The newest deltas of a group, in the order in which this site has applied them, for the sites that lack them.</summary>
-internal sealed class DeltaTail
+internal sealed class DeltaTail(int sizeMax)
 {
     private readonly Queue<Kept> _deltas = new();
     private int _size;
@@ -19,7 +18,7 @@ internal sealed class DeltaTail
     {
         _deltas.Enqueue(new(dot, bytes));
         _size += bytes.Length;
-        DropWhile(_ => _size > Bounds.MergeTailSizeMax);
+        DropWhile(_ => _size > sizeMax);
     }
 
     /// <summary>Notes what this site has got without its deltas.</summary>

@@ -8,7 +8,7 @@ internal sealed class LogCompactor(MergeLog log)
 {
     private long _liveSize;
 
-    public bool IsDue => log.Problem is null && log.Size > _liveSize + Math.Max(_liveSize, Bounds.MergeLogSlack);
+    public bool IsDue => log.Problem is null && log.Size > _liveSize + Math.Max(_liveSize, log.Storage.LogSlack);
 
     /// <exception cref="IOException">The log cannot be written.</exception>
     public async Task CompactAsync(Func<IEnumerable<RecordStore>> stores)

@@ -31,6 +31,8 @@ internal sealed class MergeLog(MergeStorage storage, CredentialSeal seal, Random
     /// <summary>The position of the last durable batch.</summary>
     public long LastBatch { get; private set; }
 
+    public MergeStorage Storage => storage;
+
     public long Size => _log is null ? 0 : _log.Tail - _log.Begin;
 
     private AesGcm Cipher => _cipher ??= new AesGcm(seal.DeriveKey("cheops merge log 1"), TagSize);

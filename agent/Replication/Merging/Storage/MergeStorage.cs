@@ -1,3 +1,4 @@
+using Cheops.Proto;
 using Cheops.Store.Log;
 
 namespace Cheops.Agent.Replication.Merging.Storage;
@@ -22,4 +23,10 @@ internal sealed record MergeStorage(Func<LogRecordVisitor, IOperationLog> Open, 
 
     /// <summary>Whether the data may be older than what the site has done.</summary>
     public bool IsCopy { get; init; }
+
+    /// <inheritdoc cref="Bounds.MergeTailSizeMax"/>
+    public int TailSizeMax { get; init; } = Bounds.MergeTailSizeMax;
+
+    /// <inheritdoc cref="Bounds.MergeLogSlack"/>
+    public int LogSlack { get; init; } = Bounds.MergeLogSlack;
 }

@@ -54,7 +54,7 @@ internal sealed class RecordStore(string site, ImmutableArray<string> sites, Mer
 
     public bool HasHeardAll => HeardSinceLoss is null || Remaining.All(one => one == site || HeardSinceLoss.ContainsKey(one));
 
-    public DeltaTail Tail { get; } = new();
+    public DeltaTail Tail { get; } = new(log.Storage.TailSizeMax);
 
     public IReadOnlyCollection<RecordSlot> Slots => _slots.Values;
 
