@@ -42,6 +42,10 @@ internal static class FieldPointer
     public static bool IsBelow(string path, string above) =>
         path.Length > above.Length && path[above.Length] == '/' && path.StartsWith(above, StringComparison.Ordinal);
 
+    /// <summary>Whether a path leads through a member of an object at another, and not through a list there.</summary>
+    public static bool IsInMemberOf(string path, string above) =>
+        IsBelow(path, above) && path.AsSpan(above.Length + 1) is not ['~', 'k' or 'o', ..];
+
     public static bool IsWithin(string path, string above) => path == above || IsBelow(path, above);
 
     /// <summary>Whether a path is at or below one of a profile's fields.</summary>

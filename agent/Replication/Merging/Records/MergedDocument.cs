@@ -13,6 +13,9 @@ internal sealed class MergedDocument
     private readonly Dictionary<string, SetValue> _winners = new(StringComparer.Ordinal);
     private readonly List<Change> _changes = [];
 
+    // Where one change has put a list and another an object: the newest value of either, whose kind counts.
+    private readonly Dictionary<string, SetValue> _clashes = new(StringComparer.Ordinal);
+
     /// <param name="record">The record.</param>
     /// <param name="counts">Chooses the changes; null for all.</param>
     public MergedDocument(MergeRecord record, Func<Change, bool>? counts = null)
@@ -30,6 +33,8 @@ internal sealed class MergedDocument
                     _winners[field.Path] = new(change, field);
             }
         }
+
+        foreach (var order in _winners.Values.Where(static value => value.Field.Kind == FieldKind.Order)) FindClash(order);
     }
 
     public Change? Base { get; }
@@ -47,6 +52,12 @@ internal sealed class MergedDocument
     {
         for (var path = FieldPointer.Parent(value.Field.Path); path.Length > 0; path = FieldPointer.Parent(path))
         {
+            if (_clashes.GetValueOrDefault(path) is { } newest
+                && FieldPointer.IsInMemberOf(newest.Field.Path, path) != FieldPointer.IsInMemberOf(value.Field.Path, path))
+            {
+                return newest;
+            }
+
             if (_winners.GetValueOrDefault(path) is not { Field.Overrides: true } above) continue;
 
             // A create's null is a field that nobody has set yet.
@@ -68,11 +79,16 @@ internal sealed class MergedDocument
             if (At(path) is { } value && (value.Field.Kind == FieldKind.Order || mayWrite(value.Change))) fields[path] = value.Field;
         }
 
+        foreach (var clash in _clashes.Keys)
+        {
+            if (fields.Keys.Any(path => FieldPointer.IsBelow(path, clash))) fields[clash] = new(clash, null);
+        }
+
         // What begins anew gets back the newer values within it.
         if (fields.Values.Any(static field => field is { Overrides: true, IsTerminal: false }))
         {
             foreach (var value in Shown.Where(value => mayWrite(value.Change) && IsWithinWritten(value.Field.Path)).ToList())
-                fields[value.Field.Path] = value.Field;
+                fields.TryAdd(value.Field.Path, value.Field);
         }
 
         return [.. fields.Values.Select(field => field.Kind == FieldKind.Order ? OrderAt(field) : field)];
@@ -83,6 +99,22 @@ internal sealed class MergedDocument
 
     /// <summary>All fields of the document.</summary>
     public List<Field> Fields() => ToWrite(_winners.Keys, static _ => true);
+
+    private void FindClash(SetValue order)
+    {
+        var (list, newest, hasElements, hasMembers) = (FieldPointer.Parent(order.Field.Path), order, false, false);
+        foreach (var (path, value) in _winners)
+        {
+            if (!FieldPointer.IsBelow(path, list)) continue;
+
+            var isMember = FieldPointer.IsInMemberOf(path, list);
+            if (isMember && value.Change.IsAfter(newest.Change)) newest = value;
+            hasMembers |= isMember && value.Field.Content is not null;
+            hasElements |= !isMember && value.Field is { Kind: FieldKind.Element, Content: not null };
+        }
+
+        if (ReferenceEquals(newest, order) ? hasMembers : hasElements) _clashes[list] = newest;
+    }
 
     // The newest order counts first, and the older ones place the elements that it does not know.
     private Field OrderAt(Field order)

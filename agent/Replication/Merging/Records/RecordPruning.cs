@@ -58,6 +58,7 @@ internal static class RecordPruning
         else if (settled.Values.Length < change.Values.Length || !ReferenceEquals(settled.Request, change.Request)) record.Shrink(settled);
 
         bool HasRival(Field value, Func<Field, bool> counts) => record.Edits.Any(other =>
-            other.Dot != change.Dot && other.Values.Any(rival => FieldPointer.IsWithin(rival.Path, value.Path) && counts(rival)));
+            other.Dot != change.Dot && other.Values.Any(rival => counts(rival) && (FieldPointer.IsWithin(rival.Path, value.Path)
+                || (rival.Kind == FieldKind.Order && FieldPointer.IsInMemberOf(value.Path, FieldPointer.Parent(rival.Path))))));
     }
 }

@@ -1,0 +1,175 @@
+using Cheops.Agent.Api;
+using Cheops.Proto;
+using HttpMethod = Cheops.Proto.Http.HttpMethod;
+
+namespace Cheops.Tests.Unit.Replication.Merging;
+
+/// <summary>What changes that were made apart come to. Site2 acts after Site1, and Site3 only follows.</summary>
+public sealed class MergeRuleTests : MergingSites
+{
+    private const string Sell = "POST /sell";
+
+    [Theory]
+    [InlineData("{'a':1,'b':1}", "PUT {'a':2,'b':1}", "PUT {'a':1,'b':2}", "{'a':2,'b':2}")]
+    [InlineData("{'a':1,'b':1}", "PUT {'b':1}", "PUT {'a':1,'b':1,'c':3}", "{'b':1,'c':3}")]
+    [InlineData("{'a':1}", "PATCH {'a':2}", "PATCH {'a':3}", "{'a':3}", "a=2")]
+    [InlineData("{'a':1}", "PATCH {'a':2}", "PUT {'a':2}", "{'a':2}")]
+    [InlineData("{'a':1}", "PATCH {'a':2}", "PUT {'a':1}", "{'a':2}")]
+    [InlineData("{'a':1,'b':1}", "PATCH {'a':null}", "PATCH {'a':3}", "{'a':3,'b':1}", "a=(removed)")]
+    [InlineData("{'o':null}", "PUT {'o':{'a':1}}", "PUT {'o':{'b':2}}", "{'o':{'a':1,'b':2}}")]
+    [InlineData("{'l':[1]}", "PUT {'l':[1,2]}", "PUT {'l':[1,3]}", "{'l':[1,3]}", "l=[1,2]")]
+    [InlineData("{'l':[]}", "PUT {'l':[{'name':'x'}]}", "PUT {'l':[{'name':'y'}]}", "{'l':[{'name':'y'},{'name':'x'}]}")]
+    [InlineData("{'l':[{'id':1,'v':1}]}", "PUT {'l':[]}", "PUT {'l':[{'id':1,'v':2}]}", "{'l':[]}", "l[id=1].v=2")]
+    [InlineData("{'a':1,'password':'x'}", "PATCH {'password':'y'}", "PUT {'a':2,'password':'x'}", "{'a':2,'password':'y'}")]
+    [InlineData("{'a':1}", "PATCH {'password':'y'}", "PATCH {'password':'z'}", "{'a':1,'password':'z'}", "password='y'")]
+    [InlineData("{'stock':5}", Sell, Sell, "{'stock':3}")]
+    [InlineData("{'stock':5}", "PATCH {'add':1}", "PATCH {'add':1}", "{'stock':7}")]
+    [InlineData("{'stock':1}", Sell, Sell, "{'stock':0}", "='POST /v1/things/a/sell'", "='POST /v1/things/a/sell'")]
+    [InlineData("{'stock':9}", "PATCH {'stock':50}", Sell, "{'stock':49}", "stock=50")]
+    [InlineData("{'stock':9}", Sell, "PATCH {'stock':50}", "{'stock':50}", "stock=49")]
+    [InlineData("{'a':1,'b':1}", "DELETE", "PATCH {'a':2}", null, "={'a':2,'b':1}")]
+    [InlineData("{'stock':9}", Sell, "DELETE", null, "={'stock':8}")]
+    [InlineData("{'a':1}", "DELETE", "PATCH {'a':2}|DELETE", null)]
+    [InlineData("{'a':1}", "DELETE|PUT {'b':1}", "PATCH {'a':2}", "{'b':1}", "={'a':2}")]
+    [InlineData(null, "PUT {'a':1,'b':1,'c':1}", "PUT {'a':1,'b':2}", "{'a':1,'b':2}", "b=1", "c=1")]
+    [InlineData(null, "PUT {'a':1}|DELETE", "PUT {'b':2}", "{'b':2}")]
+    [InlineData("{'min':1,'max':5}", "PATCH {'max':20}|PATCH {'min':15}|PATCH {'max':30}", "PATCH {'a':1}", "{'min':15,'max':30,'a':1}")]
+    public async Task Changes_merge(string? before, string first, string second, string? after, params string[] conflicts)
+    {
+        await ApartAsync(before, first, second);
+        await ExpectAsync(after, conflicts);
+    }
+
+    [Theory]
+    [InlineData("{'seenBy':1}", "PATCH {'seenBy':2}", "PATCH {'seenBy':3}", "{'seenBy':3}")]
+    [InlineData("{'l':[]}", "PUT {'l':[{'sku':1}]}", "PUT {'l':[{'sku':2}]}", "{'l':[{'sku':2},{'sku':1}]}")]
+    [InlineData("{'a':1}", "POST /start", "POST /stop", "{'a':1,'power':'stop'}", "power='start'")]
+    [InlineData("{'stock':5}", Sell, Sell, "{'stock':3}")]
+    public Task A_profile_refines_the_merge(string before, string first, string second, string after, params string[] conflicts)
+    {
+        Service = "shop";
+        return Changes_merge(before, first, second, after, conflicts);
+    }
+
+    [Fact]
+    public async Task A_merge_that_the_service_refuses_ends_in_one_sites_version()
+    {
+        await ApartAsync("{'min':1,'max':9}", "PATCH {'min':8}", "PATCH {'max':5}");
+        await LinkAsync();
+        await ((int)Stores["Site1"].Documents[Item]["min"]! == 8
+            ? ExpectAsync("{'min':8,'max':9}", "max=5")
+            : ExpectAsync("{'min':1,'max':5}", "min=8"));
+    }
+
+    [Theory]
+    [InlineData("PATCH {'a':2}", "PATCH {'a':3}", "restore", "{'a':2,'password':'x'}")]
+    [InlineData("PATCH {'a':2}", "PATCH {'a':3}", "dismiss", "{'a':3,'password':'x'}")]
+    [InlineData("PATCH {'password':'y'}", "PATCH {'password':'z'}", "restore", "{'a':1,'password':'y'}")]
+    [InlineData("PATCH {'a':2}", "DELETE", "restore", "{'a':2}")]
+    [InlineData("PATCH {'a':2}", "DELETE", "dismiss", null)]
+    public async Task A_person_ends_a_conflict_at_any_site(string first, string second, string verb, string? after)
+    {
+        await ApartAsync("{'a':1,'password':'x'}", first, second);
+        await LinkAsync();
+        var id = Assert.Single(await ConflictsAsync("Site1"))!["id"]!.ToString();
+        Assert.Equal(403, (int)(await ApiAsync("Site3", HttpMethod.Post, $"conflicts/{id}/{verb}", mayChange: false))["status"]!);
+        var told = await ApiAsync("Site3", HttpMethod.Post, $"conflicts/{id}/{verb}");
+        Assert.True(told["ended"]?[0]?.ToString() == id, told.ToJsonString());
+        await ExpectAsync(after);
+        Assert.All(Names, name => Assert.Equal(after is null ? 0 : 1, Sites[name].Replication!.Merging.All[0].Store.Slots.Count));
+    }
+
+    [Fact]
+    public async Task A_conflict_outlives_later_changes_and_is_told_without_its_value()
+    {
+        await CutWithAsync("{'a':1}");
+        await SendAsync(1, "PATCH", "{'a':'hush'}", fields: "Authorization: Basic YW5uOnNlY3JldA==\r\n");
+        await SendAsync(2, "PATCH", "{'a':3}");
+        await LinkAsync();
+        string[] told =
+        [
+            (await SendAsync(3, "PATCH", "{'a':4}")).Field("Warning")!, (await SendAsync(2, "GET")).Field("Warning")!,
+            Assert.Single(Sites["Site1"].Warnings),
+        ];
+        Assert.All(told, text => Assert.Contains(": a from Site1 at 20", text, StringComparison.Ordinal));
+        Assert.All(told, text => Assert.DoesNotContain("hush", text, StringComparison.Ordinal));
+        var lost = (await ConflictsAsync("Site2", mayChange: false))[0]!["lost"]!;
+        Assert.Equal((Confidential.Hidden, "ann"), (lost["value"]!.ToString(), lost["user"]!.ToString()));
+        await ExpectAsync("{'a':4}", "a='hush'");
+    }
+
+    [Fact]
+    public async Task A_change_that_waits_for_a_credential_holds_up_no_user()
+    {
+        await CutWithAsync("{'a':1}");
+        Stores["Site2"].Refuses = asked => asked.Field("Authorization") == "old" ? 401 : 0;
+        await SendAsync(1, "PATCH", "{'a':2}", fields: "Authorization: old\r\n");
+        await LinkAsync();
+        var began = Sites.Time.GetTimestamp();
+        await SendAsync(2, "PUT", "{'a':1,'b':1}");
+        Assert.Equal(5, Sites.Time.GetElapsedTime(began).TotalMilliseconds);
+        Assert.Contains("401", (await ApiAsync("Site2", HttpMethod.Get, "operations")).ToJsonString(), StringComparison.Ordinal);
+
+        Stores["Site2"].Refuses = _ => 0;
+        await Sites.PassAsync(5_000);
+        await ExpectAsync("{'a':2,'b':1}");
+    }
+
+    [Fact]
+    public async Task A_site_that_was_away_for_long_gets_whole_records_through_a_third_one()
+    {
+        await SendAsync(1, "PUT", "{'a':1}", "/v1/things/gone");
+        await CutWithAsync("{'a':1}");
+        await SendAsync(1, "DELETE", path: "/v1/things/gone");
+        await SendAsync(2, "PATCH", "{'b':1}");
+        for (var round = 0; round < 120; round++) await SendAsync(1, "PATCH", $"{{'a':'{round}{new string('x', 10_000)}'}}");
+        await SendAsync(1, "PATCH", "{'a':2}");
+        var store = Sites["Site1"].Replication!.Merging.All[0].Store;
+        Assert.Null(store.Tail.Since(Sites["Site2"].Replication!.Merging.All[0].Store.Seen));
+        Assert.InRange(store.Slots.Sum(slot => slot.Record.Edits.Count), 2, Bounds.MergeReplacedKept + 4);
+
+        await LinkAsync((one, other) => one == other || one == "Site3" || other == "Site3");
+        Assert.Equal("""{"a":2,"b":1}""", Assert.Single(Stores["Site2"].Documents).Value.ToJsonString());
+        await ExpectAsync("{'a':2,'b':1}");
+        Assert.InRange(Sites["Site1"].MergeLog!.DiskBytes, 1, 2 * Bounds.MergeLogSlack);
+    }
+
+    [Fact]
+    public async Task A_full_disk_refuses_a_change_before_the_service_gets_it()
+    {
+        await CutWithAsync("{'a':1}");
+        Sites["Site1"].MergeLog!.Capacity = 0;
+        var refused = await Sites.WithTimeAsync(Sites["Site1"].AskAsync(Service, "PATCH", Item, Json, """{"a":2}"""));
+        Assert.Contains(" 507 ", refused.FirstLine, StringComparison.Ordinal);
+
+        Sites["Site1"].MergeLog!.Capacity = long.MaxValue;
+        await SendAsync(1, "PATCH", "{'b':1}");
+        await ExpectAsync("{'a':1,'b':1}");
+    }
+
+    [Fact]
+    public async Task An_existing_resource_is_adopted_and_a_lost_replica_is_repaired()
+    {
+        Stores["Site1"].Documents[Item] = Parse("{'a':1}");
+        Stores["Site3"].Documents[Item] = Parse("{'a':1}");
+        await SendAsync(1, "PATCH", "{'b':1}");
+        await ExpectAsync("{'a':1,'b':1}");
+
+        Stores["Site2"].Documents.Clear();
+        Stores["Site3"].Documents[Item]["a"] = 7;
+        await SucceedsAsync(RepairAsync(Item));
+        await SendAsync(2, "PATCH", "{'c':1}");
+        await ExpectAsync("{'a':1,'b':1,'c':1}");
+    }
+
+    private async Task ApartAsync(string? before, params string[] ofSites)
+    {
+        if (before is not null) await CutWithAsync(before);
+        Cut();
+        foreach (var (at, requests) in ofSites.Index())
+        {
+            foreach (var words in requests.Split('|').Select(request => $"{request} ".Split(' ')))
+                await (words[0] == "POST" ? SendAsync(at + 1, "POST", path: Item + words[1]) : SendAsync(at + 1, words[0], words[1]));
+        }
+    }
+}
