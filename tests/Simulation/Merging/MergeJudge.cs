@@ -51,6 +51,10 @@ internal sealed class MergeJudge
     private bool WasDeleted =>
         _history.Writes.Exists(write => write.Effect == Effect.Delete && (write.Item == _item.Name || write.Item == _item.Container));
 
+    // Such a site cannot see the item. It goes with its container, as each site's own resources do.
+    private bool IsDeletedFromOutside => _history.Writes.Exists(write => write.Effect == Effect.Delete && write.Item == _item.Container
+        && _requests.TryGetValue(write.Request, out var request) && !_item.Sites.Contains(request.Site));
+
     // No site has a reason to insist, and there is one create.
     private bool MergesFreely => _item.Usage is Usage.OwnFields or Usage.SameFields && !HasLostData;
 
@@ -88,7 +92,7 @@ internal sealed class MergeJudge
 
     private IEnumerable<string> Losses() =>
         from write in Acknowledged
-        where write.Effect is Effect.Create or Effect.Change
+        where write.Effect is Effect.Create or Effect.Change && !IsDeletedFromOutside
         from name in write.Changed
         where IsValue(write, name) && !IsKept(write, name) && !IsLostWithDisk(write, name)
         select $"{name} = {write.After.GetValueOrDefault(name, "(removed)")} of {write.Request} does not show, and is no conflict";
@@ -204,8 +208,9 @@ internal sealed class MergeJudge
             yield return $"{write.Request} was written at {write.Site}, outside the scope";
         foreach (var copy in Copies)
         {
+            // After a loss of data, no user's request may be left to write as.
             var isForeign = _requests.TryGetValue(copy.Request, out var request) && request.User != copy.User;
-            if (isForeign || copy.User is MergeHistory.Agent or MergeHistory.Controller)
+            if (isForeign || copy.User == MergeHistory.Controller || (copy.User == MergeHistory.Agent && !HasLostData))
                 yield return $"an agent wrote {copy.Request} as {copy.User} at {copy.Site}";
         }
 

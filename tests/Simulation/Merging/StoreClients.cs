@@ -86,6 +86,7 @@ internal sealed class StoreClients(World world, Stores stores, StoreOperator per
         };
     }
 
+    // Without a profile, only its scope tells an action from a create below the item.
     private Task<Message?> SendAsync(AskOfItem ask, Call call)
     {
         List<(string, string)> fields =
@@ -93,7 +94,7 @@ internal sealed class StoreClients(World world, Stores stores, StoreOperator per
             ("Host", Stores.Service), ("Connection", "close"), ("X-Operation", IdOf(ask)), ("X-Thing", ask.Item),
             ("Content-Type", call.Type), ("Authorization", $"Bearer {ask.User}"),
         ];
-        if (ask.NamesSites || ask.Verb == Verb.Create)
+        if (ask.NamesSites || ask.Verb == Verb.Create || (call.Method == "POST" && stores.Plan.Dialect == Dialect.Plain))
             fields.Add(("Scope", $"{Stores.Service}: {string.Join(" &~ ", stores.Plan[ask.Item].Sites)}"));
         var request = Message.Encode($"{call.Method} {call.Target} HTTP/1.1", call.Body, [.. fields]);
         return Exchanges.AskAsync(world, ask.Site, Stores.Service, IdOf(ask), request);

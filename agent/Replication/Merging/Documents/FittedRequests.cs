@@ -11,7 +11,14 @@ namespace Cheops.Agent.Replication.Merging.Documents;
 /// <param name="Values">The values.</param>
 /// <param name="Held">The values of users that the replica has already, and that no request may lose.</param>
 /// <param name="Applied">Those of them that manifests of the request's manager have set.</param>
-internal sealed record ValueWrite(List<Field> Values, List<Field> Held, List<Field> Applied);
+internal sealed record ValueWrite(List<Field> Values, List<Field> Held, List<Field> Applied)
+{
+    /// <summary>
+    /// The members of its new elements that changes which are still to come have replaced. They get what the user's request has, since
+    /// an element without them is one that nobody has asked for.
+    /// </summary>
+    public List<string> Awaited { get; init; } = [];
+}
 
 /// <summary>Makes the requests that write some values into a replica, and leave all its other fields as they are.</summary>
 internal sealed class FittedRequests
@@ -31,7 +38,7 @@ internal sealed class FittedRequests
     public FittedRequests(RequestForm form, Document replica, ValueWrite write)
     {
         (_form, _write, _replica) = (form, write, replica.Json.DeepClone().AsObject());
-        _target = DocumentEditor.With(_replica, write.Values);
+        _target = DocumentEditor.With(_replica, write.Values.Concat(write.Awaited.Select(form.MemberAt).OfType<Field>()));
         _replica.Remove(FieldPointer.PartsMember);
         _target.Remove(FieldPointer.PartsMember);
         _wrapper = BodyFields.WrapperOf(Kind) is { } name && _replica[name] is JsonObject && _target[name] is JsonObject ? name : null;

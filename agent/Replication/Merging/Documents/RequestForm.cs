@@ -68,6 +68,18 @@ internal sealed class RequestForm
             : Encoding.ASCII.GetString(profile.Paths.Match(Encoding.ASCII.GetBytes(path)).Action);
     }
 
+    /// <summary>What the body gives a member of a list's element; null for nothing.</summary>
+    public Field? MemberAt(string path)
+    {
+        if (Body is not JsonArray steps) return Sent?.Fields[path];
+
+        // A JSON patch names places by their indexes, so the element is known by its key.
+        var found = steps.OfType<JsonObject>().Select(static step => step["value"]?.DeepClone())
+            .SelectMany(value => new FieldSet(new() { [""] = value as JsonArray ?? new JsonArray(value) }, Shape.Kind.Keys).All)
+            .LastOrDefault(field => field.Path.Length > 1 && path.EndsWith(field.Path[1..], StringComparison.Ordinal));
+        return found is null ? null : found with { Path = path };
+    }
+
     /// <summary>The request as one value. It stands for what no document shows.</summary>
     public Field AsOpaque()
     {

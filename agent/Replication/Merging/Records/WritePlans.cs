@@ -18,8 +18,13 @@ internal static class WritePlans
         var paths = changes.SelectMany(change => change.Values
             .Where(value => restoresWinners || value.Kind == FieldKind.Order || merged.Shows(change, value))
             .Select(static value => value.Path));
-        var values = merged.ToWrite(paths, change => progress.Holds(change) || changes.Exists(one => one.Dot == change.Dot));
-        return Plan(record, progress, values, changes[0].Manager);
+        var values = merged.ToWrite(paths, MayWrite);
+        var elements = values.FindAll(static value => value is { Kind: FieldKind.Element, Content: not null });
+        var awaited = merged.Shown.Where(value => !MayWrite(value.Change)).Select(static value => value.Field.Path)
+            .Where(path => elements.Exists(element => FieldPointer.IsBelow(path, element.Path)));
+        return Plan(record, progress, values, changes[0].Manager) with { Awaited = elements.Count == 0 ? [] : [.. awaited] };
+
+        bool MayWrite(Change change) => progress.Holds(change) || changes.Exists(one => one.Dot == change.Dot);
     }
 
     /// <summary>All that a replica needs to be the merged document, but for the changes that are still to come.</summary>
