@@ -423,6 +423,9 @@ public static class Bounds
     /// <summary>Most replicants whose replicas are compared concurrently.</summary>
     public const int ConcurrentChecksMax = 8;
 
+    /// <summary>Most retries that one command records concurrently.</summary>
+    public const int ConcurrentRetriesMax = 128;
+
     /// <summary>How long a command waits for an agent's API.</summary>
     public const int ApiTimeMaxMs = 5_000;
 

@@ -18,6 +18,8 @@ internal static class ReplicationCommands
 
     private static readonly Option Everything = new("--all", "", "also operations that were finished lately");
 
+    private static readonly Option AllWaiting = new("--all", "", "every operation that waits at the site");
+
     private static readonly Option Watch = new("--watch", "", "go on: print again whenever something has changed, until interrupted") { Short = "-w" };
 
     private static readonly Option AtSite = new("--site", "SITE", "the site at which it failed or is in doubt (default: this one)");
@@ -52,7 +54,18 @@ internal static class ReplicationCommands
     };
 
     /// <summary><c>cheops operations retry</c>.</summary>
-    public static readonly Command Retry = Resolving("retry", "carry out again what failed, or is in doubt, at a site; or what waits for its user, as the site itself");
+    public static readonly Command Retry = Resolving(
+        "retry", "carry out again what failed, or is in doubt, at a site; or what waits for its user, as the site itself", AllWaiting) with
+    {
+        Details = """
+            --all serves a site that comes back after its users' tokens have expired: wherever its service
+            refuses the user's credential of an operation that waits now, the site uses its own. It lists what
+            it leaves out: what belongs to a user, such as key pairs, what has failed, and what is in doubt.
+            """,
+        Positionals = [Id with { IsOptional = true }],
+        Examples = ["cheops operations retry 0123456789abcdef0123456789abcdef --site Site2", "cheops operations retry --all --site Site2"],
+        Run = RunRetryAsync,
+    };
 
     /// <summary><c>cheops operations skip</c>.</summary>
     public static readonly Command Skip = Resolving("skip", "leave out what waits, failed, or is in doubt, at a site") with { Run = RunSkipAsync };
@@ -220,11 +233,33 @@ internal static class ReplicationCommands
         Positionals = [Id],
         Options = [AtSite, .. more, CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
         Examples = [$"cheops operations {verb} 0123456789abcdef0123456789abcdef --site Site2"],
-        Run = invocation => ChangeAsync(
-            invocation,
-            $"{ReplicationPaths.Operations}/{Uri.EscapeDataString(invocation.Positionals[0])}/{verb}{Query(invocation)}",
-            null),
+        Run = invocation => ResolveAsync(invocation, verb),
     };
+
+    private static Task<int> ResolveAsync(Invocation invocation, string verb) => ChangeAsync(
+        invocation, $"{ReplicationPaths.Operations}/{Uri.EscapeDataString(invocation.Positionals[0])}/{verb}{Query(invocation)}", null);
+
+    private static Task<int> RunRetryAsync(Invocation invocation) => (invocation.Positionals, invocation.Has(AllWaiting)) switch
+    {
+        ([{ Length: > 0 }], false) => ResolveAsync(invocation, "retry"),
+        ([], true) => ChangeAsync(
+            invocation,
+            $"{ReplicationPaths.Operations}/retry{Query(invocation)}",
+            invocation.WantsJson ? null : static body => Format(body, RetriedText),
+            static body => Format(body, ProblemsText).Length == 0),
+        _ => Task.FromResult(invocation.Fail(ExitCode.Mistake, "give either an operation's ID or --all")),
+    };
+
+    private static string RetriedText(JsonElement root) =>
+        $"{Text(root, "site")} may use its own credential for {Number(root, "retried")} waiting operation(s); "
+        + "'cheops operations' shows how far it is\n"
+        + string.Concat(root.GetProperty("leftOut").EnumerateArray().Select(static one =>
+            $"left out: {Text(one, "id")} {Text(one, "request")}: {Text(one, "reason")}\n"))
+        + (root.GetProperty("more").GetBoolean() ? "(more are left out than these)\n" : "")
+        + ProblemsText(root);
+
+    private static string ProblemsText(JsonElement root) =>
+        string.Concat(root.GetProperty("problems").EnumerateArray().Select(static one => $"not all are retried in {one.GetString()}\n"));
 
     // What each site has then is said before anything is changed.
     private static async Task<int> RunSkipAsync(Invocation invocation)
@@ -259,7 +294,7 @@ internal static class ReplicationCommands
         return values.Count == 0 ? "" : "?" + string.Join('&', values);
     }
 
-    private static async Task<int> ShowAsync(Invocation invocation, string target, Func<JsonElement, string> table)
+    public static async Task<int> ShowAsync(Invocation invocation, string target, Func<JsonElement, string> table)
     {
         if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
         var reply = await client.GetAsync(target);
@@ -268,7 +303,7 @@ internal static class ReplicationCommands
         return ExitCode.Ok;
     }
 
-    private static string Format(string body, Func<JsonElement, string> table)
+    public static string Format(string body, Func<JsonElement, string> table)
     {
         try
         {
@@ -333,7 +368,7 @@ internal static class ReplicationCommands
 
     private static IEnumerable<string> SitesOf(JsonElement group) => group.GetProperty("sites").EnumerateArray().Select(site => site.GetString()!);
 
-    private static string Text(JsonElement of, string name) =>
+    public static string Text(JsonElement of, string name) =>
         of.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String ? Printable.Line(value.GetString()!) : "-";
 
     private static string Number(JsonElement of, string name) => of.GetProperty(name).GetInt64().ToString(CultureInfo.InvariantCulture);
@@ -372,7 +407,8 @@ internal static class ReplicationCommands
         path.Split('/') is [.., var kind, _] && !kind.EndsWith(resource, StringComparison.Ordinal) ? kind : resource;
 
     // What is left out is said: whoever sees nothing of an operation must not think that there is none.
-    private static string More(JsonElement root, string what) => root.GetProperty("more").GetBoolean() ? $"({what}: --limit N shows more of them)\n" : "";
+    public static string More(JsonElement root, string what) =>
+        root.GetProperty("more").GetBoolean() ? $"({what}: --limit N shows more of them)\n" : "";
 
     private static string Replica(JsonProperty replica, string metaId)
     {

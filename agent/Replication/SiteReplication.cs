@@ -126,7 +126,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             parts.Site,
             new ReplicantCommands(context, groups, Protocol, finder, Status, checks, reconciler, outcomes, gone, confirmation, divider),
             new SiteCommands(context, groups, Protocol, finder, Index, checks, reconciler, outcomes),
-            new OperationCommands(context, administration, Status),
+            new OperationCommands(context, groups, administration, Status),
             new GroupCommands(context, groups, administration, Status, parts.RemoveFromMesh));
 
         _housekeeping = new Housekeeping(

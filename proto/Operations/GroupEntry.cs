@@ -224,6 +224,8 @@ public enum Resolve : byte
     Skip = 2,
     /// <summary>It was executed there.</summary>
     Done = 3,
+    /// <summary>In entries only: if it still waits, the site may use its own credential. Otherwise nothing changes.</summary>
+    Permit = 4,
 }
 
 /// <summary>A person has resolved what failed, or is in doubt, at a site.</summary>
@@ -234,6 +236,9 @@ public enum Resolve : byte
 /// <param name="MetaId">The replicant's meta-id, where it has none yet; else empty.</param>
 public sealed record ResolvedEntry(OperationId Id, string Site, Resolve How, string LocalId = "", string MetaId = "") : GroupEntry
 {
+    /// <inheritdoc/>
+    public override byte Needs => How == Resolve.Permit ? Operators : (byte)1;
+
     private protected override byte Tag => 5;
 
     private protected override void Write(EntryWriter writer) => writer.Id(Id).Text(Site).Byte((byte)How).Text(LocalId).Text(MetaId);

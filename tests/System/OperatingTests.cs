@@ -185,6 +185,8 @@ public sealed class OperatingTests(TwoShops shops) : IClassFixture<TwoShops>
     [InlineData("bash", "cheops operations --w", "--watch")]
     [InlineData("bash", "cheops operations --watch --o", "--output")]
     [InlineData("bash", "cheops operations retry --si", "--site")]
+    [InlineData("bash", "cheops conflicts re", "restore")]
+    [InlineData("bash", "cheops conflicts dismiss --al", "--all")]
     [InlineData("bash", "cheops sites --o", "--output")]
     [InlineData("bash", "cheops sites remove --f", "--force")]
     [InlineData("bash", "cheops replicants --limit 5 --s", "--service")]

@@ -8,7 +8,8 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Admin;
 
 /// <summary><c>cheops operations</c>, and its <c>retry</c>, <c>skip</c> and <c>done</c>. To a person a move is an operation too.</summary>
-internal sealed class OperationCommands(ReplicationContext context, IGroupAdministration administration, ReplicationStatus status)
+internal sealed class OperationCommands(
+    ReplicationContext context, GroupRegistry groups, IGroupAdministration administration, ReplicationStatus status)
 {
     private readonly string _site = context.Site;
 
@@ -86,6 +87,9 @@ internal sealed class OperationCommands(ReplicationContext context, IGroupAdmini
 
         return Show(group, group.Find(id) ?? operation, request);
     }
+
+    /// <inheritdoc cref="RetryAllCommand.RunAsync"/>
+    public Task<ApiAnswer> RetryAllAsync(ApiRequest request) => new RetryAllCommand(context, groups).RunAsync(request);
 
     private async Task<ApiAnswer> CancelAsync(MoveView move, CancellationToken cancellation)
     {

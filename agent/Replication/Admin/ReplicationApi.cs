@@ -32,6 +32,7 @@ internal sealed class ReplicationApi(
                     "not-from-elsewhere",
                     "Changes are made on the machine itself",
                     $"run the command at {site}, against the API's own address"),
+                (["operations", "retry"], _) when request.Flag("all") => await operations.RetryAllAsync(request),
                 (["operations", var id, "retry"], _) => await operations.ResolveAsync(id, Resolve.Retry, request),
                 (["operations", var id, "skip"], _) => await operations.ResolveAsync(id, Resolve.Skip, request),
                 (["operations", var id, "done"], _) => await operations.ResolveAsync(id, Resolve.Done, request),

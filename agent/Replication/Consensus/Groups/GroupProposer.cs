@@ -1,4 +1,5 @@
 using Cheops.Agent.Interception;
+using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Consensus.State;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto;
@@ -72,6 +73,10 @@ internal sealed class GroupProposer(
     {
         if (group.Read(state => state.TryFind(resolution.Id, out var operation) ? EntryFor(operation, resolution) : null) is not { } entry)
             return false;
+
+        // The operation may come into doubt before the entry is ordered, and a retry would then repeat it.
+        if (entry is ResolvedEntry retry && replicas.MembersLacking(PeerFeature.Operators).Length == 0)
+            entry = retry with { How = Resolve.Permit };
         await ProposeAsync(entry, cancellation);
         return true;
     }

@@ -137,6 +137,7 @@ internal sealed class GroupRunner : IGroupMachine
 
         if (entry is ProposedEntry proposed && !_state.Now.TryFind(proposed.Operation.Id, out _)) _payloads.Add(proposed.Operation);
         if (entry is ResolvedEntry { How: Resolve.Retry } retry && retry.Site == _parts.Site) _dispatcher.Retry(retry.Id, index);
+        if (entry is ResolvedEntry { How: Resolve.Permit } permit && permit.Site == _parts.Site) _dispatcher.TryPermit(permit.Id);
         _lapses.Before(index, entry);
         _state.Now.Apply(index, entry, _effects);
         if (entry is OpeningEntry opening) _payloads.AddCopies(opening.Copies, index);

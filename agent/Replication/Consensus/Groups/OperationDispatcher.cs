@@ -114,16 +114,18 @@ internal sealed class OperationDispatcher
     /// <summary>Whether this site is known to have lost its journal for an entry.</summary>
     public bool IsForgotten(long index) => !_hasOlderData && index <= _forgottenUntil;
 
+    /// <summary>Lets an operation that waits here use the site's credential from now on. False when it does not wait.</summary>
+    public bool TryPermit(OperationId id)
+    {
+        if (!IsPendingHere(id)) return false;
+        _withSiteCredential.Add(id);
+        return true;
+    }
+
     /// <summary>A person retries an operation at this site.</summary>
     public void Retry(OperationId id, long index)
     {
-        // An operation that only waits goes on waiting, but may use the site's credential from now on.
-        if (IsPendingHere(id))
-        {
-            _withSiteCredential.Add(id);
-            return;
-        }
-
+        if (TryPermit(id)) return;
         _retried[id] = index;
 
         // A retry that is replayed after a crash may have been executed since, so its journal note stands.

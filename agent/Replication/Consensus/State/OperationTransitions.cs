@@ -201,7 +201,7 @@ internal sealed class OperationTransitions(
     /// <summary>Retries, skips or confirms an operation at a site where it has failed or is in doubt.</summary>
     public void ResolveStep(ResolvedEntry resolved, List<Effect> effects)
     {
-        if (!queues.TryFind(resolved.Id, out var operation)) return;
+        if (resolved.How == Resolve.Permit || !queues.TryFind(resolved.Id, out var operation)) return;
         if (operation.StepAt(resolved.Site) is not (SiteStep.Failed or SiteStep.InDoubt)) return;
         if (resolved.How == Resolve.Retry)
         {

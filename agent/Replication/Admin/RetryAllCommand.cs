@@ -1,0 +1,122 @@
+using Cheops.Agent.Api;
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Replication.Model;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Admin;
+
+/// <summary><c>cheops operations retry --all</c>: a site may use its own credential for every operation that waits there now.</summary>
+/// <remarks>
+/// Nothing is sent a second time by it. An operation in doubt may have been executed, and a failed one would overwrite the later changes
+/// that have passed it, so a person decides each of those.
+/// </remarks>
+internal sealed class RetryAllCommand(ReplicationContext context, GroupRegistry groups)
+{
+    /// <summary>Takes <c>site=…</c>, and <c>limit=N</c> for the list of what is left out.</summary>
+    public async Task<ApiAnswer> RunAsync(ApiRequest request)
+    {
+        var site = request.Query.GetValueOrDefault("site", context.Site);
+        if (!context.Mesh.Sites.Any(known => known.Name == site))
+            return ApiAnswer.Failure(context.Site, 422, "no-member", "The site has no part in it", $"no site '{site}' is known here");
+
+        using var deadline = context.DeadlineIn(Bounds.OperationWaitMaxMs);
+        var tally = new Tally();
+        foreach (var group in groups.All.ToArray())
+        {
+            try
+            {
+                await RetryAsync(group, site, tally, deadline.Token);
+            }
+            catch (Exception e) when (e is GroupException or IOException or OperationCanceledException)
+            {
+                var reason = e is OperationCanceledException ? "the time is over; repeat the command" : e.Message;
+                tally.Problems.Add($"{string.Join(" & ", group.Sites)}: {reason}");
+            }
+        }
+
+        return ApiAnswer.Json(200, json =>
+        {
+            json.WriteString("site", site);
+            json.WriteNumber("retried", tally.Retried);
+            json.WriteStartArray("leftOut");
+            foreach (var (operation, reason) in tally.LeftOut.Take(request.Limit()))
+            {
+                json.WriteStartObject();
+                json.WriteString("id", operation.Id.ToString());
+                json.WriteString("request", $"{operation.Method} {operation.Target}");
+                json.WriteString("reason", reason);
+                json.WriteEndObject();
+            }
+
+            json.WriteEndArray();
+            json.WriteBoolean("more", tally.LeftOut.Count > request.Limit());
+            json.WriteStartArray("problems");
+            foreach (var problem in tally.Problems) json.WriteStringValue(problem);
+            json.WriteEndArray();
+        });
+    }
+
+    private async Task RetryAsync(ISiteGroup group, string site, Tally tally, CancellationToken cancellation)
+    {
+        if (group.Open(IsLeft).IsEmpty) return;
+
+        // An older agent takes the retry for an order to repeat, if the operation has come into doubt just before.
+        if (group.MembersLacking(PeerFeature.Operators) is [_, ..] older)
+            throw new CommandException(503, $"upgrade the agent of {string.Join(" and ", older)} first, or retry each operation by its id");
+
+        // A site that has just come back may not know all of them yet.
+        await group.BarrierAsync(cancellation);
+        var recording = new List<Task>();
+        foreach (var operation in group.Open(IsLeft))
+        {
+            if (WhyLeftOut(operation, site) is { } reason) tally.Leave(operation, reason);
+            else recording.Add(PermitAsync(operation));
+            if (recording.Count < Bounds.ConcurrentRetriesMax) continue;
+            await Task.WhenAll(recording);
+            recording.Clear();
+        }
+
+        await Task.WhenAll(recording);
+
+        bool IsLeft(OperationView operation) => operation.IsOpenAt(site) || operation.StepAt(site) == SiteStep.Failed;
+
+        async Task PermitAsync(OperationView operation)
+        {
+            if (await group.TryResolveWaitingAsync(new(operation.Id, site, Resolve.Retry), cancellation)) tally.CountRetry();
+            else if (group.Find(operation.Id) is { } now && IsLeft(now))
+                tally.Leave(now, WhyLeftOut(now, site) ?? $"it cannot be retried from {context.Site} now");
+        }
+    }
+
+    private string? WhyLeftOut(OperationView operation, string site) => operation.StepAt(site) switch
+    {
+        SiteStep.InDoubt => "it is in doubt, and may have been executed",
+        SiteStep.Failed => "the service has refused it, and it may undo later changes",
+        _ when operation.Decision != Decision.Accepted => "no site has accepted it",
+        _ when context.ResourceOf(operation.Key, operation.Resource) is { IsOfUser: true } =>
+            "it belongs to a user, and the site's credential is another user's",
+        _ => null,
+    };
+
+    private sealed record Omission(OperationView Operation, string Reason);
+
+    private sealed class Tally
+    {
+        private int _retried;
+
+        public int Retried => _retried;
+
+        public List<Omission> LeftOut { get; } = [];
+
+        /// <summary>For each group in which not everything is recorded, the reason.</summary>
+        public List<string> Problems { get; } = [];
+
+        public void CountRetry() => Interlocked.Increment(ref _retried);
+
+        public void Leave(OperationView operation, string reason)
+        {
+            lock (LeftOut) LeftOut.Add(new(operation, reason));
+        }
+    }
+}
