@@ -1,4 +1,5 @@
 #!/usr/bin/python3
+# mypy: ignore-errors
 """Measures replicated creates of 256 bytes beside etcd's puts: one client (latency) and 64 (throughput).
 
 Three agents and three members of etcd keep their data on the same disk; rounds are interleaved. The same client (h2load)
@@ -130,4 +131,5 @@ def main():
         print(f'| {names[name]} | {{p50_1[median]:.2f}} ({{p50_1[low]:.2f}} to {{p50_1[high]:.2f}}) | {latency} | {{rate_64[median]:,.0f}} ({{rate_64[low]:,.0f}} to {{rate_64[high]:,.0f}}) | {through} | {{p99_64[median]:.1f}} | {{cpu_us_64[median]:.0f}} |'.format(**row))
 
 
-main()
+if __name__ == '__main__':
+    main()

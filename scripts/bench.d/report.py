@@ -12,6 +12,7 @@ TITLES = {
              'asking each site and joining the answers with jq; {of}:',
     'replication': 'Creates of 256 bytes replicated to three sites, carried out by three services that do nothing, beside etcd with three members on the same disk '
                    '(an operation is committed twice, before it is carried out and with its outcome, and its client is answered when the other sites have followed; etcd commits a put once); {of}, of the service alone one round:',
+    'operators': 'Changes of 1,000 replicants of 256 bytes at three sites; latency and rate are {of}, the rest is of one run:',
     'replicants': 'With many replicants and groups, {of}; after updates, from one run and over its sites; and without the leader:',
     'micro': 'Single operations (BenchmarkDotNet, {of}):',
 }

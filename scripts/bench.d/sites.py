@@ -1,3 +1,4 @@
+# mypy: ignore-errors
 """Agents on loopback with a service each that does nothing, for the parts of scripts/bench that replicate."""
 import base64, json, os, pathlib, re, socket, statistics, subprocess, tempfile, time, urllib.error, urllib.request
 
@@ -52,6 +53,8 @@ def spread(values):
 class Sites:
     """Sites whose service answers each change with 201 and a new id, and shows any item that is read."""
 
+    peer_port = MESH
+
     def __init__(self, cheops, directory, network, count, **settings):
         self.cheops, self.directory, self.network, self.count, self.settings = cheops, pathlib.Path(directory), network, count, settings
         self.agents, self.services = {}, []
@@ -88,7 +91,8 @@ location ~ ^/items/(.+) {{ if ($is_change) {{ return 201 '{{"id":"$request_id"}}
     def start(self, site):
         env = {k: v for k, v in os.environ.items() if not k.startswith('CHEOPS_')} | {
             'CHEOPS_SITE': f'Site{site}', 'CHEOPS_SERVICES': f'items@{self.host(site)}:{LISTEN}=http://{self.host(site)}:{SERVICE}',
-            'CHEOPS_PEERS': ','.join(f'Site{other}@{self.host(other)}:{MESH}' for other in self.all if other != site), 'CHEOPS_MESH_LISTEN': f'{self.host(site)}:{MESH}',
+            'CHEOPS_PEERS': ','.join(f'Site{other}@{self.host(other)}:{self.peer_port}' for other in self.all if other != site),
+            'CHEOPS_MESH_LISTEN': f'{self.host(site)}:{MESH}',
             'CHEOPS_API_LISTEN': f'{self.host(site)}:{API}', 'CHEOPS_DATA': str(self.directory / str(site)), 'CHEOPS_PROFILES': str(self.directory / 'profile.json'), 'CHEOPS_LOG': 'error'} | self.settings
         self.agents[site] = subprocess.Popen([self.cheops, 'agent'], env=env, stderr=open(self.directory / f'agent{site}.log', 'ab'))
 

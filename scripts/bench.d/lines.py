@@ -1,0 +1,39 @@
+"""Lines between sites on loopback, which can be made slow or cut without root."""
+import asyncio
+import functools
+import threading
+
+
+class Lines:
+    """A relay in front of each host's port."""
+
+    def __init__(self, hosts: list[str], port: int, target: int) -> None:
+        self.round_trip = 0.0  # seconds
+        self.is_cut = False
+        self._loop = asyncio.new_event_loop()
+        self._relays: set[object] = set()  # the loop refers to its tasks only weakly
+        for host in hosts:
+            self._loop.run_until_complete(asyncio.start_server(functools.partial(self._relay, host, target), host, port))
+        threading.Thread(target=self._loop.run_forever, daemon=True).start()
+
+    async def _relay(self, host: str, port: int, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        self._relays.add(asyncio.current_task())
+        try:
+            far_reader, far_writer = await asyncio.open_connection(host, port)
+            await asyncio.gather(self._carry(reader, far_writer), self._carry(far_reader, writer))
+        except OSError:
+            writer.close()
+
+    async def _carry(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        def deliver(data: bytes) -> None:
+            if not writer.is_closing():
+                writer.write(data)
+
+        due = 0.0
+        try:
+            while (data := await reader.read(1 << 18)) and not self.is_cut:
+                # Always later than the piece before, also when the line has just become faster.
+                due = max(due + 1e-6, self._loop.time() + self.round_trip / 2)
+                self._loop.call_at(due, deliver, data)
+        finally:
+            writer.close()
