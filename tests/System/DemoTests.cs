@@ -19,7 +19,7 @@ public sealed class DemoTests : IAsyncLifetime
         var shown = await ShowAsync("scripts/demo --keep");
         Assert.Matches(@"(?m)^Site3 +up ", await TypeAsync(shown.First(line => line.Contains(" sites ", StringComparison.Ordinal))));
 
-        Assert.Equal(["cocoa", "coffee", "mate", "tea", "tea", "tea"], NamesIn(await TypeAsync(shown[^3])));
+        Assert.Equal(["cocoa", "coffee", "honey", "mate", "tea", "tea", "tea"], NamesIn(await TypeAsync(shown[^3])));
         Assert.Contains("\"price\": 4", await TypeAsync(shown[^2]), StringComparison.Ordinal);
         Assert.Contains("/v1/items/chai", await TypeAsync(shown[^1]), StringComparison.Ordinal);
 
