@@ -122,7 +122,7 @@ public sealed partial class OpenStackTests
     private static string NameOfServer(JsonElement found) =>
         found.GetProperty("servers").EnumerateArray().Select(one => Text(one, "name")).SingleOrDefault(name => name.StartsWith("shop", StringComparison.Ordinal)) ?? "";
 
-    private static async Task<(string Token, JsonElement Known)> SignInAsync(string user, int site = 1)
+    internal static async Task<(string Token, JsonElement Known)> SignInAsync(string user, int site = 1)
     {
         var named = $$"""
             "name": "{{user}}", "domain": {"id": "default"}

@@ -64,12 +64,12 @@ public sealed class ClockTests
             });
     }
 
-    private static string ClockOf(Site site) => Path.Combine(site.Directory, "clock");
+    internal static string ClockOf(Site site) => Path.Combine(site.Directory, "clock");
 
     private static void SetClock(NumbersSites sites, int site, string offset) => File.WriteAllText(ClockOf(sites.Mesh[site]), offset + "\n");
 
     // The wall clock alone: no machine's monotonic clock jumps.
-    private static void WithClock(Site site)
+    internal static void WithClock(Site site)
     {
         Assert.True(File.Exists(Library), $"{Library} is missing: apt-get install faketime");
         File.WriteAllText(ClockOf(site), "+0\n");
