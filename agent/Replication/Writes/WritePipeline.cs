@@ -1,3 +1,4 @@
+using Cheops.Agent.Calls;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Instance;
@@ -18,6 +19,7 @@ internal sealed class WritePipeline
 {
     private readonly WriteResponder _responder;
     private readonly IBodyStore _bodies;
+    private readonly Places _places;
 
     // Makes one operation of a request, and finds its sites.
     private readonly Step[] _capture;
@@ -34,15 +36,17 @@ internal sealed class WritePipeline
         var own = new OwnResources(context, instance.Reader, parts.Reconciler);
         var repair = new ScopedRepair(parts.Reconciler, parts.Credentials);
         var moves = new MovesAndLocks(parts.Index);
-        var admit = new AdmitSites(context, parts.Groups, parts.Index);
+        var admit = new AdmitSites(context, parts.Groups, parts.Index, parts.Policies);
+        var requireOperator = new RequireOperator(context, parts.Versions);
         var awaitReplicas = new AwaitReplicas(context);
         var (openGroup, siteBound) = (new OpenGroup(context, parts.Groups), parts.SiteBound);
-        (_responder, _bodies) = (responder, bodies);
+        (_responder, _bodies, _places) = (responder, bodies, verbatim.Places);
 
         _capture =
         [
             // Route: another site may have to decide. The body is still unread.
             When(w => !w.Sites.Contains(site) && admit.MayApply(w), admit),
+            When(RequireOperator.MayApply, requireOperator),
             When(Always, w => w.IsPlanned ? w.Policy.Route(w) : w.Refusal),
             When(w => !w.Sites.Contains(site), w => new WriteOutcome.Forward(context.Mesh.Sites.Nearest(w.Sites))),
             When(w => w.IsPlanned, new ClassifyRequest(site)),
@@ -50,11 +54,12 @@ internal sealed class WritePipeline
             When(w => w.IsPlanned, w => moves.WhyNotReplicated(w.Request, w.Replicant)),
             When(w => w.IsPlanned && w.Shape.Resource.Upload is not null, new Uploads(verbatim, openGroup)),
             When(w => w.IsPlanned && siteBound.MayHaveAny, w => siteBound.WhyNotWithToken(w)),
-            When(NamesItem, new BlockedSiteRouting(context, parts.Groups, parts.Index)),
+            When(w => NamesItem(w) && !w.Policy.IsLocalFirst, new BlockedSiteRouting(context, parts.Groups, parts.Index)),
             When(NamesItem, new MissingReplicaRouting(context, parts.Index, instance.Operations, parts.Credentials, own)),
 
             // Capture: the body may show that the write concerns this site alone, or which sites it concerns.
             When(Always, capture),
+            new(w => w.IsSiteLocal, w => w.Policy.BeforeLocalAsync(w)),
             When(w => w.IsSiteLocal, new SiteLocalResource(site)),
             When(w => w.Source != SiteSource.Collection, new ResolveItemPath(context, instance)),
             When(w => NamesItem(w) && w.Shape.Resource.RenamedBy is not null && w.Sites.Length > 1, new RefuseRenaming()),
@@ -63,6 +68,7 @@ internal sealed class WritePipeline
                 w => w.Source == SiteSource.Unresolved,
                 new ResolveSites(site, parts.Index, parts.Groups, deletions, parts.Policies, capture)),
             When(w => !w.IsPlanned && admit.MayApply(w), admit),
+            When(w => !w.IsPlanned && RequireOperator.MayApply(w), requireOperator),
             When(w => w.Members.Any(member => member.Sites.Length > 1), new RefuseSiteToken()),
             When(
                 w => w.Source == SiteSource.Collection,
@@ -84,7 +90,7 @@ internal sealed class WritePipeline
             When(w => w.Replicant is not null, RefuseUnfitRevision),
             When(w => !IsDeletion(w), new CheckReferences(site, parts.Index, parts.Groups, instance.References, parts.Preflight)),
             When(
-                w => NamesItem(w) && w.NamesSites && !IsDeletion(w),
+                w => NamesItem(w) && w.NamesSites && w.MayAdopt && !IsDeletion(w),
                 new AdoptExisting(context, repair, instance, parts.DryRuns, parts.Sender)),
             When(w => w.Operation.Replicant.MetaId.Length > 0, new CheckReplica(site, parts.Index, own)),
             When(
@@ -139,6 +145,7 @@ internal sealed class WritePipeline
     /// <summary>Runs a write and responds to its client.</summary>
     public async Task HandleAsync(WriteContext write)
     {
+        write.Places = _places;
         await using var spools = write.Spools = new ResponseSpools(_bodies);
         using (write) await _responder.RespondAsync(write, RunAsync(write));
     }

@@ -1,4 +1,5 @@
 using Cheops.Agent.Interception;
+using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto;
 using Cheops.Proto.Scopes;
@@ -16,11 +17,23 @@ internal class OperatorPolicy(ReplicationOperator replicationOperator, IReplicat
     /// <summary>The protocol that orders the operations of new replicants.</summary>
     public IReplicationProtocol Protocol => protocol;
 
+    /// <summary>What each site of a new replicant must have announced; null for nothing.</summary>
+    public virtual PeerFeature? Needs => PeerFeatures.NeededBy(Operator);
+
     /// <summary>How long the response waits for the other sites that are up to execute the write.</summary>
     public virtual int ReplicaWaitMs => Bounds.ReplicaWaitMaxMs;
 
+    /// <summary>Whether a site that allows none of a replicant's other sites changes its replica alone.</summary>
+    public virtual bool MayChangeAlone => true;
+
+    /// <summary>Whether a write asks no other site and waits for none, unless it makes a replicant of an existing resource.</summary>
+    public virtual bool IsLocalFirst => false;
+
     /// <summary>Runs before any other step, while the body is unread.</summary>
     public virtual WriteOutcome? Route(WriteContext write) => null;
+
+    /// <summary>Runs before this site's service alone gets a write whose body marks it so, as that of a dry run does.</summary>
+    public virtual ValueTask<WriteOutcome?> BeforeLocalAsync(WriteContext write) => default;
 
     /// <summary>Runs once the group is known, before the other checks. It may change the operation.</summary>
     public virtual ValueTask<WriteOutcome?> AdmitAsync(WriteContext write) => default;
