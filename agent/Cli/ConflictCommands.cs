@@ -11,7 +11,7 @@ namespace Cheops.Agent.Cli;
 /// <summary><c>cheops conflicts</c>, and its <c>restore</c> and <c>dismiss</c>.</summary>
 internal static class ConflictCommands
 {
-    private const string Conflicts = "/_cheops/v1/conflicts";
+    private const string Conflicts = ReplicationPaths.Conflicts;
     private const int ValueLengthMax = 60;
 
     private static readonly Option Limit = new("--limit", "N", "at most so many (default: 1000)") { IsNumber = true };
@@ -31,7 +31,7 @@ internal static class ConflictCommands
             """,
         Positionals = [Id],
         Options = [Limit, CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
-        Examples = ["cheops conflicts", "cheops conflicts 0123456789abcdef", "cheops conflicts -o json | jq '.conflicts[].path'"],
+        Examples = ["cheops conflicts", "cheops conflicts 5c1e0a7b93d2", "cheops conflicts -o json | jq '.conflicts[].path'"],
         Run = static invocation => invocation.Positionals is [var id]
             ? ShowAsync(invocation, $"{Conflicts}/{Uri.EscapeDataString(id)}", static conflict => Describe(conflict, int.MaxValue))
             : ShowAsync(invocation, invocation.Value(Limit) is { } limit ? $"{Conflicts}?limit={limit}" : Conflicts, DescribeAll),
@@ -58,7 +58,7 @@ internal static class ConflictCommands
         Details = details,
         Positionals = [Id],
         Options = [All, CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
-        Examples = [$"cheops conflicts {verb} 0123456789abcdef", $"cheops conflicts {verb} --all"],
+        Examples = [$"cheops conflicts {verb} 5c1e0a7b93d2", $"cheops conflicts {verb} --all"],
         Run = invocation => EndAsync(invocation, verb, done),
     };
 

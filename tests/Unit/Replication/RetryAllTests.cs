@@ -30,7 +30,9 @@ public sealed class RetryAllTests : CommandedSites
 
     [Theory]
     [InlineData("&", "Site1")]
+    [InlineData("&~", "Site1")]
     [InlineData("&", "Site2")]
+    [InlineData("&~", "Site2")]
     public async Task All_that_wait_go_on_also_behind_others_but_not_what_is_a_users(string with, string at)
     {
         await ChangeAsync("POST", "/keys", Expired + Scope(with), """{"name":"mine"}""");
@@ -60,6 +62,7 @@ public sealed class RetryAllTests : CommandedSites
 
     [Theory]
     [InlineData("&")]
+    [InlineData("&~")]
     public async Task What_is_in_doubt_or_has_failed_is_not_sent_again(string with)
     {
         await ChangeAsync("POST", "/items", Valid + Scope(with), """{"name":"a"}""");
