@@ -15,6 +15,7 @@ using Cheops.Agent.Translation.Text;
 using Cheops.Proto;
 using Cheops.Proto.Http;
 using Cheops.Proto.Problems;
+using Cheops.Proto.Scopes;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Agent.Replication.Writes;
@@ -26,7 +27,7 @@ namespace Cheops.Agent.Replication.Writes;
 /// </summary>
 /// <remarks>
 /// A path below a replicant may be an action, a search, or a collection with the site's own resources. Only the first should reach all
-/// sites, and nothing but a profile or the scope tells them apart.
+/// sites, and nothing but a profile or the scope tells them apart. Only <c>&amp;~</c> takes a POST right below its replicant for an action.
 /// </remarks>
 internal sealed class ReplicantGuard(WriteParts parts) : IWriteGuard
 {
@@ -82,6 +83,7 @@ internal sealed class ReplicantGuard(WriteParts parts) : IWriteGuard
         // Such a create is made at the parent's sites.
         var isPart = shape is { Resource.IsOfParent: true, MetaId: "" };
         if (isPart && plan is SpreadPlan && AtParent(request, plan) is { } atParent) return (atParent, null);
+        if (MergedAbove(request, shape) is { } merged) plan = AtSitesOf(merged);
         if (named is null && !(isPart && (request.MayBeElsewhere || plan is SpreadPlan))) WarnOfOthers(request, plan, shape.Resource);
         var (problem, isOwn) = await _unknown.CheckAsync(request, shape, named?.Record);
         return (isOwn ? new SitePlan(_site, IsLocal: true) : plan, problem);
@@ -100,6 +102,14 @@ internal sealed class ReplicantGuard(WriteParts parts) : IWriteGuard
             : ReplicationProblems.NotReplicable(
                 $"the path is another spelling of {Encoding.ASCII.GetString(request.Exchange.ResourcePath)}, which is replicated at "
                 + $"{string.Join(" & ", replicant.Sites)}. Nothing was changed: use that path, and name these sites or none");
+
+    // A front proxy's user is established with the plan, and that was for this site alone.
+    private Replicant? MergedAbove(in PlannedRequest request, RequestShape shape) =>
+        request is { MayBeElsewhere: true, Profile.Identity: not IdentityRule.FrontProxy }
+        && shape is { Resource.Collection.IsConvention: true, MetaId: "" }
+        && parts.Index.FindParent(request.Service, request.Exchange.Path) is { Operator: ReplicationOperator.Mergeable } parent
+            ? parent
+            : null;
 
     private AllPlan AtSitesOf(Replicant replicant) =>
         new(replicant.Operator, [.. replicant.Sites.Select(site => new SitePlan(site, site == _site))]);
