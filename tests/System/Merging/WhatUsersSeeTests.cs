@@ -210,8 +210,14 @@ public sealed class WhatUsersSeeTests : ShopSites
         await PatchAsync(2, "fixed", "{'price':5}");
         await cut.LinkAsync();
         Assert.Equal("immutable=true price=3", ShopOf(1)["/v1/items/fixed"]);
-        if (ShopOf(2)["/v1/items/fixed"] == "immutable=true price=3") await cut.LostAsync("fixed", "price Site2 5");
-        else await cut.SaysAsync("fixed", "differs");
+        if (ShopOf(2)["/v1/items/fixed"] != "immutable=true price=3")
+        {
+            await cut.SaysAsync("fixed", "differs");
+            (await Mesh[1].CheopsAsync("replicants", "repair", "/v1/items/fixed", "--recreate")).Succeeded();
+        }
+
+        await BothHaveAsync("fixed", "immutable=true price=3");
+        await cut.LostAsync("fixed", "price Site2 5");
     }
 
     private async Task ADeletionThenAChangeAsync(SharedCut cut)

@@ -67,8 +67,15 @@ internal static class WritePlans
 
         if ((own.Count == 0 && !isUnknown) || written.Exists(static value => value.IsOpaque)) return [];
 
+        return PresentAt([.. written, .. own.Where(static value => !value.IsWriteOnly)], replica);
+
+        bool IsWritten(Field value) => written.Exists(one => one.Path == value.Path);
+    }
+
+    /// <summary>What a replica has in the place of some values.</summary>
+    public static List<Field> PresentAt(List<Field> paths, Document replica)
+    {
         // An element that is insisted on begins anew at the other sites, so its members go with it.
-        var paths = written.Concat(own.Where(static value => !value.IsWriteOnly)).ToList();
         var within = replica.Fields.All.Where(field => paths.Exists(one => one.Overrides && FieldPointer.IsBelow(field.Path, one.Path)));
         return
         [
@@ -79,8 +86,6 @@ internal static class WritePlans
                 .Concat(within)
                 .DistinctBy(static field => field.Path),
         ];
-
-        bool IsWritten(Field value) => written.Exists(one => one.Path == value.Path);
     }
 
     private static ValueWrite Plan(MergeRecord record, SiteProgress progress, List<Field> values, string manager)

@@ -90,6 +90,7 @@ internal sealed class EffectRecorder(StepParts parts, Deletions deletions, Actio
         {
             if (change is not null && (slot.Record.ReplicaOf(_site) is not null || form.Shape.Kind.HasNoItems))
             {
+                if (request.IsRepair() && form.Shape.Read(slot.Intent!.Before) is { } source) RecordOverruled(slot, source);
                 if (kind == ChangeKind.Deletion) deletions.Record(slot, change, outcome.IsTerminating);
                 else _store.Edit(slot.Key, edit => edit.Make(change));
             }
@@ -106,6 +107,16 @@ internal sealed class EffectRecorder(StepParts parts, Deletions deletions, Actio
         var own = replicant.WithReplicaOf(_site, replicant.LocalIds[_site], replicant.Identities.GetValueOrDefault(_site, ""));
         edit.Replica = new(own, earlier.Add(edit.Make(create).Dot));
     }
+
+    // A repair overwrites the winning values that this site has refused, so they become conflicts. The repair itself does the writing.
+    private void RecordOverruled(RecordSlot slot, Document source) => _store.Edit(slot.Key, edit =>
+    {
+        var refused = new MergedDocument(edit.Record).Shown.Where(value => edit.Progress.SetbackOf(value.Change.Dot) is not null)
+            .Select(static value => value.Field)
+            .Where(field => field is { IsOpaque: false, IsWriteOnly: false } && !source.Fields.Shows(field));
+        if (WritePlans.PresentAt([.. refused], source) is [_, ..] present)
+            edit.Make(parts.OwnChange(ChangeKind.Insistence, null) with { Values = [.. present] });
+    });
 
     private async Task RecordCreateAsync(RecordSlot slot, Operation request, ExecutionOutcome outcome)
     {
