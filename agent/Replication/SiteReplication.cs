@@ -136,7 +136,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             parts.Site,
             new ReplicantCommands(context, groups, Protocol, finder, Status, checks, reconciler, outcomes, gone, confirmation, divider),
             new SiteCommands(context, groups, Protocol, finder, Index, checks, reconciler, outcomes),
-            new OperationCommands(context, administration, Status),
+            new OperationCommands(context, groups, administration, Status),
             new ConflictCommands(context, groups, Index, Merging),
             new GroupCommands(context, groups, administration, Status, parts.RemoveFromMesh));
 
@@ -206,7 +206,8 @@ internal sealed class SiteReplication : IAsyncDisposable
         new RemoteReplicantRequests(places, oneSite, _locator, bodies, users);
 
     /// <summary>What stands before this site's services for replicants of <c>&amp;&amp;</c>.</summary>
-    public IStrongCalls StrongCalls(UserFinder users) => new StrongCalls(_context, _writes.Groups, Index, _current, _writes.Versions, users);
+    public IStrongCalls StrongCalls(UserFinder users) =>
+        new StrongCalls(_context, _writes.Groups, Index, _current, _writes.Versions, users);
 
     /// <summary>What responds with the errors that tell of replicants.</summary>
     public RefusalGate GateOver(Places places) => new(_context.Site, Index, _writes.Probe, places);
