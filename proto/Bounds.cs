@@ -964,6 +964,21 @@ public static class Bounds
     /// <summary>How long whoever moves a replicant may take before another member completes the move, in milliseconds.</summary>
     public const int MoverSilentMaxMs = 10_000;
 
+    /// <summary>Handovers that a site takes part in at once.</summary>
+    public const int HandoversMax = 32;
+
+    /// <summary>How long a site accepts no changes for a handover that it may still call off, in milliseconds.</summary>
+    public const int HandoverTimeMaxMs = 40_000;
+
+    /// <summary>The first pause before the sites of a handover are asked again, in milliseconds.</summary>
+    public const int HandoverPauseMinMs = 10;
+
+    /// <summary>How long a write waits for the end of its replicant's handover, in milliseconds.</summary>
+    public const int HandoverWriteWaitMaxMs = 10_000;
+
+    /// <summary>How long a site that a handover leaves out tries to delete its replica, in milliseconds.</summary>
+    public const int HandoverDeletionMaxMs = 3_000;
+
     // ---- membership ----------------------------------------------------------------------------------------------------
 
     /// <summary>Bytes of what a site tells of itself, of a key and of a certificate among them.</summary>

@@ -28,6 +28,7 @@ internal static class CommandTable
         ReplicationCommands.RemoveReplicaSite,
         CheckReplicantsCommand.Command,
         ReplicationCommands.Repair,
+        ReplicationCommands.Mode,
         ReplicationCommands.Divide,
         ReplicationCommands.Confirm,
         ReplicationCommands.Operations,

@@ -131,6 +131,33 @@ internal static class ReplicationCommands
         Run = RunRepairAsync,
     };
 
+    /// <summary><c>cheops replicants mode</c>.</summary>
+    public static readonly Command Mode = new()
+    {
+        Name = "replicants mode",
+        Summary = "change a replicant's operator among &, && and &~",
+        Details = """
+            All its sites must be up. Its changes wait meanwhile, and its parts follow. Exit code 0 only when every site keeps the
+            new operator's promise. If that takes long, repeat the command to wait for it.
+            """,
+        Positionals = [Replicant, new("OPERATOR", "'&', '&&' or '&~', in quotes")],
+        Options = [Service, CommonOptions.Api, CommonOptions.EnvFile],
+        Examples = ["cheops replicants mode /apis/apps/v1/namespaces/default/deployments/web '&~'"],
+        Run = static invocation => ChangeAsync(
+            invocation,
+            $"{PathOf(invocation)}/mode?operator={Uri.EscapeDataString(invocation.Positionals[1])}{Query(invocation).Replace('?', '&')}",
+            static body => Format(body, ModeText),
+            static body => Format(body, static root => Text(root, "problem")) == "-"),
+    };
+
+    private static string ModeText(JsonElement root)
+    {
+        var (path, symbol, parts) = (Text(root, "path"), Text(root, "operator"), Number(root, "parts"));
+        return root.GetProperty("done").GetBoolean()
+            ? $"{path} has {symbol} at {string.Join(", ", SitesOf(root))}{(parts == "0" ? "" : $"; so have its parts ({parts})")}\n"
+            : $"{path} is still changing to {symbol}; repeat this to wait for it ({Text(root, "problem")})\n";
+    }
+
     /// <summary><c>cheops replicants divide</c>.</summary>
     public static readonly Command Divide = new()
     {

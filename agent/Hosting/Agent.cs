@@ -114,7 +114,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
         {
             Members = _members,
         };
-        _members.LeaveGroups = () => _replication.Opened?.Protocol.Administration.LeaveAsync() ?? Task.FromResult("");
+        _members.LeaveGroups = () => _replication.Opened?.Administration.LeaveAsync() ?? Task.FromResult("");
     }
 
     private RequestHandler MakeHandler() => RequestComposition.Compose(new RequestParts

@@ -85,7 +85,7 @@ internal sealed class AgentReplication(
         });
         Opened = opened;
         mesh.HoldsReplicants = () => opened.Index.Any;
-        mesh.Partners = () => opened.Protocol.Administration.Members;
+        mesh.Partners = () => opened.Administration.Members;
         _api = opened.Api;
     }
 

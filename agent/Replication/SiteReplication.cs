@@ -3,6 +3,7 @@ using Cheops.Agent.Api;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Replication.Admin;
 using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Handovers;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
@@ -61,7 +62,7 @@ internal sealed class SiteReplication : IAsyncDisposable
 
         // Ordering.
         var (silent, versions) = (new SilentSites(parts.Mesh, parts.Time), new PeerVersions(parts.Mesh, parts.SiteVersions));
-        Protocol = parts.Protocol(new ProtocolParts
+        var shared = new ProtocolParts
         {
             Context = context,
             Table = parts.Table,
@@ -72,8 +73,10 @@ internal sealed class SiteReplication : IAsyncDisposable
             Journal = parts.Journal,
             Silent = silent,
             EntryVersionOf = versions.Of,
-        });
+        };
+        Protocol = parts.Protocol(shared);
         groups.Register(Protocol);
+        var driver = new HandoverDriver(shared, groups);
 
         // Probing and reconciliation.
         var dryRuns = new DryRuns(context, instance, sender);
@@ -119,18 +122,20 @@ internal sealed class SiteReplication : IAsyncDisposable
         Guard = new ReplicantGuard(_writes);
         _locator = new RemoteReplicantLocator(context, groups, Index);
         Replicants = new KnownReplicants(context, groups, Index, deletions);
-        Services = [parts.Blobs, _locator, preflight, probe, .. Protocol.Services];
+        Services = [parts.Blobs, _locator, preflight, probe, driver.Calls, .. Protocol.Services];
 
         // Status and commands.
-        var administration = Protocol.Administration;
+        var handovers = new HandoverRequests(shared, groups, driver);
+        var administration = Administration = new SiteAdministration(groups, Index.Handovers, handovers);
         var finder = new ReplicantFinder(context, new ReplicantSearch(parts.Site, parts.Profiles, parts.Table, Index));
         var confirmation = new ReplicaConfirmation(context, Index, instance);
         Status = new ReplicationStatus(parts.Site, parts.Mesh, groups, administration, Index, checks, conflicts, _locator);
         var (outcomes, gone) = (new RepairOutcomes(context, Index, reconciler), new GoneReplicants(groups, Index, checks));
         Api = new ReplicationApi(
             parts.Site,
-            new ReplicantCommands(context, groups, Protocol, finder, Status, checks, reconciler, outcomes, gone, confirmation, divider),
-            new SiteCommands(context, groups, Protocol, finder, Index, checks, reconciler, outcomes),
+            new ReplicantCommands(context, groups, finder, Status, checks, reconciler, outcomes, gone, confirmation, divider),
+            new SiteCommands(context, groups, administration, finder, Index, checks, reconciler, outcomes),
+            new ModeCommand(context, groups, finder, Index, instance, handovers),
             new OperationCommands(context, administration, Status),
             new GroupCommands(context, groups, administration, Status, parts.RemoveFromMesh));
 
@@ -142,6 +147,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             silent.Tick,
             deletions.Tick,
             retrier.Tick,
+            driver.Tick,
             new ReplicaVerifier(context, groups, Index, instance, probe, divider.RestoreAsync).Tick,
             new DriftScanner(context, groups, Index, changes, checks).Tick,
             new ShareRebalancer(context, groups, Index, silent, divider, parts.TakeOverAfter).Tick,
@@ -149,6 +155,8 @@ internal sealed class SiteReplication : IAsyncDisposable
     }
 
     public IReplicationProtocol Protocol { get; }
+
+    public SiteAdministration Administration { get; }
 
     public ResourceIndex Index { get; }
 

@@ -85,6 +85,7 @@ public abstract record GroupEntry
             16 => AppliedManyEntry.Read(ref reader),
             32 => new ReturnedEntry(reader.Text(Bounds.SiteNameLengthMax), reader.Byte() != 0),
             33 => LapseEntry.Read(ref reader),
+            34 => LeftEntry.Read(ref reader),
             _ => null,
         };
         return reader.IsWhole && entry is { IsValid: true } ? entry : null;

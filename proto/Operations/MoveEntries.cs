@@ -40,7 +40,7 @@ public sealed record ClosingEntry(Operation Move, ImmutableArray<string> Sites, 
 /// <param name="Key">The replicant.</param>
 /// <param name="From">The group that it leaves.</param>
 /// <param name="FromSites">The sites of that group.</param>
-/// <param name="ClosedAt">Index of the closing entry there.</param>
+/// <param name="ClosedAt">Index of the closing entry there; 0 in a handover, before which all sites have executed everything.</param>
 /// <param name="Record">The replicant, with the ids of the replicas that are there; null when the move is called off.</param>
 /// <param name="Reason">Why it is called off, for a person; else empty.</param>
 /// <param name="Copies">What makes the replica at the sites that are new, in order; each is accepted.</param>
@@ -54,7 +54,8 @@ public sealed record OpeningEntry(
     public override bool HasWideUser => Record is { HasWideUser: true } || Copies.Any(static copy => copy.HasWideUser);
 
     /// <inheritdoc/>
-    public override byte Needs => Record is not { Needs: > ReplicantRecord.First } ? (byte)1 : Record.Shares.Length == 0 ? (byte)2 : (byte)3;
+    public override byte Needs => ClosedAt == 0 ? Operators
+        : Record is not { Needs: > ReplicantRecord.First } ? (byte)1 : Record.Shares.Length == 0 ? (byte)2 : (byte)3;
 
     /// <summary>The sites that had it before and are none of <see cref="FromSites"/>, the one that was left out last at the end; at most <see cref="Bounds.FormerSitesMax"/>.</summary>
     public ImmutableArray<FormerSite> Former { get; init; } = [];
@@ -81,7 +82,7 @@ public sealed record OpeningEntry(
         var record = bytes.IsEmpty ? null : ReplicantRecord.Decode(bytes);
         var reason = reader.Text(Bounds.ResponseExcerptSizeMax);
         var copies = Operation.ReadCopies(ref reader, record);
-        if (copies.IsDefault) return null;
+        if (copies.IsDefault || (closedAt == 0 && reader.Version < Operators)) return null;
         var former = FormerSite.Read(ref reader);
 
         return from.Length != GroupId.Size || (record is null && !bytes.IsEmpty)
@@ -90,7 +91,8 @@ public sealed record OpeningEntry(
     }
 
     private protected override bool IsValid =>
-        Key.MetaId.Length > 0 && !FromSites.IsEmpty && ClosedAt > 0 && Copies.All(copy => copy is { IsValid: true, Kind: not OperationKind.Move } && copy.Replicant == Key)
+        Key.MetaId.Length > 0 && !FromSites.IsEmpty && ClosedAt >= 0
+        && Copies.All(copy => copy is { IsValid: true, Kind: not OperationKind.Move } && copy.Replicant == Key)
         && (Record is null || Record.Key == Key) && Former.All(one => one.IsValid);
 }
 
@@ -129,4 +131,28 @@ public sealed record FreedEntry(OperationId Move, ReplicantKey Key) : GroupEntry
     }
 
     private protected override bool IsValid => Key.MetaId.Length > 0;
+}
+
+/// <summary>In the log of a group whose replicant has become mergeable: what is proposed on it from here on is not carried out.</summary>
+/// <param name="Move">The handover. Of several entries with its id the first counts.</param>
+/// <param name="Key">The replicant.</param>
+/// <param name="Sites">Its sites from now on, in ordinal order.</param>
+public sealed record LeftEntry(OperationId Move, ReplicantKey Key, ImmutableArray<string> Sites) : GroupEntry
+{
+    private protected override byte Tag => 34;
+
+    /// <inheritdoc/>
+    public override byte Needs => Operators;
+
+    private protected override void Write(EntryWriter writer)
+    {
+        writer.Id(Move);
+        Key.Write(writer);
+        writer.Texts(Sites);
+    }
+
+    internal static LeftEntry Read(ref EntryReader reader) =>
+        new(reader.Id(), ReplicantKey.Read(ref reader), [.. reader.Texts(Bounds.GroupSitesMax, Bounds.SiteNameLengthMax)]);
+
+    private protected override bool IsValid => Key.MetaId.Length > 0 && !Sites.IsEmpty;
 }

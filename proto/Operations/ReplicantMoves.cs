@@ -27,9 +27,12 @@ public sealed record MoveMark(long Index, MoveMarkKind Kind, OperationId Move, G
     /// <summary>Of an opening: the sites that had it before and are none of <see cref="OtherSites"/>; else empty.</summary>
     public ImmutableArray<FormerSite> Former { get; init; } = [];
 
-    /// <summary>Of an opening: where a site had it last before; null for one that never had it.</summary>
-    public FormerSite? LastAt(string site) =>
-        OtherSites.Contains(site) ? new FormerSite(site, OtherSites, ClosedAt) : Former.FirstOrDefault(one => one.Site == site);
+    /// <summary>Whether the replicant has left by a <see cref="LeftEntry"/>.</summary>
+    public bool IsToMerging => Kind == MoveMarkKind.Closed && Other == GroupId.Of(OtherSites.AsSpan(), Operation.Mergeable);
+
+    /// <summary>Of an opening: where a site had it last before; null for one that never had it, and in a handover.</summary>
+    public FormerSite? LastAt(string site) => ClosedAt == 0 ? null
+        : OtherSites.Contains(site) ? new FormerSite(site, OtherSites, ClosedAt) : Former.FirstOrDefault(one => one.Site == site);
 }
 
 /// <summary>A site that a replicant has left, and where it had it last.</summary>

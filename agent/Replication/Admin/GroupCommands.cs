@@ -1,5 +1,6 @@
 using Cheops.Agent.Api;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Replication.Handovers;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Status;
 using Cheops.Agent.Translation.Text;
@@ -15,7 +16,7 @@ namespace Cheops.Agent.Replication.Admin;
 internal sealed class GroupCommands(
     ReplicationContext context,
     GroupRegistry groups,
-    IGroupAdministration administration,
+    SiteAdministration administration,
     ReplicationStatus status,
     Func<string, string, Task<bool>> removeFromMesh)
 {

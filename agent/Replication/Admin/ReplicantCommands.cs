@@ -17,7 +17,6 @@ namespace Cheops.Agent.Replication.Admin;
 internal sealed class ReplicantCommands(
     ReplicationContext context,
     GroupRegistry groups,
-    IReplicationProtocol protocol,
     ReplicantFinder finder,
     ReplicationStatus status,
     ReplicaChecks checks,
@@ -107,7 +106,7 @@ internal sealed class ReplicantCommands(
             return ApiAnswer.Failure(_site, 409, "not-confirmed", "It is not taken for the replica", problem);
 
         // No log has the identity, so the table must be made durable.
-        await protocol.CheckpointAsync();
+        await groups.CheckpointAsync();
         return ApiAnswer.Json(200, json =>
         {
             json.WriteKey(record.Key);

@@ -8,7 +8,8 @@ namespace Cheops.Agent.Replication.Admin;
 
 /// <summary>Routes the API's requests about replication, and turns exceptions into its errors.</summary>
 internal sealed class ReplicationApi(
-    string site, ReplicantCommands replicants, SiteCommands sites, OperationCommands operations, GroupCommands groups) : IApiSection
+    string site, ReplicantCommands replicants, SiteCommands sites, ModeCommand mode, OperationCommands operations, GroupCommands groups)
+    : IApiSection
 {
     /// <inheritdoc/>
     public ImmutableArray<string> Paths => ReplicationPaths.All;
@@ -37,6 +38,7 @@ internal sealed class ReplicationApi(
                 (["operations", var id, "done"], _) => await operations.ResolveAsync(id, Resolve.Done, request),
                 (["replicants", "check"], _) => await replicants.CheckAsync(request),
                 (["replicants", var name, "sites"], _) => await sites.ChangeAsync(Uri.UnescapeDataString(name), request),
+                (["replicants", var name, "mode"], _) => await mode.ChangeAsync(Uri.UnescapeDataString(name), request),
                 (["replicants", var name, "repair"], _) => await replicants.RepairAsync(Uri.UnescapeDataString(name), request),
                 (["replicants", var name, "divide"], _) => await replicants.DivideAsync(Uri.UnescapeDataString(name), request),
                 (["replicants", var name, "confirm"], _) => await replicants.ConfirmAsync(Uri.UnescapeDataString(name), request),
@@ -48,6 +50,10 @@ internal sealed class ReplicationApi(
         catch (GroupException e) when (e.Error == GroupError.NotAllowed)
         {
             return ApiAnswer.Failure(site, 403, "not-allowed", TitleFor(path), e.Message);
+        }
+        catch (GroupException e) when (e.Error == GroupError.TooOld && path is [.., "mode"])
+        {
+            return ApiAnswer.Failure(site, 503, "upgrade-first", TitleFor(path), e.Message);
         }
         catch (GroupException e)
         {
@@ -75,6 +81,7 @@ internal sealed class ReplicationApi(
     {
         ["replicants", "check"] => "The replicant is not checked",
         ["replicants", _, "repair"] => "The replicant is not repaired",
+        ["replicants", _, "mode"] => "The operator is not changed",
         ["replicants", _, "divide"] => "The replicant is not divided anew",
         ["replicants", _, "confirm"] => "The replica is not confirmed",
         _ => "The replicant is not moved",

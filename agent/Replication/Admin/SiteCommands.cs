@@ -7,7 +7,6 @@ using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Agent.Replication.Status;
 using Cheops.Agent.Support;
-using Cheops.Agent.Translation.Resources;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Proto.Scopes;
@@ -22,7 +21,7 @@ namespace Cheops.Agent.Replication.Admin;
 internal sealed class SiteCommands(
     ReplicationContext context,
     GroupRegistry groups,
-    IReplicationProtocol protocol,
+    IGroupMoves moves,
     ReplicantFinder finder,
     ResourceIndex index,
     ReplicaChecks checks,
@@ -33,6 +32,7 @@ internal sealed class SiteCommands(
     private const int ServiceWaitMs = ReplicantCommands.ServiceWaitMs;
 
     private readonly string _site = context.Site;
+    private readonly ReplicantParts _parts = new(context, index);
 
     /// <summary>What a command has come to.</summary>
     private sealed record Change(ReplicantKey Key, ImmutableArray<string> Sites, bool IsDone, string Problem = "")
@@ -59,7 +59,7 @@ internal sealed class SiteCommands(
             throw new CommandException(422, $"{name} is a replicant already: add one site after the other");
         using var deadline = context.DeadlineIn(isAdoption || request.Flag("wait") ? ServiceWaitMs : MoveWaitMs);
         var change = added.Length > 0
-            ? await AddAsync(name, service, [.. added.Split(',')], request.Parameter("taken") == "replace", deadline.Token)
+            ? await AddAsync(name, service, [.. added.Split(',')], request.Parameter("taken") == "replace", ofNew: 0, deadline.Token)
             : await RemoveAsync(finder.Find(name, service), removed, deletesReplica: replica == "delete");
         return ApiAnswer.Json(change.IsDone ? 200 : 202, json =>
         {
@@ -73,13 +73,14 @@ internal sealed class SiteCommands(
 
     private bool IsOrdinary(string name, string service) => name.StartsWith('/') && !finder.IsReplicant(name, service);
 
+    // A resource that is no replicant yet gets the operator ofNew.
     private async Task<Change> AddAsync(
-        string name, string service, ImmutableArray<string> added, bool replacesOthers, CancellationToken cancellation)
+        string name, string service, ImmutableArray<string> added, bool replacesOthers, byte ofNew, CancellationToken cancellation)
     {
         Change? change = null;
         if (IsOrdinary(name, service))
         {
-            change = await AdoptAsync(name, service, added, replacesOthers, cancellation);
+            change = await AdoptAsync(name, service, added, replacesOthers, ofNew, cancellation);
         }
         else
         {
@@ -88,28 +89,18 @@ internal sealed class SiteCommands(
         }
 
         // The copy has brought along parts that are resources themselves. As replicants, their later changes reach all sites.
-        foreach (var path in change is { IsDone: true, Original: { } original } ? PathsOfParts(original) : [])
+        foreach (var path in change is { IsDone: true, Original: { } original } ? _parts.PathsIn(original) : [])
         {
-            var part = await AddAsync(path, change!.Key.Service, added, replacesOthers: false, cancellation);
+            var ofPart = change!.Original!.Record.Operator is var ofWhole and not Operation.Divided ? ofWhole : ofNew;
+            var part = await AddAsync(path, change.Key.Service, added, replacesOthers: false, ofPart, cancellation);
             if (!part.IsDone) return change with { IsDone = false, Problem = $"{path}: {part.Problem}" };
         }
 
         return change!;
     }
 
-    private IEnumerable<string> PathsOfParts(Original original)
-    {
-        var key = original.Record.Key;
-        foreach (var part in context.ResourceOf(original.Record)?.Copy.Parts ?? [])
-        {
-            if (context.ResourceOf(key, part.Resource) is not { Item: { Variables: ["id"] } item }) continue;
-            foreach (var id in original.Content.ElementsOf(part).Select(element => ResourceContent.TextOf(element["id"])))
-                yield return item.Text.Replace("{id}", Uri.EscapeDataString(id), StringComparison.Ordinal);
-        }
-    }
-
     private async Task<Change> AdoptAsync(
-        string path, string service, ImmutableArray<string> added, bool replacesOthers, CancellationToken cancellation)
+        string path, string service, ImmutableArray<string> added, bool replacesOthers, byte ofNew, CancellationToken cancellation)
     {
         foreach (var site in added) RequireUp(site);
         if (added.All(site => site == _site)) throw new CommandException(422, $"name another site than {_site}, which has it");
@@ -119,11 +110,12 @@ internal sealed class SiteCommands(
         ImmutableArray<string> sites = [.. added.Append(_site).Distinct().Order(StringComparer.Ordinal)];
         await context.Mesh.ReachAllAsync(sites);
         context.RequireTogether(key.Service, sites);
-        var group = await protocol.OpenAsync(sites, cancellation);
+        var group = await groups.ProtocolOf(ofNew).OpenAsync(sites, cancellation);
         var adoption = new RepairRequest(RepairTrigger.AdoptCommand, group, key, resource)
         {
             ReplacesOthers = replacesOthers,
             Added = added,
+            Operator = ofNew,
         };
         var result = await outcomes.RunAsync(adoption, cancellation);
         if (result.Record is not { } record)
@@ -220,7 +212,7 @@ internal sealed class SiteCommands(
         ISiteGroup group;
         try
         {
-            group = await protocol.OpenAsync(moved.Sites, cancellation);
+            group = await groups.ProtocolOf(record.Operator).OpenAsync(moved.Sites, cancellation);
             await group.BarrierAsync(cancellation);
         }
         catch (Exception e) when (e is GroupException or OperationCanceledException)
@@ -304,22 +296,8 @@ internal sealed class SiteCommands(
     // The site keeps its replicas of the parts, since they go when their parent goes.
     private async Task RemovePartsAsync(ReplicantRecord parent, string removed, HashSet<string> left)
     {
-        if (context.ResourceOf(parent) is not { } kind) return;
-        if (!context.ProfileOf(parent.Key).Resources.Values.Any(other => other.IsPartOf(kind))) return;
-        var (below, parts) = ($"{parent.Key.ItemPath()}/", new List<ReplicantRecord>());
-        index.Visit(record =>
-        {
-            if (record.Key.Service == parent.Key.Service && record.Key.Collection.StartsWith(below, StringComparison.Ordinal)
-                && !record.LocalIds.IsEmpty && context.ResourceOf(record)?.IsPartOf(kind) == true)
-            {
-                parts.Add(record);
-            }
-
-            return true;
-        });
-
         using var patience = context.DeadlineIn(ServiceWaitMs - (4 * MoveWaitMs));
-        foreach (var part in parts.OrderByDescending(part => part.Key.Collection, StringComparer.Ordinal))
+        foreach (var part in _parts.Below(parent).OrderByDescending(part => part.Key.Collection, StringComparer.Ordinal))
         {
             if (groups.Find(part.Group) is not { Sites.Length: > 1 } group || !group.Sites.Contains(removed)) continue;
             if (!left.Add(part.Key.ItemPath())) continue;
@@ -379,19 +357,19 @@ internal sealed class SiteCommands(
             index.Kept.Add(record);
             index.Unverified.Add(new(record.Key, record.Group, record.Resource, "", Suspicion.Released));
             index.DropReplica(record.Group, record.Key, _site, static _ => false);
-            await protocol.CheckpointAsync();
+            await groups.CheckpointAsync();
             var id = record.AddressAt(_site)?.Id ?? record.Key.MetaId;
             return new(record.Key, to, IsDone: true) { Note = $"the resource {id} is {_site}'s own. The other sites could not be told" };
         }
 
         try
         {
-            await protocol.Administration.MoveAsync(record, to, options, cancellation);
+            await moves.MoveAsync(record, to, options, cancellation);
             return new(record.Key, to, IsDone: true);
         }
         catch (OperationCanceledException)
         {
-            return protocol.Administration.DescribeMoves(from.Id).FirstOrDefault(move => move.Key == record.Key) is { } begun
+            return moves.DescribeMoves(from.Id).FirstOrDefault(move => move.Key == record.Key) is { } begun
                 ? new(record.Key, to, IsDone: false, begun.Problem)
                 : throw new CommandException(504, "whether the move has begun is not known yet; say it again, which does no harm");
         }
@@ -414,7 +392,7 @@ internal sealed class SiteCommands(
     {
         using var deadline = context.DeadlineIn(MoveWaitMs);
         await group.BarrierAsync(deadline.Token);
-        if (protocol.Administration.IsLeaving(group.Id, key))
+        if (moves.IsLeaving(group.Id, key))
             throw new CommandException(503, $"the sites of {key} have just changed; try again");
     }
 

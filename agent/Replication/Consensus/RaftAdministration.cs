@@ -7,8 +7,12 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Consensus;
 
 /// <summary>An operator's view of the Raft groups, and the commands on their membership.</summary>
-internal sealed class RaftAdministration(string site, ReplicaGroups groups, Mover mover, SiteRemover remover) : IGroupAdministration
+internal sealed class RaftAdministration(string site, ReplicaGroups groups, Mover mover, SiteRemover remover)
+    : IGroupAdministration, IGroupMoves
 {
+    /// <inheritdoc/>
+    public IGroupMoves Moves => this;
+
     /// <inheritdoc/>
     public IEnumerable<string> Members => groups.All.SelectMany(runner => runner.Founding.Voters);
 
@@ -52,6 +56,33 @@ internal sealed class RaftAdministration(string site, ReplicaGroups groups, Move
 
     /// <inheritdoc/>
     public Task<string> LeaveAsync() => remover.LeaveAsync();
+
+    /// <inheritdoc/>
+    /// <remarks>After a barrier all sites know the same.</remarks>
+    public string? StateOf(Handover handover)
+    {
+        if (IsLeaving(handover.Source, handover.Key)) throw new CommandException(409, "its sites are being changed; look again");
+        foreach (var runner in groups) runner.ReleaseDrained();
+        return groups.Find(handover.Source)!.Read(state => state.IsDrained(handover.Key, long.MaxValue, site)) ? "" : null;
+    }
+
+    /// <inheritdoc/>
+    public Task TakeAsync(Handover handover, ReplicantRecord record, ImmutableArray<Operation> copies, CancellationToken cancellation)
+    {
+        var runner = groups.Find(handover.Target)!;
+        var last = runner.Read(state => handover.Source == handover.Target ? state.LastOpeningOf(record.Key) : null);
+        var opening = new OpeningEntry(handover.Id, record.Key, handover.Source, handover.To, 0, record, "", copies);
+        return runner.Proposer.ProposeAsync(opening with { Former = last?.Former ?? [] }, cancellation);
+    }
+
+    /// <inheritdoc/>
+    public bool HasTaken(Handover handover) => groups.Find(handover.Target) is { } runner
+        && runner.Read(state => state.SettledOf(handover.Key, handover.Id)?.Index <= runner.Position);
+
+    /// <inheritdoc/>
+    public Task GiveUpAsync(Handover handover, CancellationToken cancellation) => IsLeaving(handover.Source, handover.Key)
+        ? Task.CompletedTask
+        : groups.Find(handover.Source)!.Proposer.ProposeAsync(new LeftEntry(handover.Id, handover.Key, handover.To), cancellation);
 
     private GroupView Describe(GroupRunner runner)
     {

@@ -46,7 +46,7 @@ internal sealed class RaftGroup(string self, GroupRunner runner, MoveRpc moves, 
         runner.Read(state => new ReplicantBacklog(ViewsOf(state.QueueOf(key)), state.MoveOf(key)?.To ?? [])
         {
             Failed = ViewsOf(state.FailedOf(key)),
-            HasLeft = state.LastMarkOf(key) is { Kind: MoveMarkKind.Closed },
+            HasLeft = state.LastMarkOf(key) is { Kind: MoveMarkKind.Closed } && moves.EndedMergeable(state, key) is null,
         });
 
     /// <inheritdoc/>
@@ -103,8 +103,12 @@ internal sealed class RaftGroup(string self, GroupRunner runner, MoveRpc moves, 
 
     public string? WhyUnfit(ReplicantKey key, string site) => runner.Replicas.WhyUnfit(key, site);
 
-    public Task AdoptAsync(ReplicantRecord record, ImmutableArray<Operation> copies, CancellationToken cancellation) =>
-        runner.Proposer.ProposeAsync(new AdoptedEntry(record, copies), cancellation);
+    public async Task AdoptAsync(ReplicantRecord record, ImmutableArray<Operation> copies, CancellationToken cancellation)
+    {
+        if (runner.Read(state => moves.EndedMergeable(state, record.Key)) is { } left)
+            await runner.Proposer.ProposeAsync(new FreedEntry(left.Move, record.Key), cancellation);
+        await runner.Proposer.ProposeAsync(new AdoptedEntry(record, copies), cancellation);
+    }
 
     /// <inheritdoc/>
     public Task<ImmutableArray<(string Site, string Reason)>> ReadmitAsync(CancellationToken cancellation) =>

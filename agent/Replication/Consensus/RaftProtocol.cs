@@ -25,7 +25,7 @@ internal sealed class RaftProtocol : IReplicationProtocol
     private int _ticks;
     private bool _isDiskReported;
     private Action? _acceptCopy;
-    private int _durableSuspicions;
+    private int _durableChanges;
 
     /// <param name="parts">What every protocol is built on.</param>
     /// <param name="openHost">Opens this site's stored Raft groups, given the factory of their state machines.</param>
@@ -99,7 +99,7 @@ internal sealed class RaftProtocol : IReplicationProtocol
         var isCheckpointDue = ++_ticks % Bounds.CheckpointTicks == 0;
         var isRoomShort = !isCheckpointDue && host.IsRoomShort;
         if (isCheckpointDue) _parts.Index.Store.AddCommonPaths();
-        if (isCheckpointDue || isRoomShort || _parts.Index.Unverified.Changes != _durableSuspicions) await CheckpointAsync();
+        if (isCheckpointDue || isRoomShort || _parts.Index.UnloggedChanges != _durableChanges) await CheckpointAsync();
         if (isRoomShort) await host.ReclaimAsync();
 
         if (_acceptCopy is { } accept && !host.MayLackAcknowledged)
@@ -117,10 +117,9 @@ internal sealed class RaftProtocol : IReplicationProtocol
     /// <inheritdoc/>
     public async Task CheckpointAsync()
     {
-        // No replay of the log raises a suspicion again, or ends one.
-        var changes = _parts.Index.Unverified.Changes;
-        await Runners.CheckpointAsync(evenIfUnchanged: changes != _durableSuspicions);
-        _durableSuspicions = changes;
+        var changes = _parts.Index.UnloggedChanges;
+        await Runners.CheckpointAsync(evenIfUnchanged: changes != _durableChanges);
+        _durableChanges = changes;
     }
 
     /// <inheritdoc/>

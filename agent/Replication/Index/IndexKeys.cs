@@ -24,6 +24,7 @@ namespace Cheops.Agent.Replication.Index;
 /// <item><term>A</term><description>A flag: the records of earlier agents have their aliases by common path.</description></item>
 /// <item><term>Q</term><description><see cref="UnverifiedReplicas"/>.</description></item>
 /// <item><term>K</term><description><see cref="KeptReplicas"/>.</description></item>
+/// <item><term>H</term><description>The open handovers (<see cref="HandoverGate"/>).</description></item>
 /// </list>
 /// </remarks>
 internal static class IndexKeys
@@ -33,6 +34,8 @@ internal static class IndexKeys
         SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_~"u8);
 
     public static ReadOnlySpan<byte> Records => "R"u8;
+
+    public static ReadOnlySpan<byte> Handovers => "H"u8;
 
     public static ReadOnlySpan<byte> Terminating => "E"u8;
 

@@ -5,8 +5,8 @@ using Cheops.Store.Table;
 namespace Cheops.Agent.Replication.Index;
 
 /// <summary>
-/// The last records of replicants whose replicas a narrowing has made this site's own. Where a service chooses ids, nothing else would
-/// find such a resource when the site is added again, and the site would get a second one.
+/// The last records of replicants whose replicas a narrowing or a handover has made this site's own. Where a service chooses ids,
+/// nothing else would find such a resource when the site is added again, and the site would get a second one.
 /// </summary>
 internal sealed class KeptReplicas(string site, IReplicantTable table)
 {

@@ -29,6 +29,7 @@ internal sealed class ResourceIndex : IReplicantIndex
     {
         (_site, _profiles, _table, _groups) = (site, profiles, table, groups);
         Unverified = new UnverifiedReplicas(table);
+        Handovers = new HandoverGate(table);
         Kept = new KeptReplicas(site, table);
         Store = new ReplicantStore(site, profiles, table, Unverified);
         Expected = new ExpectedReplicants(profiles);
@@ -42,6 +43,11 @@ internal sealed class ResourceIndex : IReplicantIndex
     public UnverifiedReplicas Unverified { get; }
 
     public KeptReplicas Kept { get; }
+
+    public HandoverGate Handovers { get; }
+
+    /// <summary>Counts the changes of the table that no replay of a log would make again.</summary>
+    public int UnloggedChanges => Unverified.Changes + Handovers.Changes;
 
     /// <summary>Whether the table may hold a replicant; false is certain.</summary>
     public bool Any => _table.Count > 0;
@@ -226,7 +232,7 @@ internal sealed class ResourceIndex : IReplicantIndex
         return true;
     }
 
-    private Replicant ToReplicant(ReplicantRecord record) =>
+    public Replicant ToReplicant(ReplicantRecord record) =>
         new(record.Key.MetaId, (ReplicationOperator)record.Operator, _groups.SitesOf(record.Group), record)
         {
             IsNeverCopied = _profiles.For(record.Key.Service).Resources.GetValueOrDefault(record.Resource) is { WhyNeverCopied: not "" },

@@ -28,6 +28,15 @@ internal sealed class GroupRegistry(ReplicationContext context) : IGroupProgress
     /// <summary>Adds a protocol before its start. Protocols are built later, because they need the index, which needs this.</summary>
     public void Register(IReplicationProtocol protocol) => _protocols.Add(protocol);
 
+    public IReadOnlyList<IReplicationProtocol> Protocols => _protocols;
+
+    /// <summary>The protocol of an operator's replicants.</summary>
+    public IReplicationProtocol ProtocolOf(byte replicationOperator) => _protocols.Find(protocol => protocol.Serves(replicationOperator))!;
+
+    /// <inheritdoc cref="IReplicationProtocol.CheckpointAsync"/>
+    /// <remarks>The table's mark is the first protocol's.</remarks>
+    public Task CheckpointAsync() => _protocols[0].CheckpointAsync();
+
     /// <summary>Finds a group, also one that is not ready yet.</summary>
     public ISiteGroup? Find(GroupId id)
     {

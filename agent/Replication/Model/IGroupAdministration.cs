@@ -41,6 +41,9 @@ internal sealed record MoveView(OperationId Id, GroupId Group, ReplicantKey Key,
 
     public long AtUnixMs { get; init; }
 
+    /// <summary>The operator that joins <see cref="To"/> where the move is shown.</summary>
+    public byte Operator { get; init; }
+
     /// <summary>What the move waits for, as far as this site knows; empty for nothing.</summary>
     public string Problem { get; init; } = "";
 }
@@ -63,8 +66,11 @@ internal sealed record SiteRemovalReport(ImmutableArray<GroupRemoval> Groups, Im
 }
 
 /// <summary>What an operator sees of a protocol's groups, and does to their membership. No request's way needs it.</summary>
-internal interface IGroupAdministration
+internal interface IGroupAdministration : IHandoverSide
 {
+    /// <summary>The protocol's own moves between its groups; null when it leaves them to handovers.</summary>
+    IGroupMoves? Moves => null;
+
     /// <summary>The members of this site's groups, witnesses included.</summary>
     IEnumerable<string> Members { get; }
 
@@ -74,11 +80,22 @@ internal interface IGroupAdministration
     /// <summary>The groups in which this site has a part.</summary>
     ImmutableArray<GroupView> DescribeGroups();
 
-    /// <summary>The moves that are under way out of a group.</summary>
-    ImmutableArray<MoveView> DescribeMoves(GroupId group);
-
     /// <summary>Hands the lead of a group to one of its sites.</summary>
     Task LeadAsync(GroupId group, string site, CancellationToken cancellation);
+
+    /// <summary>Removes a site that will not come back from the groups of all sites that are up.</summary>
+    Task<SiteRemovalReport> RemoveSiteAsync(string site, bool evenIfUp);
+
+    /// <summary>Takes this site out of its groups.</summary>
+    /// <returns>The groups that do not let it go, and why; empty when all did.</returns>
+    Task<string> LeaveAsync();
+}
+
+/// <summary>Moves replicants to other sets of sites.</summary>
+internal interface IGroupMoves
+{
+    /// <summary>The moves that are under way out of a group.</summary>
+    ImmutableArray<MoveView> DescribeMoves(GroupId group);
 
     /// <summary>Whether a replicant is leaving a group, or has left it.</summary>
     bool IsLeaving(GroupId group, ReplicantKey key);
@@ -94,13 +111,6 @@ internal interface IGroupAdministration
     /// <summary>Cancels a move, so that the replicant stays where it is. False when the move had completed.</summary>
     /// <exception cref="CommandException">This site has no say in the move.</exception>
     Task<bool> CancelMoveAsync(MoveView move, CancellationToken cancellation);
-
-    /// <summary>Removes a site that will not come back from the groups of all sites that are up.</summary>
-    Task<SiteRemovalReport> RemoveSiteAsync(string site, bool evenIfUp);
-
-    /// <summary>Takes this site out of its groups.</summary>
-    /// <returns>The groups that do not let it go, and why; empty when all did.</returns>
-    Task<string> LeaveAsync();
 }
 
 /// <summary>What a move does at the site that leaves or joins.</summary>

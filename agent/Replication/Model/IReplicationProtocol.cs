@@ -18,6 +18,9 @@ internal interface IReplicationProtocol : IAsyncDisposable
 
     IGroupAdministration Administration { get; }
 
+    /// <summary>Whether its groups have the replicants of an operator.</summary>
+    bool Serves(byte replicationOperator) => replicationOperator != Operation.Mergeable;
+
     /// <summary>Finds a group, also one that is not ready yet.</summary>
     ISiteGroup? Find(GroupId id);
 

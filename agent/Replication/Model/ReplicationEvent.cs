@@ -83,6 +83,9 @@ internal sealed record SharesReturned(ReplicantKey Key, ImmutableArray<string> S
 /// <summary>A new division could not be recorded, and is retried.</summary>
 internal sealed record RebalancingDelayed(string Reason) : Notice;
 
+/// <summary>A replicant keeps its operator and its sites.</summary>
+internal sealed record MoveCalledOff(ReplicantKey Key, string Reason) : Notice;
+
 /// <summary>A move cannot go on for now.</summary>
 internal sealed record MoveWaiting(ReplicantKey Key, ImmutableArray<string> To, string Reason) : Notice;
 

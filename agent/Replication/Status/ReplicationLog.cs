@@ -52,6 +52,7 @@ internal static class ReplicationLog
             + $"the other sites have taken over its share of {e.Key}, now {Shares(e.Now)}",
         SharesReturned e => $"{string.Join(" and ", e.Sites)} is back, and has its share of {e.Key} again: {Shares(e.Now)}",
         RebalancingDelayed e => $"replication: what is divided is not divided anew yet between the sites that it has now: {e.Reason}",
+        MoveCalledOff e => $"the move of {e.Key} is called off: {e.Reason}",
         MoveWaiting e => $"the move of {e.Key} to {Group(e.To)} waits: {e.Reason}",
         ReplicantsCutOff e =>
             $"{e.Reason}. These replicants ({e.Count}) stop following between the two, and no replica is deleted: {e.Named}"

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Replication.Handovers;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Reads;
@@ -13,7 +14,7 @@ internal sealed class ReplicationStatus(
     string site,
     IMesh mesh,
     GroupRegistry groups,
-    IGroupAdministration administration,
+    SiteAdministration administration,
     ResourceIndex index,
     ReplicaChecks checks,
     WriteConflictDetector conflicts,
@@ -58,7 +59,8 @@ internal sealed class ReplicationStatus(
                         ?? mesh.WhyNotWriter(record.Key.Service, site, [member]),
             };
         });
-        return new(record, [.. replicas], backlog?.MovingTo ?? [], conflicts.WritersOf(record.Key) ?? []);
+        var movingTo = index.Handovers.Find(record.Key)?.Handover.To ?? backlog?.MovingTo ?? [];
+        return new(record, [.. replicas], movingTo, conflicts.WritersOf(record.Key) ?? []);
     }
 
     /// <summary>Each group's moves and its newest operations, at most <paramref name="limit"/> of either.</summary>

@@ -166,7 +166,8 @@ internal static class StatusJson
     /// <summary>Writes a move in the form of an operation, since the operations on its replicant wait for it.</summary>
     public static void Move(Utf8JsonWriter json, MoveView move, ApiRequest reader)
     {
-        Head(json, move.Id, move.Group, move.Position, "move", move.Key, $"move {move.Key.DisplayPath()} to {string.Join(" & ", move.To)}");
+        var to = string.Join($" {ScopePrinter.PrintOperator((ReplicationOperator)move.Operator)} ", move.To);
+        Head(json, move.Id, move.Group, move.Position, "move", move.Key, $"move {move.Key.DisplayPath()} to {to}");
         Decision(json, move.Origin, move.Origin, "accepted", move.AtUnixMs);
         json.WriteBoolean("finished", false);
         json.WriteBoolean("diverged", false);

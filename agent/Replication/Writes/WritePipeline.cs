@@ -84,6 +84,7 @@ internal sealed class WritePipeline
         _commit =
         [
             // Admit: everything that can refuse the write before anything is changed.
+            When(w => w.Operation.Replicant.MetaId.Length > 0, new AwaitHandover(context, parts.Index, parts.Policies, capture)),
             When(w => w.Sites.Length > 1, new RefuseSiteToken()),
             When(Always, openGroup),
             new(Always, w => w.Policy.AdmitAsync(w)),
@@ -152,7 +153,17 @@ internal sealed class WritePipeline
 
     private async Task<WriteOutcome> RunAsync(WriteContext write) => await RunAsync(_capture, write) ?? await CommitAsync(write);
 
-    private async Task<WriteOutcome> CommitAsync(WriteContext write) => await RunAsync(_commit, write) ?? write.Result;
+    private async Task<WriteOutcome> CommitAsync(WriteContext write)
+    {
+        try
+        {
+            return await RunAsync(_commit, write) ?? write.Result;
+        }
+        finally
+        {
+            write.Pass?.Dispose();
+        }
+    }
 
     private static async ValueTask<WriteOutcome?> RunAsync(Step[] steps, WriteContext write)
     {

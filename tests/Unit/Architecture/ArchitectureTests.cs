@@ -31,7 +31,7 @@ public sealed class ArchitectureTests
 
         // Replication.
         "Replication/Model", "Replication/Bodies", "Replication/Index", "Replication/Instance", "Replication/Execution",
-        "Replication/Probing",
+        "Replication/Probing", "Replication/Handovers",
         "Replication/Consensus/State", "Replication/Consensus/Groups", "Replication/Consensus/Moves", "Replication/Consensus",
         "Replication/Reconciliation", "Replication/Writes/Context", "Replication/Writes/Steps",
         "Replication/Writes/Verbatim", "Replication/Writes",

@@ -99,7 +99,8 @@ internal sealed class ReadHolds(
         var (state, key, site) = (group.Now, hold.Key, parts.Site);
         if (state.LastMarkOf(key) is { Kind: MoveMarkKind.Closed } closed)
         {
-            (hold.MovedTo, hold.IsMoving) = (closed.OtherSites, state.MoveOf(key) is not null);
+            if (closed.IsToMerging) hold.Record = parts.Index.Find(key);
+            else (hold.MovedTo, hold.IsMoving) = (closed.OtherSites, state.MoveOf(key) is not null);
             return true;
         }
 

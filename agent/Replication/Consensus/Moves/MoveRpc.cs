@@ -20,7 +20,7 @@ internal enum MoveStatus : byte
     /// <summary>It exists where it has moved to.</summary>
     Lives,
 
-    /// <summary>It is deleted, but one of its former sites has an operation on it left.</summary>
+    /// <summary>It is deleted, but one of its former sites has an operation on it left. Or it has another protocol.</summary>
     Leaves,
 
     /// <summary>It is deleted at all its sites, so its name is free.</summary>
@@ -85,6 +85,10 @@ internal sealed class MoveRpc(ReplicationContext context, ReplicaGroups groups, 
         return from;
     }
 
+    /// <summary>The mark of a replicant that has become mergeable and has ended here since, so that its name can be freed.</summary>
+    public MoveMark? EndedMergeable(GroupState state, ReplicantKey key) =>
+        state.LastMarkOf(key) is { IsToMerging: true } left && index.Find(key) is null ? left : null;
+
     /// <summary>Has another site of a set found its group, and take the removed sites back that it reaches.</summary>
     /// <exception cref="GroupException">None of the sites could.</exception>
     public async Task FoundElsewhereAsync(ImmutableArray<string> sites, CancellationToken cancellation)
@@ -130,6 +134,13 @@ internal sealed class MoveRpc(ReplicationContext context, ReplicaGroups groups, 
         ReplicantLocation? unfinished = null;
         for (; hops < Bounds.MoveHopsMax; hops++)
         {
+            // No log says where a mergeable replicant goes. This site has been one of its sites, and holds the name while it is.
+            if (group == GroupId.Of(sites.AsSpan(), Operation.Mergeable))
+            {
+                return index.Find(key) is null ? unfinished ?? new(MoveStatus.Gone, [], "")
+                    : new(MoveStatus.Leaves, [], $"{key.MetaId} exists, and has got another operator. Nothing was done");
+            }
+
             var named = string.Join(" & ", sites);
             if (!sites.Contains(_site))
             {

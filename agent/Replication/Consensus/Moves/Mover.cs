@@ -42,7 +42,7 @@ internal sealed class Mover
         : ResponsibleFor(from, move) is { } other ? $"{other} completes it, and tells what it waits for"
         : $"none of the sites that can complete it ({string.Join(", ", move.Staying)}) is reached";
 
-    /// <inheritdoc cref="IGroupAdministration.MoveAsync"/>
+    /// <inheritdoc cref="IGroupMoves.MoveAsync"/>
     public async Task MoveAsync(ReplicantRecord record, ImmutableArray<string> to, MoveOptions options, CancellationToken cancellation)
     {
         var (key, deletesReplica) = (record.Key, options == MoveOptions.DeleteReplica);
@@ -85,7 +85,8 @@ internal sealed class Mover
         // The old group would close the replicant, and the new one could not open it.
         if ((record.HasWideUser || operation.HasWideUser) && TooOldForWideUsers(to) is { Length: > 0 } old)
             throw new GroupException(GroupError.TooOld, $"{key} stays where it is: {UserNames.UpgradeFirst(string.Join(" and ", old))}");
-        await from.Proposer.ProposeAsync(new ClosingEntry(operation, to, deletesReplica), cancellation);
+        using (_parts.Index.Handovers.TryEnter(key) ?? throw new CommandException(409, $"the operator of {key} is being changed"))
+            await from.Proposer.ProposeAsync(new ClosingEntry(operation, to, deletesReplica), cancellation);
 
         // When two ask for the same move, or one asks again after a crash, the first entry counts for both.
         var (begun, last) = from.Read(state => (state.MoveOf(key), state.LastMarkOf(key)));
@@ -98,7 +99,7 @@ internal sealed class Mover
         _parts.Groups.Find(GroupId.Of(sites.AsSpan()))?.Replicas.MembersLacking(PeerFeature.WideUsers)
         ?? [.. sites.Where(site => !PeerFeatures.Includes(_parts.Shared.EntryVersionOf(site), PeerFeature.WideUsers))];
 
-    /// <inheritdoc cref="IGroupAdministration.CancelMoveAsync"/>
+    /// <inheritdoc cref="IGroupMoves.CancelMoveAsync"/>
     public async Task<bool> CancelAsync(MoveView move, CancellationToken cancellation)
     {
         var (from, staying) = (_parts.Groups.Find(move.Group)!, move.From.RemoveAll(site => !move.To.Contains(site)));

@@ -140,6 +140,9 @@ public sealed class GroupState
             case MovedEntry moved:
                 _moves.End(index, moved, effects);
                 break;
+            case LeftEntry left:
+                _moves.Leave(index, left, effects);
+                break;
             case FreedEntry freed:
                 _moves.Free(index, freed, effects);
                 break;
@@ -251,6 +254,9 @@ public sealed class GroupState
 
     /// <summary>A replicant's last arrival or departure; null for none.</summary>
     public MoveMark? LastMarkOf(ReplicantKey key) => _history.LastBefore(key, long.MaxValue);
+
+    /// <summary>A replicant's last arrival; null for none.</summary>
+    public MoveMark? LastOpeningOf(ReplicantKey key) => _history.OpenedBefore(key, long.MaxValue);
 
     /// <summary>The mark of the opening entry that has settled a move in this group; null while there is none.</summary>
     public MoveMark? SettledOf(ReplicantKey key, OperationId move) => _history.SettledBefore(key, move, long.MaxValue);

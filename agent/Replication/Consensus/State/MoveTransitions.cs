@@ -57,6 +57,15 @@ internal sealed class MoveTransitions(
         if (queues.Of(move.Key) is [var first, ..]) operations.ExecuteNext(first, effects);
     }
 
+    /// <summary>Ends a replicant that all its sites have handed over to another protocol.</summary>
+    public void Leave(long index, LeftEntry left, List<Effect> effects)
+    {
+        var (key, to) = (left.Key, GroupId.Of(left.Sites.AsSpan(), Operation.Mergeable));
+        if (IsMovingOrAway(key, index) || history.MarksOf(key).Any(mark => mark.Move == left.Move && mark.Index < index)) return;
+        AddMark(key, new MoveMark(index, MoveMarkKind.Closed, left.Move, to, left.Sites, 0), effects);
+        if (history.LeavesAfter(key, index - 1)) effects.Add(new ReplicantLeft(key));
+    }
+
     /// <summary>Gives the group back the name of a replicant that has left it and is deleted at all its former sites.</summary>
     /// <remarks>This log alone does not show whether the replicant still exists. Without the entry, it could be created twice.</remarks>
     public void Free(long index, FreedEntry freed, List<Effect> effects)
