@@ -26,6 +26,7 @@ internal sealed class RaftProtocol : IReplicationProtocol
     private bool _isDiskReported;
     private Action? _acceptCopy;
     private int _durableChanges;
+    private int _durableMirrored;
 
     /// <param name="parts">What every protocol is built on.</param>
     /// <param name="openHost">Opens this site's stored Raft groups, given the factory of their state machines.</param>
@@ -117,9 +118,9 @@ internal sealed class RaftProtocol : IReplicationProtocol
     /// <inheritdoc/>
     public async Task CheckpointAsync()
     {
-        var changes = _parts.Index.UnloggedChanges;
-        await Runners.CheckpointAsync(evenIfUnchanged: changes != _durableChanges);
-        _durableChanges = changes;
+        var (changes, mirrored) = (_parts.Index.UnloggedChanges, _parts.Index.Mirrored);
+        await Runners.CheckpointAsync(evenIfUnchanged: changes != _durableChanges || mirrored != _durableMirrored);
+        (_durableChanges, _durableMirrored) = (changes, mirrored);
     }
 
     /// <inheritdoc/>
