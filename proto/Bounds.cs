@@ -964,6 +964,9 @@ public static class Bounds
     /// <summary>How long whoever moves a replicant may take before another member completes the move, in milliseconds.</summary>
     public const int MoverSilentMaxMs = 10_000;
 
+    /// <summary>How long the leaving or the return of a site waits for mergeable changes to be passed on, in milliseconds.</summary>
+    public const int MergeFlushMaxMs = 3_000;
+
     /// <summary>Handovers that a site takes part in at once.</summary>
     public const int HandoversMax = 32;
 

@@ -233,7 +233,7 @@ internal static class ReplicationCommands
 
     private static string MovedText(JsonElement root)
     {
-        var sites = string.Join(" & ", SitesOf(root));
+        var sites = string.Join(Text(root, "operator") is var symbol and not "-" ? $" {symbol} " : " & ", SitesOf(root));
         var problem = Text(root, "problem") is var reason and not "-" ? reason : "";
         if (Text(root, "note") is var note and not "-") sites += $"; {note}";
         if (root.GetProperty("moved").GetBoolean()) return $"{Text(root, "path")} is replicated at {sites}{(problem.Length > 0 ? $"; {problem}" : "")}\n";
@@ -346,7 +346,7 @@ internal static class ReplicationCommands
         using var document = JsonDocument.Parse(reply.Body);
         foreach (var group in document.RootElement.GetProperty("groups").EnumerateArray())
         {
-            if (!SitesOf(group).SequenceEqual(wanted)) continue;
+            if (!SitesOf(group).SequenceEqual(wanted) || Merges(group)) continue;
             return await ChangeAsync(
                 invocation,
                 $"{ReplicationPaths.Groups}/{group.GetProperty("id").GetString()}/lead/{Uri.EscapeDataString(invocation.Positionals[1])}",
@@ -365,14 +365,18 @@ internal static class ReplicationCommands
 
     private static string Number(JsonElement of, string name) => of.GetProperty(name).GetInt64().ToString(CultureInfo.InvariantCulture);
 
+    private static bool Merges(JsonElement group) => Text(group, "operator") == "&~";
+
     private static string GroupsTable(JsonElement root) => TextTable.Format(
         ["GROUP", "WITNESS", "LEADER", "STATE", "TERM", "COMMITTED", "APPLIED", "OPEN", "DIVERGED", "PROBLEM"],
         [.. root.GetProperty("groups").EnumerateArray().Select(group => new[]
         {
-            string.Join(" & ", SitesOf(group)),
-            Text(group, "witness") is var witness && witness == "-" && SitesOf(group).Count() == 2 ? "no witness" : witness,
+            string.Join(Merges(group) ? " &~ " : " & ", SitesOf(group)),
+            Text(group, "witness") is var witness && witness == "-" && SitesOf(group).Count() == 2 && !Merges(group)
+                ? "no witness"
+                : witness,
             Text(group, "leader"),
-            group.GetProperty("awake").GetBoolean() ? "awake" : "asleep",
+            Merges(group) ? "-" : group.GetProperty("awake").GetBoolean() ? "awake" : "asleep",
             Number(group, "term"),
             Number(group, "commitIndex"),
             Number(group, "appliedIndex"),

@@ -57,6 +57,7 @@ internal sealed class SiteCommands(
         var isAdoption = added.Length > 0 && IsOrdinary(name, service);
         if (!isAdoption && added.Contains(',', StringComparison.Ordinal))
             throw new CommandException(422, $"{name} is a replicant already: add one site after the other");
+        var replication = isAdoption ? ReplicationOperator.Eventual : (ReplicationOperator)finder.Find(name, service).Operator;
         using var deadline = context.DeadlineIn(isAdoption || request.Flag("wait") ? ServiceWaitMs : MoveWaitMs);
         var change = added.Length > 0
             ? await AddAsync(name, service, [.. added.Split(',')], request.Parameter("taken") == "replace", ofNew: 0, deadline.Token)
@@ -65,6 +66,8 @@ internal sealed class SiteCommands(
         {
             json.WriteKey(change.Key);
             json.WriteNames("sites", change.Sites);
+            if ((byte)replication is Operation.Strong or Operation.Mergeable)
+                json.WriteString("operator", ScopePrinter.PrintOperator(replication));
             json.WriteBoolean("moved", change.IsDone);
             json.WriteUnlessEmpty("problem", change.Problem);
             json.WriteUnlessEmpty("note", change.Note);
@@ -352,10 +355,12 @@ internal sealed class SiteCommands(
         ReplicantRecord record, ISiteGroup from, ImmutableArray<string> to, MoveOptions options, CancellationToken cancellation)
     {
         // Without the group, this site can still part from the others. It tells them when they allow each other again.
-        if (options == MoveOptions.None && IsShutOutOf(from) && (!to.Contains(_site) || (to.Length == 1 && !await HasMajorityAsync(from))))
+        if (options == MoveOptions.None && IsShutOutOf(from, from.Merges ? record.Key.Service : null)
+            && (!to.Contains(_site) || (to.Length == 1 && (from.Merges || !await HasMajorityAsync(from)))))
         {
             index.Kept.Add(record);
-            index.Unverified.Add(new(record.Key, record.Group, record.Resource, "", Suspicion.Released));
+            if (from.Merges) from.Release(record.Key);
+            else index.Unverified.Add(new(record.Key, record.Group, record.Resource, "", Suspicion.Released));
             index.DropReplica(record.Group, record.Key, _site, static _ => false);
             await groups.CheckpointAsync();
             var id = record.AddressAt(_site)?.Id ?? record.Key.MetaId;
@@ -375,8 +380,8 @@ internal sealed class SiteCommands(
         }
     }
 
-    private bool IsShutOutOf(ISiteGroup group) =>
-        group.RemainingSites is var sites && (!sites.Contains(_site) || context.Mesh.WhyNotAmong(null, _site, sites) is not null
+    private bool IsShutOutOf(ISiteGroup group, string? service) =>
+        group.RemainingSites is var sites && (!sites.Contains(_site) || context.Mesh.WhyNotAmong(service, _site, sites) is not null
             || (sites.Length > 1 && context.Mesh.Sites is [{ IsSelf: true }]));
 
     private async Task<bool> HasMajorityAsync(ISiteGroup group)

@@ -137,13 +137,18 @@ internal sealed class HandoverDriver
         var record = _parts.Index.Find(handover.Source, handover.Key);
         if (state is not null)
         {
-            if (record is not { IsTerminating: false, LocalIds.IsEmpty: false } || record.Moves != handover.Record.Moves)
+            if (record is not { IsTerminating: false } || !record.LocalIds.ContainsKey(_context.Site)
+                || record.Moves > handover.Record.Moves)
+            {
                 throw new CommandException(409, "it was deleted or moved meanwhile; look again");
+            }
+
             _context.RequireTogether(handover.Key.Service, handover.To);
+            protocol.Administration.RequireRoom(handover);
             await (await protocol.OpenAsync(handover.To, _context.Closing)).BarrierAsync(_context.Closing);
         }
 
-        record ??= handover.Record;
+        if (record?.LocalIds.ContainsKey(_context.Site) != true) record = handover.Record;
         using var lease = new BlobLease(_parts.Blobs);
         var copy = new CopyResult([], "");
         if (handover.Sites.Length > handover.From.Length && handover.Options != MoveOptions.WithoutCopy)
@@ -163,6 +168,7 @@ internal sealed class HandoverDriver
         var moved = record.ForOthers with
         {
             Group = handover.Target,
+            CreatedBy = handover.Record.CreatedBy,
             Operator = handover.Operator,
             LocalIds = record.LocalIds.RemoveRange(left),
             Identities = record.Identities.RemoveRange(left),
@@ -213,7 +219,7 @@ internal sealed class HandoverDriver
         if (open.Phase != HandoverPhase.Stopped)
         {
             var isTaken = open.Phase == HandoverPhase.Arrived;
-            foreach (var site in isTaken ? [] : present.RemoveAll(site => !handover.To.Contains(site)))
+            foreach (var site in isTaken ? [] : present.RemoveAll(site => !handover.To.Contains(site) || !handover.From.Contains(site)))
                 isTaken |= (await Calls.CallAsync(site, HandoverStep.Arrive, handover)).Phase == HandoverPhase.Arrived;
             if (isTaken && await AllTakeAsync(open, HandoverStep.Arrive) is null) return;
         }

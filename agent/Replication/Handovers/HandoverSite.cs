@@ -37,8 +37,8 @@ internal sealed class HandoverSite(ProtocolParts parts, GroupRegistry groups)
             if (groups.Find(handover.Source) is not { IsReady: true } group)
                 return new(open.Phase, false, $"{_site} does not know its group yet");
             await group.BarrierAsync(parts.Context.Closing);
-            if (WhyUnsettled(handover, group) is { } reason) return new(open.Phase, false, reason);
             state = SourceOf(handover).StateOf(handover);
+            if (WhyUnsettled(handover, group) is { } reason) return new(open.Phase, false, reason);
             if (state is null) return new(open.Phase, false, $"{_site} has not carried out all its changes yet");
         }
 
@@ -56,9 +56,11 @@ internal sealed class HandoverSite(ProtocolParts parts, GroupRegistry groups)
             if (handover.Options == MoveOptions.DeleteReplica && parts.Index.Find(handover.Source, handover.Key) is { } record)
                 undone = await ReplicaDeletion.RunAsync(parts, record);
         }
-        else if (open.Phase != HandoverPhase.Arrived && !await HasTakenAsync(handover))
+        else if (open.Phase != HandoverPhase.Arrived && parts.Index.Find(handover.Key) is not null)
         {
-            return new(open.Phase, false, $"{_site} has not heard of it in its new group yet");
+            // A site without any record has nothing to wait for: it joins, or the replicant has gone with its container.
+            if (!await HasTakenAsync(handover)) return new(open.Phase, false, $"{_site} has not heard of it in its new group yet");
+            if (handover.Source != handover.Target) parts.Index.HandOver(handover.Source, handover.Target, handover.Key);
         }
 
         await AdvanceAsync(open, HandoverPhase.Arrived);

@@ -312,6 +312,14 @@ internal sealed class ResourceIndex : IReplicantIndex
         {
             var former = Store.Find(group, key);
 
+            // In a handover two groups have the replicant. The new one has its paths from when it has this site's replica.
+            if (record is not null && Store.Find(key) is { } other && other.Group != group
+                && (other.CreatedBy == record.CreatedBy || Handovers.Find(key) is not null)
+                && (other.Moves > record.Moves || (other.LocalIds.ContainsKey(_site) && !record.LocalIds.ContainsKey(_site))))
+            {
+                record = null;
+            }
+
             // A replica in a deleted container is terminating by the index's word alone.
             if (former is { IsTerminating: true } && former.CreatedBy == record?.CreatedBy && record.LocalIds.ContainsKey(_site))
                 record = record with { IsTerminating = true };

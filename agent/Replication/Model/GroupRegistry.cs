@@ -34,8 +34,11 @@ internal sealed class GroupRegistry(ReplicationContext context) : IGroupProgress
     public IReplicationProtocol ProtocolOf(byte replicationOperator) => _protocols.Find(protocol => protocol.Serves(replicationOperator))!;
 
     /// <inheritdoc cref="IReplicationProtocol.CheckpointAsync"/>
-    /// <remarks>The table's mark is the first protocol's.</remarks>
-    public Task CheckpointAsync() => _protocols[0].CheckpointAsync();
+    /// <remarks>The first protocol writes the table, so the logs of the others are durable before it.</remarks>
+    public async Task CheckpointAsync()
+    {
+        for (var at = _protocols.Count - 1; at >= 0; at--) await _protocols[at].CheckpointAsync();
+    }
 
     /// <summary>Finds a group, also one that is not ready yet.</summary>
     public ISiteGroup? Find(GroupId id)

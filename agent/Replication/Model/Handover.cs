@@ -82,6 +82,12 @@ internal interface IHandoverSide
     /// <exception cref="CommandException">The replicant cannot leave its group as it is.</exception>
     string? StateOf(Handover handover);
 
+    /// <summary>Refuses, before the decision, a replicant that the new group could not bring to all its sites.</summary>
+    /// <exception cref="CommandException">It could not.</exception>
+    void RequireRoom(Handover handover)
+    {
+    }
+
     /// <summary>Records the replicant in its new group, durably. The sites without a replica execute the copies.</summary>
     Task TakeAsync(Handover handover, ReplicantRecord record, ImmutableArray<Operation> copies, CancellationToken cancellation);
 

@@ -6,6 +6,9 @@ namespace Cheops.Agent.Replication.Model;
 /// <summary>An immutable snapshot of one group.</summary>
 internal sealed record GroupView(GroupId Id, ImmutableArray<string> Sites)
 {
+    /// <summary><see cref="Operation.Mergeable"/> for a group of that operator; else 0.</summary>
+    public byte Operator { get; init; }
+
     public string? Witness { get; init; }
 
     public string? Leader { get; init; }

@@ -18,7 +18,8 @@ internal static class StoreFrames
         var writer = Head(GroupKind, store.Id).Texts(store.Sites).Texts(store.Remaining).Put(store.Seen).Text(store.Incarnation)
             .Small(store.HeardSinceLoss?.Count ?? -1);
         foreach (var (site, highest) in store.HeardSinceLoss ?? []) writer.Text(site).Number(highest);
-        return writer.Written;
+        foreach (var epoch in store.Epochs) writer.Small(epoch);
+        return writer.Small(store.MendedEpoch).Written;
     }
 
     public static ReadOnlyMemory<byte> OfDelta(GroupId group, Delta delta) => Head(DeltaKind, group).Put(delta).Written;
@@ -77,6 +78,8 @@ internal static class StoreFrames
         store.Tail.Skip(store.Seen);
         store.HeardSinceLoss = heard < 0 ? null : new(StringComparer.Ordinal);
         for (; heard > 0 && !reader.Failed; heard--) store.HeardSinceLoss![FactFormat.ReadText(ref reader)] = reader.Number();
+        for (var at = 0; at < store.Epochs.Length; at++) store.Epochs[at] = reader.Small();
+        store.MendedEpoch = reader.Small();
     }
 
     private static Intent? ReadIntent(ref EntryReader reader)

@@ -14,7 +14,8 @@ namespace Cheops.Agent.Replication.Merging.Sync;
 /// This site's own changes go at once. Anything else waits for a heartbeat, and for the question what the site has by then, since it mostly
 /// gets that first-hand. The group's lock guards the fields.
 /// </remarks>
-internal sealed class PeerSync(ReplicationContext context, RecordStore store, AgentClient client, string site, Action onAllHeard)
+internal sealed class PeerSync(
+    ReplicationContext context, RecordStore store, Partners partners, AgentClient client, string site, Action onAllHeard)
 {
     private bool _isSending;
     private bool _isUrgent;
@@ -39,6 +40,9 @@ internal sealed class PeerSync(ReplicationContext context, RecordStore store, Ag
         Seen = Seen.With(seen);
         if (DataLoss.NoteHeard(store, site, seen)) onAllHeard();
     }
+
+    /// <summary>Forgets what the site has said, since another machine may have its name.</summary>
+    public void Forget() => (Seen, Problem, _isAsked, _pauseTicks) = (VersionVector.Empty, "", false, 0);
 
     /// <summary>Sends what the site lacks in a moment.</summary>
     public void Hasten()
@@ -65,7 +69,7 @@ internal sealed class PeerSync(ReplicationContext context, RecordStore store, Ag
     }
 
     private SiteStatus? StatusIfReachable() =>
-        store.Remaining.Contains(site) && context.Mesh.WhyNotAmong(null, site, [context.Site]) is null
+        partners.WhyApart(site) is null
             ? context.Mesh.Sites.FirstOrDefault(known => known.Name == site && known.State == SiteState.Up)
             : null;
 
@@ -82,7 +86,7 @@ internal sealed class PeerSync(ReplicationContext context, RecordStore store, Ag
                 lock (store.Gate)
                 {
                     (Problem, _failures) = ("", 0);
-                    if (!(_isSending = _isUrgent)) return;
+                    if (!(_isSending = _isUrgent && StatusIfReachable() is not null)) return;
                 }
             }
         }

@@ -16,6 +16,7 @@ public abstract class CommandedSites : IAsyncLifetime
 
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("cheops-unit-");
     private CredentialSeal _seal = null!;
+    private int _starts;
 
     private protected CommandedSites(SimulatedSites sites) => Sites = sites;
 
@@ -37,6 +38,21 @@ public abstract class CommandedSites : IAsyncLifetime
         _directory.Delete(recursive: true);
     }
 
+    /// <summary>Ends a site's agent, which keeps only what is durable.</summary>
+    protected async Task CrashAsync(string site)
+    {
+        Sites.Down.Add(site);
+        Sites[site].Table = Sites[site].Table.Crash();
+        var ending = Sites[site].Replication!.DisposeAsync().AsTask();
+        await Sites.UntilAsync("it has ended", () => ending.IsCompleted);
+    }
+
+    protected async Task StartAsync(string site)
+    {
+        await Sites[site].ReplicateAsync(Sites.Groups!, _seal, new Random(100 + ++_starts));
+        Sites.Down.Remove(site);
+    }
+
     protected static JsonObject Parse(string json) => JsonNode.Parse(json.Replace('\'', '"'))!.AsObject();
 
     protected Task<(int Status, string Told)> AddAsync(string path, string site, string more = "") =>
@@ -48,7 +64,7 @@ public abstract class CommandedSites : IAsyncLifetime
     protected async Task<(int Status, string Told)> CommandAsync(string command, string query = "", string site = "Site1")
     {
         var parameters = query.Split('&', StringSplitOptions.RemoveEmptyEntries).Select(pair => pair.Split('='))
-            .ToImmutableDictionary(pair => pair[0], pair => pair[1]);
+            .ToImmutableDictionary(pair => pair[0], pair => Uri.UnescapeDataString(pair[1]));
         var request = new ApiRequest(HttpMethod.Post, $"{ReplicationPaths.Replicants}/{command}", parameters, MayChange: true);
         var answer = await Sites.WithTimeAsync(Sites[site].Replication!.Api.AnswerAsync(request).AsTask());
         var told = JsonNode.Parse(answer.Body.Span)!;
