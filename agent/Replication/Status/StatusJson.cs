@@ -64,7 +64,7 @@ internal static class StatusJson
     {
         json.WriteString("id", group.Id.ToString());
         json.WriteNames("sites", group.Sites);
-        if (group.Operator == Operation.Mergeable) json.WriteString("operator", "&~");
+        if (group.Operator == (byte)ReplicationOperator.Mergeable) json.WriteString("operator", "&~");
         json.WriteString("witness", group.Witness);
         json.WriteString("leader", group.Leader);
         json.WriteBoolean("awake", group.IsAwake);

@@ -68,7 +68,7 @@ public sealed class MovingTests
         {
             var ran = await sites.Mesh[site].CheopsAsync(["replicants", .. command]);
             ran.Succeeded();
-            Assert.Contains(told, ran.Out, StringComparison.Ordinal);
+            Assert.Contains(told, ran.Output, StringComparison.Ordinal);
         }
 
         async Task<int> AddAsync(int site)

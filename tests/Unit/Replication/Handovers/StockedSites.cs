@@ -1,7 +1,10 @@
 using System.Collections.Immutable;
+using System.Text;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Api;
+using Cheops.Agent.Hosting;
 using Cheops.Proto.Scopes;
+using Cheops.Store.Bodies;
 using Cheops.Tests.Unit.Collaboration;
 using Cheops.Tests.Unit.Replication.Copies;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
@@ -11,7 +14,13 @@ namespace Cheops.Tests.Unit.Replication.Handovers;
 /// <summary>Three shops whose ids differ, and one replicant whose stock counts the sales that each has executed.</summary>
 public abstract class StockedSites : CommandedSites
 {
-    private protected StockedSites() : base(new SimulatedSites(Names))
+    private const string Profile = """
+        { "profile": "p", "services": { "shop": { "resources": {
+          "items": { "collection": "/items", "id": "id", "actions": { "/sell": "operation" } },
+          "kinds": { "collection": "/kinds", "id": "title", "idChosenBy": "client", "actions": { "/sell": "operation" } } } } } }
+        """;
+
+    private protected StockedSites() : base(NewSites())
     {
         foreach (var name in Names)
         {
@@ -85,5 +94,11 @@ public abstract class StockedSites : CommandedSites
     {
         Sites.Hears = (one, other) => !isCut || one == other || (one != site && other != site);
         Sites.Groups!.CutOff(site, isCut);
+    }
+
+    private static SimulatedSites NewSites()
+    {
+        Assert.True(ProfileLoader.TryRead(Encoding.UTF8.GetBytes(Profile), out var profile, out var wrong), string.Join("; ", wrong));
+        return new SimulatedSites(profile!, new MemoryBodyStore(), Names);
     }
 }
