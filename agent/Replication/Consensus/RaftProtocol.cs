@@ -25,7 +25,7 @@ internal sealed class RaftProtocol : IReplicationProtocol
     private int _ticks;
     private bool _isDiskReported;
     private Action? _acceptCopy;
-    private int _durableSuspicions;
+    private int _durableChanges;
     private int _durableMirrored;
 
     /// <param name="parts">What every protocol is built on.</param>
@@ -100,7 +100,7 @@ internal sealed class RaftProtocol : IReplicationProtocol
         var isCheckpointDue = ++_ticks % Bounds.CheckpointTicks == 0;
         var isRoomShort = !isCheckpointDue && host.IsRoomShort;
         if (isCheckpointDue) _parts.Index.Store.AddCommonPaths();
-        if (isCheckpointDue || isRoomShort || _parts.Index.Unverified.Changes != _durableSuspicions) await CheckpointAsync();
+        if (isCheckpointDue || isRoomShort || _parts.Index.UnloggedChanges != _durableChanges) await CheckpointAsync();
         if (isRoomShort) await host.ReclaimAsync();
 
         if (_acceptCopy is { } accept && !host.MayLackAcknowledged)
@@ -118,10 +118,9 @@ internal sealed class RaftProtocol : IReplicationProtocol
     /// <inheritdoc/>
     public async Task CheckpointAsync()
     {
-        // No replay of the log raises a suspicion again, or ends one.
-        var (changes, mirrored) = (_parts.Index.Unverified.Changes, _parts.Index.Mirrored);
-        await Runners.CheckpointAsync(evenIfUnchanged: changes != _durableSuspicions || mirrored != _durableMirrored);
-        (_durableSuspicions, _durableMirrored) = (changes, mirrored);
+        var (changes, mirrored) = (_parts.Index.UnloggedChanges, _parts.Index.Mirrored);
+        await Runners.CheckpointAsync(evenIfUnchanged: changes != _durableChanges || mirrored != _durableMirrored);
+        (_durableChanges, _durableMirrored) = (changes, mirrored);
     }
 
     /// <inheritdoc/>

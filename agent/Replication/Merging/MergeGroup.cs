@@ -4,6 +4,7 @@ using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Merging.Documents;
+using Cheops.Agent.Replication.Merging.Moves;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Steps;
 using Cheops.Agent.Replication.Merging.Storage;
@@ -34,7 +35,9 @@ internal sealed class MergeGroup : ISiteGroup
         _recorder = new(parts, Deletions, _mirror.Release);
         _local = new(parts, _recorder);
         _runner = new(parts, _local, new RemoteChanges(parts, new RemoteValues(parts), Deletions), _upkeep);
-        Peers = [.. Sites.Remove(parts.Site).Select(site => new PeerSync(parts.Context, Store, client, site, WakeAll))];
+        Partners = new(parts.Context.Mesh, Store);
+        Peers = [.. Sites.Remove(parts.Site).Select(site => new PeerSync(parts.Context, Store, Partners, client, site, WakeAll))];
+        Roster = new(parts.Context, Store, Peers, _mirror.Invalidate);
     }
 
     public RecordStore Store => _parts.Store;
@@ -45,11 +48,15 @@ internal sealed class MergeGroup : ISiteGroup
 
     public ImmutableArray<PeerSync> Peers { get; }
 
+    public Partners Partners { get; }
+
+    public Roster Roster { get; }
+
     public GroupId Id => Store.Id;
 
     public ImmutableArray<string> Sites => Store.Sites;
 
-    public ImmutableArray<string> RemainingSites => Store.Remaining;
+    public ImmutableArray<string> RemainingSites => Roster.Remaining;
 
     public bool IsReady => true;
 
@@ -79,10 +86,12 @@ internal sealed class MergeGroup : ISiteGroup
     {
         lock (Store.Gate)
         {
+            Partners.Tick();
             foreach (var peer in Peers) peer.Tick();
-            Store.Tail.DropWhile(dot => Peers.All(peer => peer.Seen.Covers(dot)));
+            Store.Tail.DropWhile(dot => Peers.All(peer => peer.Seen.Covers(dot) || Roster.IsOut(peer.Site)));
         }
 
+        Roster.Tick();
         Conflicts.Refresh();
         return _mirror.TickAsync(_backlog);
     }
@@ -91,6 +100,8 @@ internal sealed class MergeGroup : ISiteGroup
     /// <exception cref="IOException">The log cannot be written.</exception>
     public async Task<VersionVector> ReceiveAsync(string site, Transfer transfer)
     {
+        if (Roster.IsOut(site)) Roster.Retell(site);
+        if (Partners.WhyRefused(site, transfer) is { } refusal) throw new IOException(refusal);
         if (Store.Problem is not null) await Store.SyncAsync();
 
         var seen = VersionVector.Empty;
@@ -146,6 +157,20 @@ internal sealed class MergeGroup : ISiteGroup
         await Store.SyncAsync();
     }
 
+    /// <inheritdoc cref="IHandoverSide.GiveUpAsync"/>
+    public async Task GiveUpAsync(Handover handover, CancellationToken cancellation)
+    {
+        using (await Store.TakeTurnAsync(handover.Key, cancellation))
+        {
+            Store.Transact(() =>
+            {
+                if (RecordHandovers.KeepConflicts(Store, handover)) _upkeep.Forget(handover.Key);
+            });
+        }
+
+        await Store.SyncAsync();
+    }
+
     public async Task<OperationView> WaitAsync(OperationView operation, Func<OperationView, bool> until, CancellationToken cancellation)
     {
         while (true)
@@ -174,19 +199,21 @@ internal sealed class MergeGroup : ISiteGroup
         return Store.SyncAsync();
     }
 
+    public void Release(ReplicantKey key) => Store.Edit(key, static edit => edit.Replica = null);
+
     public void Confirm(ReplicantKey key, string identity) => Store.Edit(key, edit => edit.Retie(null, identity));
 
     public IEnumerable<string> WarningsOf(ReplicantKey key)
     {
         var conflicts = Conflicts.Of(key);
         var named = conflicts.TakeLast(Bounds.MergeWarningsMax).Select(static one => $"conflict {one.Id}: {one.Summary}; see 'cheops conflicts'");
+        if (Partners.DescribeCut() is { } cut) named = named.Append(cut);
         return conflicts.Count > Bounds.MergeWarningsMax ? named.Append($"{key.MetaId} has {conflicts.Count} conflicts in all") : named;
     }
 
     public Task BarrierAsync(CancellationToken cancellation) => Task.CompletedTask;
 
-    public Task<ImmutableArray<(string Site, string Reason)>> ReadmitAsync(CancellationToken cancellation) =>
-        Task.FromResult(ImmutableArray<(string, string)>.Empty);
+    public Task<ImmutableArray<(string Site, string Reason)>> ReadmitAsync(CancellationToken cancellation) => Roster.ReadmitAsync();
 
     public string[] MembersLacking(PeerFeature feature) =>
         [.. RemainingSites.Where(site => site != _parts.Site && _parts.Shared.EntryVersionOf(site) is > 0 and var version

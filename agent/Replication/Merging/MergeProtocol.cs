@@ -3,10 +3,12 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Merging.Moves;
 using Cheops.Agent.Replication.Merging.Steps;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Merging.Sync;
 using Cheops.Agent.Replication.Model;
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Merging;
@@ -19,6 +21,7 @@ internal sealed class MergeProtocol : IReplicationProtocol
     private readonly MergeLog _log;
     private readonly LogCompactor _compactor;
     private readonly TransferService _transfers;
+    private readonly RosterCalls _rosters;
     private readonly ReplicaDocuments _documents;
     private readonly ValueWriter _writer;
     private readonly Lock _gate = new();
@@ -26,6 +29,7 @@ internal sealed class MergeProtocol : IReplicationProtocol
     private Task _upkeep = Task.CompletedTask;
     private Task _compaction = Task.CompletedTask;
     private string _reported = "";
+    private int _ticks;
     private bool _isStarted;
 
     public MergeProtocol(ProtocolParts parts, MergeStorage storage, MergeLog log, RequestBuilder requests, DirectSender sender)
@@ -35,7 +39,8 @@ internal sealed class MergeProtocol : IReplicationProtocol
         _writer = new(parts.Instance, _documents, sender);
         _transfers = new(parts.Context, (site, sites, transfer) => Open(sites).ReceiveAsync(site, transfer));
         Restorer = new(parts, _documents, _writer);
-        Administration = new MergeAdministration(this);
+        _rosters = new(parts.Context, () => All.Select(static group => group.Roster), sites => Open(sites).Roster);
+        Administration = new MergeAdministration(parts.Context.Site, this, _rosters);
         parts.Context.Events.Subscribe<ReplicaGone>(gone => FindGroup(gone.Replicant.Group)?.Deletions.NoteGone(gone.Replicant));
     }
 
@@ -46,11 +51,13 @@ internal sealed class MergeProtocol : IReplicationProtocol
 
     public IEnumerable<ISiteGroup> Groups => All;
 
-    public IEnumerable<IAgentService> Services => [_transfers];
+    public IEnumerable<IAgentService> Services => [_transfers, _rosters];
 
     public IGroupAdministration Administration { get; }
 
     public int ConflictCount => All.Sum(static group => group.Conflicts.All.Count);
+
+    public bool Serves(byte replicationOperator) => replicationOperator == Operation.Mergeable;
 
     public ISiteGroup? Find(GroupId id) => FindGroup(id);
 
@@ -84,6 +91,11 @@ internal sealed class MergeProtocol : IReplicationProtocol
         if (All.IsEmpty) return Task.CompletedTask;
 
         _transfers.Tick();
+        foreach (var gone in ++_ticks % Bounds.GoneSitesTicks == 0 ? _parts.GoneSites() : [])
+        {
+            foreach (var group in All.Where(group => group.Sites.Contains(gone))) group.Roster.Set(gone, isOut: true);
+        }
+
         if (_upkeep.IsCompleted) _upkeep = ReportAsync(TickGroupsAsync());
         if (_compaction.IsCompleted && _compactor.IsDue) _compaction = ReportAsync(_compactor.CompactAsync(Stores));
         return Task.CompletedTask;

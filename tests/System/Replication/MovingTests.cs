@@ -39,6 +39,53 @@ public sealed class MovingTests
     }
 
     [Fact]
+    public async Task OperatorAndSitesChangeWhileUpdatesRun()
+    {
+        await using var sites = await NumbersSites.StartAsync(3, 2);
+        var metaId = await sites.CreatedAsync(1, "moved");
+        await sites.QuietAsync(1, 2);
+        using var done = new CancellationTokenSource();
+        var adding = Task.WhenAll(AddAsync(1), AddAsync(2));
+        var at = 0;
+        foreach (var symbol in (string[])["&&", "&", "&~", "&&", "&~", "&", "&~"])
+            await RunAsync(1 + (at++ % 2), $"has {symbol} at Site1, Site2", "mode", metaId, symbol);
+        await RunAsync(1, "Site1 &~ Site2 &~ Site3", "add-site", metaId, "Site3");
+        await done.CancelAsync();
+        var sum = (await adding).Sum().ToString(CultureInfo.InvariantCulture);
+        await Wait.UntilAsync(
+            $"all have {sum}", () => Enumerable.Range(1, 3).All(site => sites.ThingAt(site, "moved").Value == sum), more: sites.Mesh.Logs);
+
+        await RunAsync(1, "at Site2 &~ Site3", "remove-site", metaId, "Site1", "--delete-replica");
+        Assert.DoesNotContain(sites.Of(1).Things, thing => thing.Key == "moved");
+        await sites.Mesh[3].KillAsync();
+        Assert.Equal(200, (await sites.PutAsync(2, metaId, "moved", "alone")).Status);
+        await sites.Mesh[3].StartAsync();
+        await sites.Mesh.LinkedAsync();
+        await RunAsync(3, "has && at Site2, Site3", "mode", metaId, "&&");
+        Assert.Equal("alone", sites.ThingAt(3, "moved").Value);
+
+        async Task RunAsync(int site, string told, params string[] command)
+        {
+            var ran = await sites.Mesh[site].CheopsAsync(["replicants", .. command]);
+            ran.Succeeded();
+            Assert.Contains(told, ran.Output, StringComparison.Ordinal);
+        }
+
+        async Task<int> AddAsync(int site)
+        {
+            var count = 0;
+            for (; !done.IsCancellationRequested; count++)
+            {
+                var answer = await sites.AddAsync(site, metaId, 1);
+                Assert.True(answer.Status == 200, $"{answer.Status}: {answer.Body}\n{sites.Mesh.Logs()}");
+                await Task.Delay(20, CancellationToken.None);
+            }
+
+            return count;
+        }
+    }
+
+    [Fact]
     public async Task ASiteThatIsRemovedKeepsItsReplicaAsItsOwn()
     {
         await using var sites = await NumbersSites.StartAsync(3, 3);

@@ -80,9 +80,7 @@ internal static class WritePlans
         return
         [
             .. paths.Where(value => value.Kind != FieldKind.Order || replica.Fields.Has(value.Path))
-                .Select(value => replica.Fields[value.Path] is { } shown
-                    ? shown with { Kind = value.Kind == FieldKind.Leaf ? value.Kind : shown.Kind }
-                    : new Field(value.Path, null, value.Kind))
+                .Select(value => replica.Fields[value.Path] ?? new Field(value.Path, null, value.Kind))
                 .Concat(within)
                 .DistinctBy(static field => field.Path),
         ];

@@ -82,6 +82,9 @@ internal sealed class Deletions(StepParts parts)
         parts.Context.Events.Publish(new ReplicaDeleted(replica.Replicant with { Group = _store.Id }, request, isTerminating));
     }
 
+    /// <summary>Records that a controller has deleted this site's replica alone.</summary>
+    public void NoteDeleted(ReplicantRecord deleted) => _store.Edit(deleted.Key, edit => Drop(edit, null, isTerminating: true));
+
     /// <summary>Records that a replica is gone. If another group's container has taken it along, other sites may lack its changes.</summary>
     public void NoteGone(ReplicantRecord gone) => _store.Edit(gone.Key, edit =>
     {
@@ -90,7 +93,7 @@ internal sealed class Deletions(StepParts parts)
         var unshared = edit.Record.Changes.LastOrDefault(change =>
             change.Site == _site && _store.Remaining.Any(site => !edit.Record.ProgressOf(site).Holds(change)));
         if (unshared is not null && edit.Record.LiveReplicaOf(_site) is not null)
-            edit.Add(parts.DocumentNote(edit, null, unshared.Author, "what it was in has been deleted"));
+            edit.Add(parts.DocumentNote(edit, null, unshared.Author, $"it has gone at {_site} with its container, or by a controller"));
         edit.Replica = null;
     });
 

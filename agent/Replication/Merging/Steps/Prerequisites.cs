@@ -39,7 +39,7 @@ internal sealed class Prerequisites(StepParts parts)
         var named = own.NamedIds.SelectMany(id => _working.GetValueOrDefault(id) ?? []);
         return named.FirstOrDefault(other => EarlierIn(other, slot, change) is { } earlier && own.Needs(other.Key, earlier.Request!.Resource))
             ?? (change.Kind == ChangeKind.Deletion && parts.Context.ResourceOf(request) is { Contains.Length: > 0 } or { Collection.IsConvention: true }
-                ? All.FirstOrDefault(other => own.Holds(other.Key) && EarlierIn(other, slot, change) is not null)
+                ? All.FirstOrDefault(other => other.Key.Collection != slot.Key.Collection && own.Holds(other.Key) && EarlierIn(other, slot, change) is not null)
                 : null);
     }
 

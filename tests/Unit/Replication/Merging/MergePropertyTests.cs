@@ -58,7 +58,8 @@ public sealed class MergePropertyTests : MergingSites
             foreach (var (path, history) in histories.Where(one => one.Value.Count > 0))
             {
                 var replicas = Names.Select(name => Stores[name].Documents[path]).ToArray();
-                var differing = replicas.SelectMany(one => FieldsOf(one).Since(FieldsOf(replicas[0]))).Select(field => field.Path);
+                var differing = replicas.SelectMany(one => FieldsOf(one).Since(FieldsOf(replicas[0])))
+                    .Where(field => field.Kind != FieldKind.Empty).Select(field => field.Path);
                 var wrong = differing.Concat(unreplaced[path].Except(TextsIn(replicas[0])).Except(lost.Split('"'))).ToList();
                 if (wrong.Count > 0) faults.Add($"{string.Join(' ', wrong)}\n{string.Join('\n', history)}\n{Show(replicas)}\n");
             }
