@@ -1,13 +1,11 @@
 using System.Text.Json;
 using Cheops.Agent.Api;
 using Cheops.Agent.Replication.Index;
-using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Agent.Replication.Shares;
 using Cheops.Agent.Replication.Status;
 using Cheops.Proto;
-using Cheops.Proto.Http;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Admin;
