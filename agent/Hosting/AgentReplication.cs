@@ -89,12 +89,13 @@ internal sealed class AgentReplication(
                 machines => _stores.OpenHost(transport, machines, context.Time, isCopy),
                 () => Members.Gone),
             TakeOverAfter = context.Settings.TakeOverAfter,
+            GoneSites = () => Members.Gone,
             RemoveFromMesh = Members.RemoveAsync,
             Warn = warn,
         });
         Opened = opened;
         mesh.HoldsReplicants = () => opened.Index.Any;
-        mesh.Partners = () => opened.Protocol.Administration.Members;
+        mesh.Partners = () => opened.Administration.Members;
         _api = opened.Api;
     }
 

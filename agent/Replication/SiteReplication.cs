@@ -3,6 +3,7 @@ using Cheops.Agent.Api;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Replication.Admin;
 using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Handovers;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Merging;
@@ -73,11 +74,13 @@ internal sealed class SiteReplication : IAsyncDisposable
             Journal = parts.Journal,
             Silent = silent,
             EntryVersionOf = versions.Of,
+            GoneSites = parts.GoneSites,
         };
         Protocol = parts.Protocol(shared);
         Merging = new MergeProtocol(shared, parts.MergeStorage, new(parts.MergeStorage, parts.Seal, parts.Random), requests, sender);
         groups.Register(Protocol);
         groups.Register(Merging);
+        var driver = new HandoverDriver(shared, groups);
 
         // Probing and reconciliation.
         var dryRuns = new DryRuns(context, instance, sender);
@@ -124,19 +127,21 @@ internal sealed class SiteReplication : IAsyncDisposable
         Guard = new ReplicantGuard(_writes);
         _locator = new RemoteReplicantLocator(context, groups, Index);
         Replicants = new KnownReplicants(context, groups, Index, deletions);
-        Services = [parts.Blobs, _locator, preflight, probe, .. Protocol.Services, .. Merging.Services];
+        Services = [parts.Blobs, _locator, preflight, probe, driver.Calls, .. Protocol.Services, .. Merging.Services];
 
         // Status and commands.
-        var administration = Protocol.Administration;
+        var handovers = new HandoverRequests(shared, groups, driver);
+        var administration = Administration = new SiteAdministration(groups, Index.Handovers, handovers);
         var finder = new ReplicantFinder(context, new ReplicantSearch(parts.Site, parts.Profiles, parts.Table, Index));
         var confirmation = new ReplicaConfirmation(context, groups, Index, instance);
         Status = new ReplicationStatus(parts.Site, parts.Mesh, groups, administration, Index, checks, conflicts, _locator);
         var (outcomes, gone) = (new RepairOutcomes(context, Index, reconciler), new GoneReplicants(groups, Index, checks));
         Api = new ReplicationApi(
             parts.Site,
-            new ReplicantCommands(context, groups, Protocol, finder, Status, checks, reconciler, outcomes, gone, confirmation, divider),
-            new SiteCommands(context, groups, Protocol, finder, Index, checks, reconciler, outcomes),
-            new OperationCommands(context, groups, administration, Status),
+            new ReplicantCommands(context, groups, finder, Status, checks, reconciler, outcomes, gone, confirmation, divider),
+            new SiteCommands(context, groups, administration, finder, Index, checks, reconciler, outcomes),
+            new ModeCommand(context, groups, finder, Index, instance, handovers),
+            new OperationCommands(context, administration, Status),
             new ConflictCommands(context, groups, Index, Merging),
             new GroupCommands(context, groups, administration, Status, parts.RemoveFromMesh));
 
@@ -148,6 +153,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             silent.Tick,
             deletions.Tick,
             retrier.Tick,
+            driver.Tick,
             new ReplicaVerifier(context, groups, Index, instance, probe, divider.RestoreAsync).Tick,
             new DriftScanner(context, groups, Index, changes, checks).Tick,
             new ShareRebalancer(context, groups, Index, silent, divider, parts.TakeOverAfter).Tick,
@@ -158,6 +164,8 @@ internal sealed class SiteReplication : IAsyncDisposable
 
     /// <summary>The protocol of <c>&amp;~</c>. <see cref="Protocol"/> serves all other operators.</summary>
     public MergeProtocol Merging { get; }
+
+    public SiteAdministration Administration { get; }
 
     public ResourceIndex Index { get; }
 

@@ -131,6 +131,7 @@ internal sealed class ConflictCommands(ReplicationContext context, GroupRegistry
         using var deadline = context.DeadlineIn(Bounds.OperationWaitMaxMs);
         try
         {
+            using var pass = index.Handovers.TryEnter(conflicts[0].Key) ?? throw new IOException("it is being moved; repeat this");
             var holder = index.Find(conflicts[0].Key) is { } record ? groups.Require(record) : group;
             context.RequireTogether(conflicts[0].Key.Service, holder.RemainingSites);
             await merging.Restorer.RestoreAsync(conflicts, holder, deadline.Token);

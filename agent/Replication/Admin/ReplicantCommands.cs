@@ -1,13 +1,11 @@
 using System.Text.Json;
 using Cheops.Agent.Api;
 using Cheops.Agent.Replication.Index;
-using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Agent.Replication.Shares;
 using Cheops.Agent.Replication.Status;
 using Cheops.Proto;
-using Cheops.Proto.Http;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Admin;
@@ -17,7 +15,6 @@ namespace Cheops.Agent.Replication.Admin;
 internal sealed class ReplicantCommands(
     ReplicationContext context,
     GroupRegistry groups,
-    IReplicationProtocol protocol,
     ReplicantFinder finder,
     ReplicationStatus status,
     ReplicaChecks checks,
@@ -107,7 +104,7 @@ internal sealed class ReplicantCommands(
             return ApiAnswer.Failure(_site, 409, "not-confirmed", "It is not taken for the replica", problem);
 
         // No log has the identity, so the table must be made durable.
-        await protocol.CheckpointAsync();
+        await groups.CheckpointAsync();
         return ApiAnswer.Json(200, json =>
         {
             json.WriteKey(record.Key);

@@ -22,6 +22,9 @@ internal sealed record ProtocolParts
 
     public required OperationExecutor Executor { get; init; }
 
+    /// <summary>The sites that were removed from the mesh for good, and whose names no other site has.</summary>
+    public Func<IEnumerable<string>> GoneSites { get; init; } = static () => [];
+
     public required Journal Journal { get; init; }
 
     public required SilentSites Silent { get; init; }

@@ -29,6 +29,7 @@ internal sealed class ResourceIndex : IReplicantIndex
     {
         (_site, _profiles, _table, _groups) = (site, profiles, table, groups);
         Unverified = new UnverifiedReplicas(table);
+        Handovers = new HandoverGate(table);
         Kept = new KeptReplicas(site, table);
         Store = new ReplicantStore(site, profiles, table, Unverified);
         Expected = new ExpectedReplicants(profiles);
@@ -42,6 +43,11 @@ internal sealed class ResourceIndex : IReplicantIndex
     public UnverifiedReplicas Unverified { get; }
 
     public KeptReplicas Kept { get; }
+
+    public HandoverGate Handovers { get; }
+
+    /// <summary>Counts the changes of the table that no replay of a log would make again.</summary>
+    public int UnloggedChanges => Unverified.Changes + Handovers.Changes;
 
     /// <summary>Whether the table may hold a replicant; false is certain.</summary>
     public bool Any => _table.Count > 0;
@@ -229,7 +235,7 @@ internal sealed class ResourceIndex : IReplicantIndex
         return true;
     }
 
-    private Replicant ToReplicant(ReplicantRecord record) =>
+    public Replicant ToReplicant(ReplicantRecord record) =>
         new(record.Key.MetaId, (ReplicationOperator)record.Operator, _groups.SitesOf(record.Group), record)
         {
             IsNeverCopied = _profiles.For(record.Key.Service).Resources.GetValueOrDefault(record.Resource) is { WhyNeverCopied: not "" },
@@ -305,6 +311,14 @@ internal sealed class ResourceIndex : IReplicantIndex
         lock (Store.Gate)
         {
             var former = Store.Find(group, key);
+
+            // In a handover two groups have the replicant. The new one has its paths from when it has this site's replica.
+            if (record is not null && Store.Find(key) is { } other && other.Group != group
+                && (other.CreatedBy == record.CreatedBy || Handovers.Find(key) is not null)
+                && (other.Moves > record.Moves || (other.LocalIds.ContainsKey(_site) && !record.LocalIds.ContainsKey(_site))))
+            {
+                record = null;
+            }
 
             // A replica in a deleted container is terminating by the index's word alone.
             if (former is { IsTerminating: true } && former.CreatedBy == record?.CreatedBy && record.LocalIds.ContainsKey(_site))

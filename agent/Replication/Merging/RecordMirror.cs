@@ -34,6 +34,9 @@ internal sealed class RecordMirror
         if (!request.BodyHash.IsEmpty) _released.Add(request);
     }
 
+    /// <summary>Has every replicant given to the index again. The caller holds the group's lock.</summary>
+    public void Invalidate() => _stale.UnionWith(_store.Slots.Select(static slot => slot.Key));
+
     /// <summary>Gives the index a replicant as it is now. The caller holds the group's lock.</summary>
     public void Update(ReplicantKey key)
     {

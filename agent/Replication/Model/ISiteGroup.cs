@@ -109,6 +109,9 @@ internal interface ISiteGroup : IOperationBacklog
     /// <param name="cancellation">Ends the wait.</param>
     Task ReportLapseAsync(Operation read, ServiceResult found, CancellationToken cancellation);
 
+    /// <summary>Makes this site's replica its own resource. Only a group that <see cref="Merges"/> can record that alone.</summary>
+    void Release(ReplicantKey key) => throw new NotSupportedException();
+
     /// <summary>Records how an operation goes on at a site where it has failed or is in doubt.</summary>
     Task ResolveAsync(OperationResolution resolution, CancellationToken cancellation);
 

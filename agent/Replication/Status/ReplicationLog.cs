@@ -29,6 +29,7 @@ internal static class ReplicationLog
             $"{Name(e.Operation)} is in doubt at {site}: {e.Reason}; "
             + "'cheops operations retry' takes it for the replica, 'skip' leaves it alone",
         ConflictFound e => $"conflict {e.Id} in {e.Key}: {e.Summary}; 'cheops conflicts' shows it",
+        MergeWaiting e => $"the merge of {e.Key} is not finished at {site}: {e.Reason}; it is tried again",
         BodyLost e => $"{Name(e.Operation)} cannot be carried out at {site}: {e.Reason}; {SeeOperations}",
         PreferenceDropped e => $"{Name(e.Operation)}: {site} cannot give it what it asks for, and chooses itself",
         DeciderReplaced e => $"{e.Silent} is silent: {e.Decider} decides operation {e.Operation}",
@@ -53,6 +54,7 @@ internal static class ReplicationLog
             + $"the other sites have taken over its share of {e.Key}, now {Shares(e.Now)}",
         SharesReturned e => $"{string.Join(" and ", e.Sites)} is back, and has its share of {e.Key} again: {Shares(e.Now)}",
         RebalancingDelayed e => $"replication: what is divided is not divided anew yet between the sites that it has now: {e.Reason}",
+        MoveCalledOff e => $"the move of {e.Key} is called off: {e.Reason}",
         MoveWaiting e => $"the move of {e.Key} to {Group(e.To)} waits: {e.Reason}",
         ReplicantsCutOff e =>
             $"{e.Reason}. These replicants ({e.Count}) stop following between the two, and no replica is deleted: {e.Named}"

@@ -271,6 +271,7 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 },
                 Protocol = parts => protocol(ProtocolParts = parts),
                 RemoveFromMesh = (site, _) => Task.FromResult(RemoveFromMesh(site)),
+                GoneSites = () => _all.Gone(Name),
                 TakeOverAfter = _all.TakeOverAfter,
                 Warn = Warnings.Enqueue,
             });

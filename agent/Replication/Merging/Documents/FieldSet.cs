@@ -27,6 +27,9 @@ internal sealed class FieldSet
     /// <summary>Whether the document has anything at or below a path.</summary>
     public bool Has(string path) => _fields.ContainsKey(path) || _containers.Contains(path);
 
+    /// <summary>The content at a path, where an empty list or object counts as one; null for none.</summary>
+    public string? ContentAt(string path) => (this[path] ?? this[path + FieldPointer.Empty])?.Content;
+
     /// <summary>Whether the document is as a field says.</summary>
     public bool Shows(Field field) => field.Kind == FieldKind.Element
         ? Has(field.Path) == field.Content is not null
@@ -38,14 +41,12 @@ internal sealed class FieldSet
         var changed = new List<Field>();
         foreach (var field in All)
         {
-            if (before[field.Path] is var old && Field.AreSame(old?.Content, field.Content)) continue;
-
-            changed.Add(field.Kind == FieldKind.Empty && old is not null ? field with { Kind = FieldKind.Leaf } : field);
+            if (!Field.AreSame(before[field.Path]?.Content, field.Content)) changed.Add(field);
         }
 
         foreach (var old in before.All)
         {
-            var isFilled = old.Kind == FieldKind.Empty && Has(old.Path);
+            var isFilled = old.Kind == FieldKind.Empty && Has(FieldPointer.Parent(old.Path));
             if (this[old.Path] is null && old.Kind != FieldKind.Order && !isFilled && !IsCutOff(old.Path, before))
                 changed.Add(old with { Content = null });
         }
@@ -75,10 +76,17 @@ internal sealed class FieldSet
 
     private void Add(string path, JsonNode? node)
     {
-        if (node is JsonObject { Count: 0 } or JsonArray { Count: 0 }) _fields[path] = new(path, node.ToJsonString(), FieldKind.Empty);
+        if (node is JsonObject { Count: 0 } or JsonArray { Count: 0 }) AddEmpty(path, node);
         else if (node is JsonObject members) AddMembers(path, members, but: null);
         else if (node is JsonArray list && KeyOf(list) is { } key) AddElements(path, list, key);
         else _fields[path] = new(path, node?.ToJsonString() ?? "null");
+    }
+
+    // It has a path of its own, so that it never takes the place of a value that hides others.
+    private void AddEmpty(string path, JsonNode node)
+    {
+        _containers.Add(path);
+        _fields[path + FieldPointer.Empty] = new(path + FieldPointer.Empty, node.ToJsonString(), FieldKind.Empty);
     }
 
     private void AddElements(string path, JsonArray list, string key)

@@ -23,10 +23,11 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
     {
         var change = attempt.Change;
 
-        // A fact does not prove its site, since any member passes facts on. So every member must be allowed.
-        foreach (var member in parts.Context.Mesh.Policy.Narrows && change is not { Kind: ChangeKind.Deletion, Request: null } ? _store.Remaining : [])
+        // It has come before a narrowing. Since then, no member takes anything from a site that another does not allow.
+        if (parts.Context.Mesh.Policy.Narrows && change is not { Kind: ChangeKind.Deletion, Request: null }
+            && parts.Context.Mesh.WhyNotWriter(attempt.Slot.Key.Service, change.Site, [_site]) is { } reason)
         {
-            if (parts.Context.Mesh.WhyNotWriter(attempt.Slot.Key.Service, member, [_site]) is { } reason) throw new IOException(reason);
+            throw new IOException(reason);
         }
 
         if (change.Kind <= ChangeKind.Copy) return await CreateAsync(attempt);
@@ -92,7 +93,7 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
         if (attempt.Replica is not null)
             return change.Kind == ChangeKind.Copy ? attempt.Pass() : await values.RebaseAsync(attempt, isNeeded: IsLatest(attempt));
         if (parts.Shared.Index.Find(slot.Key) is { } other && other.Group != _store.Id && other.LocalIds.ContainsKey(_site)
-            && other.CreatedBy != made.CreatedBy && !other.IsTerminating)
+            && other.CreatedBy != made.CreatedBy && !other.IsTerminating && parts.Shared.Index.Handovers.Find(slot.Key) is null)
         {
             return attempt.Age.TotalMilliseconds < Bounds.FollowFreshMs
                 ? false

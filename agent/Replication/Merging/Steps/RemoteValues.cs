@@ -139,7 +139,9 @@ internal sealed class RemoteValues(StepParts parts)
         var isOpen = change.Request is not { Credentials.IsEmpty: false } || parts.Instance.Client.HasSiteCredential(slot.Key.Service);
         if (read.IsGone && isOpen) return Lost();
 
-        var present = !isInvalid || change.Request is null || read.Final().Document is not { } replica ? [] : _store.Read(() =>
+        // A site that has refused a change for its own reasons must not take it back everywhere after an edit of its own.
+        var mayInsist = isInvalid && attempt.Setback is not { Kind: SetbackKind.Retried };
+        var present = !mayInsist || change.Request is null || read.Final().Document is not { } replica ? [] : _store.Read(() =>
             slot.Record.ProgressOf(_site).Insisted < Bounds.MergeInsistedMax || (attempt.Setback is null && change.Kind != ChangeKind.Insistence)
                 ? WritePlans.ToInsistOn(slot.Record, _site, change, written, replica)
                 : []);

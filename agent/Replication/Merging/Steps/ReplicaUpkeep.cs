@@ -81,7 +81,7 @@ internal sealed class ReplicaUpkeep(StepParts parts)
         _store.Edit(slot.Key, edit => edit.Progress = edit.Progress with
         {
             Observed = read.Document is not { Fields: var fields } ? [new(FieldPointer.Opaque(""), null)] : [.. edit.Record.Touched.Select(path =>
-                new Field(path, fields[path]?.Content, FieldPointer.IsElement(FieldPointer.Segments(path)[^1]) ? FieldKind.Element : FieldKind.Leaf))],
+                new Field(path, fields.ContentAt(path), FieldPointer.IsElement(FieldPointer.Segments(path)[^1]) ? FieldKind.Element : FieldKind.Leaf))],
         });
     }
 

@@ -37,6 +37,12 @@ internal sealed class RecordStore(string site, ImmutableArray<string> sites, Mer
     /// <summary>The sites that were not removed. Nothing waits for the others.</summary>
     public ImmutableArray<string> Remaining { get; set; } = sites;
 
+    /// <summary>For each of <see cref="Sites"/>, how often it was removed or taken back.</summary>
+    public int[] Epochs { get; } = new int[sites.Length];
+
+    /// <summary>This site's epoch when it last made up for an absence.</summary>
+    public int MendedEpoch { get; set; }
+
     /// <summary>The deltas that this site has applied.</summary>
     public VersionVector Seen { get; set; } = VersionVector.Empty;
 
