@@ -77,8 +77,9 @@ internal sealed class MergeJudge
         foreach (var site in _sites.Where(site => !site.Conflicts.ToHashSet().SetEquals(Conflicts)))
             yield return $"{site.Site} lists [{string.Join(", ", site.Conflicts)}], {_sites[0].Site} [{string.Join(", ", Conflicts)}]";
 
-        // A replica of which only a lost disk knew is its site's own.
-        var replicas = InStep.Where(site => site.IsListed || !_history.LostAtMs.ContainsKey(site.Site) || site.Replica.Count == 0).ToList();
+        // A resource of which only a lost disk knew is its site's own. So is one whose create is told as in doubt.
+        var replicas = InStep.Where(site => site.IsListed || site.Replica.Count == 0
+            || !(_history.LostAtMs.ContainsKey(site.Site) || Conflicts.Any(IsDoubt))).ToList();
         if (replicas.DistinctBy(site => Show(site.Replica)).Count() > 1)
             yield return string.Join("; ", replicas.Select(site => $"{site.Site} has {Show(site.Replica)}"));
         foreach (var site in replicas.Where(site => site.IsListed != site.Replica.Count > 0))
@@ -86,6 +87,9 @@ internal sealed class MergeJudge
         foreach (var site in _sites.Where(site => site.IsToldApart && !MayStayApart(site.Site)))
             yield return $"{site.Site} stays apart with {Show(site.Replica)}, though its service would take the merge";
     }
+
+    private bool IsDoubt(ToldConflict conflict) =>
+        conflict.Kind == "action" && _history.Requests.Exists(request => request.Item == _item.Name && request.Status is 0 or >= 500);
 
     private bool MayStayApart(string site) => _history.LostAtMs.ContainsKey(site)
         || (_item.Usage is Usage.Unwanted or Usage.Taken && site == _item.Sites[^1]);
@@ -109,7 +113,7 @@ internal sealed class MergeJudge
         if (replacing.Any(later => later.Before.GetValueOrDefault(name) == value && later.Changed.Contains(name))) return true;
         return Conflicts.Any(conflict => value is null
             ? conflict.Kind == "document" || conflict.Lost == "(removed)"
-            : Regex.IsMatch(conflict.Lost, $@"\b{value}\b"));
+            : Regex.IsMatch(conflict.Lost, $@"(\b|u0022){value}\b"));
     }
 
     private bool IsLostWithDisk(ItemWrite write, string name) =>
@@ -120,8 +124,8 @@ internal sealed class MergeJudge
     {
         if (HasLostData || (_item.Container is not null && WasDeleted)) yield break;
         if (!_item.IsSequential && _item.Usage != Usage.OwnFields) yield break;
-        foreach (var conflict in Conflicts) yield return $"no changes have met, and there is {conflict}";
-        if (!_item.IsSequential || _item.Usage == Usage.Unwanted || _originals is not [.., var last]) yield break;
+        foreach (var conflict in Conflicts.Where(one => !IsDoubt(one))) yield return $"no changes have met, and there is {conflict}";
+        if (!_item.IsSequential || !Acknowledged.Any() || _item.Usage == Usage.Unwanted || _originals is not [.., var last]) yield break;
         foreach (var site in InStep.Where(site => Show(site.Replica) != Show(last.After)))
             yield return $"the last change left {Show(last.After)}, and {site.Site} has {Show(site.Replica)}";
     }

@@ -44,13 +44,17 @@ internal sealed record AskOfItem(int AtMs, int Number, string Item, string Site,
     public bool NamesSites { get; init; }
 }
 
+/// <summary>An agent ends a few of its steps after its service's next write.</summary>
+internal sealed record CrashAtWrite(int AtMs, string Site, int AfterSteps, int DownMs) : Step(AtMs);
+
 /// <summary>A site's service takes a user's token for expired, for a while.</summary>
 internal sealed record Expire(int AtMs, string Site, string User, int ForMs) : Step(AtMs);
 
 /// <summary>The items of a world of <c>&amp;~</c>. With a detour, the first two sites stay cut until the rest has settled.</summary>
 internal sealed record MergeScenario(Dialect Dialect, ImmutableArray<Item> Items, bool HasDetour)
 {
-    private const int TurnMs = 1_500;
+    private const int TurnMs = 1_000;
+    private const int BurstMs = 3_000;
     private static readonly string[] Users = ["ann", "bob", "eve"];
 
     public Item this[string name] => Items.First(item => item.Name == name);
@@ -68,13 +72,17 @@ internal sealed record MergeScenario(Dialect Dialect, ImmutableArray<Item> Items
             .Select((ask, index) => ask with { Number = index + 1, AtMs = harm == 0 ? index * TurnMs : ask.AtMs });
         Step[] faults = harm == 0 ? [] : [.. Cuts(chance, sites, length), .. Faults(chance, sites, length, harm)];
         if (harm == 0) items = [.. items.Select(item => item with { IsSequential = true })];
+        var steps = asks.Concat(faults);
+
+        // In bursts, requests and faults meet within the time that one request takes.
+        if (harm > 0 && chance.Next(2) == 0) steps = steps.Select(step => step with { AtMs = step.AtMs - (step.AtMs % BurstMs * 9 / 10) });
         return new Scenario
         {
             Seed = seed,
             Sites = sites,
             Things = ImmutableSortedDictionary<string, ImmutableArray<string>>.Empty,
             Merges = new(dialect, items, HasDetour: count > 2 && harm is 2 or 4),
-            Steps = [.. asks.Concat(faults).OrderBy(step => step.AtMs)],
+            Steps = [.. steps.OrderBy(step => step.AtMs)],
             Loss = harm == 0 || chance.Next(4) > 0 ? 0 : chance.NextDouble() * 0.02,
             Duplication = chance.Next(4) > 0 ? 0 : chance.NextDouble() * 0.05,
             JitterMs = chance.Next(30),
@@ -168,6 +176,7 @@ internal sealed record MergeScenario(Dialect Dialect, ImmutableArray<Item> Items
             yield return chance.Next(harm switch { 2 => 1, 5 or 6 => 14, _ => 8 }) switch
             {
                 0 => new ClockJump(at, site, chance.Next(-10_000_000, 10_000_000)),
+                < 3 => new CrashAtWrite(at, site, chance.Next(12), time / 2),
                 < 6 => new Crash(at, site, chance.Next(1, 200), time / 2),
                 6 => new Stop(at, site, time),
                 7 => new Freeze(at, site, time),

@@ -16,6 +16,9 @@ internal sealed class Store(World world, Stores stores, string site)
     /// <summary>The users whose tokens it refuses.</summary>
     public List<string> Expired { get; } = [];
 
+    /// <summary>Runs once, at the next write.</summary>
+    public Action? AtNextWrite { get; set; }
+
     private bool IsCluster => stores.Plan.Dialect == Dialect.Cluster;
 
     /// <summary>The fields of an item's newest replica; none without one.</summary>
@@ -128,7 +131,7 @@ internal sealed class Store(World world, Stores stores, string site)
             ("POST", "increment") => (Effect.Action, $"\"count\":{NumberIn(resource.Spec, MergeHistory.Count) + 1}"),
             ("POST", "sell") => (Effect.Action, $"\"stock\":{stock - 1}"),
             ("POST", "double") => (Effect.Action, $"\"stock\":{stock * 2}"),
-            ("POST", "start" or "stop") => (Effect.Change, $"\"power\":\"{action}\""),
+            ("POST", "start" or "stop") => (Effect.Change, $"\"power\":\"{call.Body!["mode"]}\""),
             ("PATCH", "scale") => (Effect.Change, $"\"replicas\":{call.Body!["spec"]!["replicas"]}"),
             _ => default,
         };
@@ -153,6 +156,8 @@ internal sealed class Store(World world, Stores stores, string site)
 
     private void Record(Call call, Effect effect, Resource? before, Resource? after)
     {
+        AtNextWrite?.Invoke();
+        AtNextWrite = null;
         var name = (before ?? after)!.Name;
         if (before is { IsOwn: true }) world.Violate("what others have is let be", $"{name}: {call.Request} has changed {site}'s own");
         stores.OnWrite(new(site, name, call.User, call.Request, effect, Documents.FieldsOf(before?.Spec), Documents.FieldsOf(after?.Spec)));

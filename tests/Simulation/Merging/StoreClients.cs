@@ -47,6 +47,7 @@ internal sealed class StoreClients(World world, Stores stores, StoreOperator per
         return ask.Verb switch
         {
             Verb.Delete => new Call("DELETE", path),
+            Verb.Act when ask.What is "start" or "stop" => new Call("POST", $"{path}/{ask.What}", $$"""{"mode":"{{IdOf(ask)}}"}"""),
             Verb.Act => new Call("POST", $"{path}/{ask.What}?request={IdOf(ask)}"),
             _ => ChangeOf(ask, path, JsonNode.Parse(read.Body)!),
         };

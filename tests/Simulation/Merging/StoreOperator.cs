@@ -59,10 +59,14 @@ internal sealed class StoreOperator(World world, Stores stores)
 
     private string? ItemAt(string? path) => Paths.FirstOrDefault(known => known.Value == path).Key;
 
+    // A create in doubt has no path yet.
+    private string? ItemOfCreate(JsonNode conflict) => stores.History.Requests
+        .Find(request => $"{conflict["lost"]!["value"]}".Contains($"?request={request.Id} ", StringComparison.Ordinal))?.Item;
+
     private ItemAtRest Look(string site, string item)
     {
         var replica = ReplicaOf(site, item);
-        var conflicts = List(site, "conflicts").Where(one => ItemAt((string?)one["path"]) == item)
+        var conflicts = List(site, "conflicts").Where(one => (ItemAt((string?)one["path"]) ?? ItemOfCreate(one)) == item)
             .Select(one => new ToldConflict($"{one["id"]}", $"{one["kind"]}", $"{one["field"]}", $"{one["lost"]!["value"]}"));
         return new ItemAtRest(site, stores[site].FieldsOf(item), [.. conflicts])
         {

@@ -254,6 +254,7 @@ internal sealed partial class Site
                 Seal = seal,
                 Credentials = _world.Depots is null ? NoServiceCredentials.Instance : new Depots.Credentials(),
                 SiteKeys = _site._disk.SiteKeys,
+                SiteVersions = _world.Stores is null ? SiteKeys.InMemory() : _site._disk.SiteVersions,
                 TakeOverAfter = _world.Scenario.TakeOverAfterMs > 0 ? TimeSpan.FromMilliseconds(_world.Scenario.TakeOverAfterMs) : null,
                 Deadlines = _deadlines,
                 Time = Clock,

@@ -21,6 +21,8 @@ internal sealed class SiteDisk(World world, Random chance)
     /// <summary>The keys of other sites; written at once, and whole.</summary>
     public SiteKeys SiteKeys { get; } = SiteKeys.InMemory();
 
+    public SiteKeys SiteVersions { get; } = SiteKeys.InMemory();
+
     public MemoryContentStore Contents { get; private set; } = new(world.Clock);
 
     /// <summary>The log as this start finds it, for as long as the agent lives; with what the agent notes in it.</summary>

@@ -71,6 +71,9 @@ internal sealed partial class World
                 case AskOfItem ask:
                     _clients.Begin(ask);
                     break;
+                case CrashAtWrite crash:
+                    _stores[crash.Site].AtNextWrite = () => Carry(new Crash(0, crash.Site, crash.AfterSteps, crash.DownMs));
+                    break;
                 case Expire expire:
                     _stores[expire.Site].Expired.Add(expire.User);
                     _world.Later(expire.ForMs, () => _stores[expire.Site].Expired.Remove(expire.User));
@@ -142,6 +145,7 @@ internal sealed partial class World
         private void EndConflicts()
         {
             const string Promise = "conflicts end";
+            foreach (var site in Scenario.Sites) _stores[site].AtNextWrite = null;
             foreach (var item in _stores.Plan.Items)
             {
                 var sites = _person.Look(item);

@@ -44,13 +44,14 @@ internal sealed record RequestEffect(List<Field> Values, List<string> Touched, b
     public static RequestEffect? Of(RequestForm form, Document? before, Document? after, Func<string, Field?> recorded, bool isDeferred)
     {
         var (shape, method) = (form.Shape, form.Request.Method);
-        if (form.Rule is { Sets.Length: > 0 } or { Method: "PUT", Action.Length: > 0 } && (form.Rule.Sets.Length > 0 || form.Body is null))
-            return new([form.AsOpaque()], []);
-        if (before is null || after is null) return Unseen(form);
+        var isSetter = form.Rule is { Sets.Length: > 0 };
+        if (!isSetter && form is { Rule: { Method: "PUT", Action.Length: > 0 }, Body: null }) return new([form.AsOpaque()], []);
+        if (before is null || after is null) return isSetter ? new([form.AsOpaque()], []) : Unseen(form);
 
         var changed = after.Fields.Since(before.Fields);
         var ofUser = changed.FindAll(field => !shape.LooksSiteOwn(field));
         var action = new RequestEffect([], ofUser.FindAll(field => !Marked(form, field).IsQuiet).ConvertAll(field => field.Path), true);
+        if (isSetter) return new([form.AsOpaque()], action.Touched);
         if (!form.EditsItem)
         {
             if (ofUser.Exists(static field => FieldPointer.IsPart(field.Path))) return new(ofUser, []);

@@ -39,7 +39,7 @@ internal sealed record Conflict(ReplicantKey Key, ConflictNote Note, List<Remova
             foreach (var field in change.Values)
             {
                 if (!field.IsQuiet && !merged.Shows(change, field) && LossOf(record, merged, new(change, field)) is { } loss)
-                    found.Add(new(record.Key, loss, [new(change.Dot, field.Path)]));
+                    found.Add(new(record.Key, loss, SourcesOf(merged, change, field)));
             }
         }
 
@@ -57,6 +57,14 @@ internal sealed record Conflict(ReplicantKey Key, ConflictNote Note, List<Remova
             return false;
         });
     }
+
+    // An element that has lost ends with its members, or its bare presence would be the next conflict.
+    private static List<Removal> SourcesOf(MergedDocument merged, Change change, Field field) =>
+    [
+        .. change.Values
+            .Where(one => one.Kind == FieldKind.Element && FieldPointer.IsBelow(field.Path, one.Path) && !merged.Shows(change, one))
+            .Prepend(field).Select(one => new Removal(change.Dot, one.Path)),
+    ];
 
     private static ConflictNote? LossOf(MergeRecord record, MergedDocument merged, SetValue value)
     {

@@ -82,7 +82,7 @@ internal sealed class RecordEdit(MergeRecord record, string site, Dot last)
     {
         var others = Progress.Setbacks.RemoveAll(one => one.Change == change.Dot || IsForgotten(one));
         var isOfUser = change.Kind != ChangeKind.Insistence;
-        var isStep = change.Kind is ChangeKind.Action or ChangeKind.Create
+        var isStep = change.Kind is ChangeKind.Action or ChangeKind.Create || !change.Touched.IsEmpty
             || record.Progresses.Any(one => !one.Touched.IsEmpty && change.Values.Any(value => one.Touched.Contains(value.Path)));
         Progress = Progress with
         {

@@ -65,6 +65,7 @@ internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder)
             return ExecutionOutcome.Without(OutcomeKind.NotExecuted, 503, e.Message);
         }
 
+        using var contents = await parts.HoldContentsAsync(request);
         recorder.Begin(slot, new(request, before?.Json));
         await SyncAsync(slot, isSent: false);
         try

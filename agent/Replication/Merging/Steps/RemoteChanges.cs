@@ -167,6 +167,7 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
             return await values.RebaseAsync(attempt, isNeeded: true);
         if (change.Request is not { } request) return attempt.Pass(static edit => edit.Replica = null);
 
+        using var contents = await parts.HoldContentsAsync(request);
         using (attempt.AllowFallback(request)) await deletions.KeepUnseenAsync(slot, change);
         var outcome = await attempt.SendAsync(request);
         return attempt.End(outcome, edit => deletions.Drop(edit, request, outcome!.IsTerminating));

@@ -32,6 +32,14 @@ internal sealed record StepParts(ProtocolParts Shared, RecordStore Store, Replic
         Request = request,
     };
 
+    /// <summary>Keeps changes off what a request deletes with a container: it would destroy them unrecorded. Null for others.</summary>
+    public async ValueTask<Permit?> HoldContentsAsync(Operation request)
+    {
+        if (request.Kind != OperationKind.Delete || Context.ResourceOf(request) is not { Contains.Length: > 0 }) return null;
+        var container = new OperationDependencies(Context.ProfileOf(request.Replicant), request);
+        return await Store.HoldAsync(key => key != request.Replicant && container.Holds(key));
+    }
+
     public Author AuthorOf(Operation request) => new(request.UserName(), Site, request.AtUnixMs);
 
     /// <summary>A conflict that keeps a whole document: the one that was read, else the one that the record knows.</summary>

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto;
@@ -17,7 +18,10 @@ internal sealed class RecordStore(string site, ImmutableArray<string> sites, Mer
     private readonly Dictionary<ReplicantKey, RecordSlot> _slots = [];
     private readonly List<ReadOnlyMemory<byte>> _frames = [];
     private readonly List<RecordSlot> _changed = [];
+    private readonly List<Hold> _holds = [];
     private int _depth;
+
+    private sealed record Hold(Func<ReplicantKey, bool> Covers, Task Ended);
 
     /// <summary>Tells of each fact that comes, changes or goes, also while the log is read. It runs under the lock.</summary>
     public Action<RecordSlot, Fact?, Fact?>? FactChanged { get; set; }
@@ -123,6 +127,20 @@ internal sealed class RecordStore(string site, ImmutableArray<string> sites, Mer
         {
             done.SetResult();
             _changed.Add(slot);
+        });
+    }
+
+    /// <summary>Waits for the turns of some replicas, and gives out no more until it is disposed of, also for new replicas.</summary>
+    public async Task<Permit> HoldAsync(Func<ReplicantKey, bool> covers)
+    {
+        var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var hold = new Hold(covers, ended.Task);
+        lock (Gate) _holds.Add(hold);
+        while (Read(() => Slots.FirstOrDefault(slot => !slot.LastTurn.IsCompleted && covers(slot.Key))?.LastTurn) is { } turn) await turn;
+        return new(() =>
+        {
+            lock (Gate) _holds.Remove(hold);
+            ended.SetResult();
         });
     }
 
