@@ -141,7 +141,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             new ReplicantCommands(context, groups, finder, Status, checks, reconciler, outcomes, gone, confirmation, divider),
             new SiteCommands(context, groups, administration, finder, Index, checks, reconciler, outcomes),
             new ModeCommand(context, groups, finder, Index, instance, handovers),
-            new OperationCommands(context, administration, Status),
+            new OperationCommands(context, groups, administration, Status),
             new ConflictCommands(context, groups, Index, Merging),
             new GroupCommands(context, groups, administration, Status, parts.RemoveFromMesh));
 

@@ -8,7 +8,8 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Admin;
 
 /// <summary><c>cheops operations</c>, and its <c>retry</c>, <c>skip</c> and <c>done</c>. To a person a move is an operation too.</summary>
-internal sealed class OperationCommands(ReplicationContext context, IGroupMoves administration, ReplicationStatus status)
+internal sealed class OperationCommands(
+    ReplicationContext context, GroupRegistry groups, IGroupMoves administration, ReplicationStatus status)
 {
     private readonly string _site = context.Site;
 

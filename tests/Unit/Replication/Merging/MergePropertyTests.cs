@@ -64,7 +64,7 @@ public sealed class MergePropertyTests : MergingSites
                 if (wrong.Count > 0) faults.Add($"{string.Join(' ', wrong)}\n{string.Join('\n', history)}\n{Show(replicas)}\n");
             }
 
-            var shortest = string.Concat(faults.OrderBy(fault => fault.Length).Take(5));
+            var shortest = string.Concat(faults.OrderBy(fault => fault.Length).Take(2));
             Assert.True(faults.Count == 0, $"{faults.Count} differ or have lost a value:\n{shortest}{TestSeed.Advice(seed)}");
 
             foreach (var name in Names) Assert.Equal(conflicts.ToJsonString(), (await ConflictsAsync(name)).ToJsonString());
