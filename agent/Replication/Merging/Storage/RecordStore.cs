@@ -100,10 +100,20 @@ internal sealed class RecordStore(string site, ImmutableArray<string> sites, Mer
         var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         RecordSlot slot;
         Task before;
-        lock (Gate)
+        while (true)
         {
-            slot = SlotOf(key);
-            (before, slot.LastTurn) = (slot.LastTurn, done.Task);
+            Hold? hold;
+            lock (Gate)
+            {
+                if ((hold = _holds.Find(one => one.Covers(key))) is null)
+                {
+                    slot = SlotOf(key);
+                    (before, slot.LastTurn) = (slot.LastTurn, done.Task);
+                    break;
+                }
+            }
+
+            await hold.Ended.OrCancelled(cancellation);
         }
 
         try
