@@ -3,6 +3,7 @@ using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Handovers;
@@ -38,7 +39,8 @@ internal sealed class HandoverRequests(ProtocolParts parts, GroupRegistry groups
             }
         }
 
-        if (!await open.Ended.Task.WaitAsync(cancellation)) throw new CommandException(409, $"it was called off: {open.Problem}");
+        await open.Ended.Task.OrCancelled(cancellation);
+        if (!await open.Ended.Task) throw new CommandException(409, $"it was called off: {open.Problem}");
         if (open.Problem.Length > 0) throw new CommandException(409, open.Problem);
     }
 

@@ -3,6 +3,7 @@ using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Json;
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Handovers;
@@ -32,12 +33,12 @@ internal sealed class ReplicaDeletion(ExecutionJob job, CancellationToken patien
         var (context, site) = (parts.Context, parts.Context.Site);
         var read = parts.Instance.Operations.Read(Principal.OperatorOf(record, context.ProfileOf(record.Key)), record);
         var job = ExecutionJob.Direct(read with { Kind = OperationKind.Delete, Method = "DELETE" }, site, record, asSent: false);
-        using var deadline = context.DeadlineIn(Proto.Bounds.HandoverDeletionMaxMs, context.Closing);
+        using var deadline = context.DeadlineIn(Bounds.HandoverDeletionMaxMs, context.Closing);
         var deletion = new ReplicaDeletion(job, deadline.Token);
         try
         {
             var running = parts.Executor.RunAsync(deletion);
-            await Proto.Waiting.OrCancelled(running, deadline.Token);
+            await running.OrCancelled(deadline.Token);
             var outcome = await running;
             if (outcome.Kind is OutcomeKind.Done or OutcomeKind.Absent) return "";
             deletion._reason = $"its service answers {outcome.Result.Status}: {ResponseText.MessageIn(outcome.Result.Excerpt)}";

@@ -283,7 +283,8 @@ internal sealed class RecordUpdater(string site, ReplicantStore store, GroupNote
             groups.SitesOf(group).Contains(replica.Key) && (replica.Key == site || !record.LocalIds.ContainsKey(replica.Key))));
 
         // After a start, the former group may have a later replicant of the name already. The aliases then stay with that one.
-        var isNameReused = from != group && !isSame && store.Find(from, key) is { } later && later.CreatedUnixMs > record.CreatedUnixMs;
+        var isNameReused = from != group && !isSame && store.Find(from, key) is { } later
+            && (later.CreatedUnixMs > record.CreatedUnixMs || later.Operator == Operation.Mergeable);
         store.Write(WithLocalState(record with { Group = group, LocalIds = localIds }, existing), updatesAliases: !isNameReused);
         if (from != group && !isNameReused) store.RemoveRecordOnly(from, key);
     }

@@ -28,6 +28,9 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
 
     public DividedContainers Containers { get; } = new(profiles, table);
 
+    /// <summary>The groups whose records are mirrored from their protocol's own storage. The <see cref="Gate"/> guards it.</summary>
+    public HashSet<GroupId> MirroredGroups { get; } = [];
+
     public PathHints Hints { get; } = new(profiles, isComplete: table.Count == 0);
 
     /// <summary>Held while records change. Groups apply their entries concurrently, and a moving replicant is in two of them.</summary>
@@ -378,6 +381,12 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
         // The replica may have had another id for a while, or none.
         foreach (var space in MetaIdSpaces) ReleasePath((char)space, key, recordKey);
         table.Remove(recordKey);
+
+        // A replay of an earlier replicant of the name has taken the aliases of one that no log brings again.
+        foreach (var other in MirroredGroups)
+        {
+            if (other != group && Find(other, key) is { } later && Find(key) is null) Write(later, updatesAliases: true);
+        }
 
         // A replicant that has only moved to another group stays listed.
         if (Find(key) is not null) return;

@@ -310,6 +310,7 @@ internal sealed class ResourceIndex : IReplicantIndex
     {
         lock (Store.Gate)
         {
+            Store.MirroredGroups.Add(group);
             var former = Store.Find(group, key);
 
             // In a handover two groups have the replicant. The new one has its paths from when it has this site's replica.
