@@ -141,7 +141,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             new ReplicantCommands(context, groups, finder, Status, checks, reconciler, outcomes, gone, confirmation, divider),
             new SiteCommands(context, groups, administration, finder, Index, checks, reconciler, outcomes),
             new ModeCommand(context, groups, finder, Index, instance, handovers),
-            new OperationCommands(context, administration, Status),
+            new OperationCommands(context, groups, administration, Status),
             new ConflictCommands(context, groups, Index, Merging),
             new GroupCommands(context, groups, administration, Status, parts.RemoveFromMesh));
 
@@ -214,7 +214,8 @@ internal sealed class SiteReplication : IAsyncDisposable
         new RemoteReplicantRequests(places, oneSite, _locator, bodies, users);
 
     /// <summary>What stands before this site's services for replicants of <c>&amp;&amp;</c>.</summary>
-    public IStrongCalls StrongCalls(UserFinder users) => new StrongCalls(_context, _writes.Groups, Index, _current, _writes.Versions, users);
+    public IStrongCalls StrongCalls(UserFinder users) =>
+        new StrongCalls(_context, _writes.Groups, Index, _current, _writes.Versions, users);
 
     /// <summary>What responds with the errors that tell of replicants.</summary>
     public RefusalGate GateOver(Places places) => new(_context.Site, Index, _writes.Probe, places);

@@ -112,3 +112,6 @@ internal sealed record FinalCheckpointFailed(string Reason) : Notice;
 
 /// <summary>An acknowledged change has lost against another one.</summary>
 internal sealed record ConflictFound(ReplicantKey Key, string Id, string Summary) : Notice;
+
+/// <summary>A replica cannot be compared with the others for now, so it may differ.</summary>
+internal sealed record MergeWaiting(ReplicantKey Key, string Reason) : Notice;

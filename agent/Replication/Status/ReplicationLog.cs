@@ -29,6 +29,7 @@ internal static class ReplicationLog
             $"{Name(e.Operation)} is in doubt at {site}: {e.Reason}; "
             + "'cheops operations retry' takes it for the replica, 'skip' leaves it alone",
         ConflictFound e => $"conflict {e.Id} in {e.Key}: {e.Summary}; 'cheops conflicts' shows it",
+        MergeWaiting e => $"the merge of {e.Key} is not finished at {site}: {e.Reason}; it is tried again",
         BodyLost e => $"{Name(e.Operation)} cannot be carried out at {site}: {e.Reason}; {SeeOperations}",
         PreferenceDropped e => $"{Name(e.Operation)}: {site} cannot give it what it asks for, and chooses itself",
         DeciderReplaced e => $"{e.Silent} is silent: {e.Decider} decides operation {e.Operation}",

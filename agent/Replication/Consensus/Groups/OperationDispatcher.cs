@@ -118,16 +118,18 @@ internal sealed class OperationDispatcher
     /// <summary>Whether this site is known to have lost its journal for an entry.</summary>
     public bool IsForgotten(long index) => !_hasOlderData && index <= _forgottenUntil;
 
+    /// <summary>Lets an operation that waits here use the site's credential from now on. False when it does not wait.</summary>
+    public bool TryPermit(OperationId id)
+    {
+        if (!IsPendingHere(id)) return false;
+        _withSiteCredential.Add(id);
+        return true;
+    }
+
     /// <summary>A person retries an operation at this site.</summary>
     public void Retry(OperationId id, long index)
     {
-        // An operation that only waits goes on waiting, but may use the site's credential from now on.
-        if (IsPendingHere(id))
-        {
-            _withSiteCredential.Add(id);
-            return;
-        }
-
+        if (TryPermit(id)) return;
         _retried[id] = index;
 
         // A retry that is replayed after a crash may have been executed since, so its journal note stands.
@@ -251,8 +253,8 @@ internal sealed class OperationDispatcher
         if (_outcomes.TryGetValue(id, out var known) && known.Kind == OutcomeKind.Done) return known;
         if (run.WhyNotAllowed is { } reason) return Refuse(run, reason, 403);
         if (!run.Decides && !IsRetried(id) && _replicas.WhyInConflict(run.Operation) is { } conflict) return Refuse(run, conflict, 0);
-        if (run is { Decides: true, State.View: { Operator: Operation.Strong, IsRepair: false } } && await DeclineAsync(run) is { } declined)
-            return declined;
+        var mayDecline = run is { Decides: true, State.View: { Operator: Operation.Strong, IsRepair: false } };
+        if (mayDecline && await DeclineAsync(run) is { } declined) return declined;
         await Reads.PassAsync(run.State);
         var outcome = await _parts.Shared.Executor.RunAsync(run);
         if (outcome.Response is not null && _awaited.ContainsKey(id)) _awaited[id] = outcome.Response;
@@ -269,12 +271,19 @@ internal sealed class OperationDispatcher
     {
         var (state, site, record) = (run.State, _parts.Site, _replicas.Of(run.State));
         if (!run.MayBeExecuted && _group.Read(_ => state.Claim) == 0)
-            return _replicas.WhyUnfit(state.Key, record, site) is { } unfit ? ExecutionOutcome.Without(OutcomeKind.NotExecuted, 503, unfit) : null;
+        {
+            var unfit = _replicas.WhyUnfit(state.Key, record, site);
+            return unfit is null ? null : ExecutionOutcome.Without(OutcomeKind.NotExecuted, 503, unfit);
+        }
+
         if (_replicas.WhyDiverged(state.Key, record, site) is not { } reason) return null;
-        if (_replicas.FitDeciderOf(state, out var isUp) is not { } other) return ExecutionOutcome.InDoubt($"no site can decide it: {reason}");
+        if (_replicas.FitDeciderOf(state, out var isUp) is not { } other)
+            return ExecutionOutcome.InDoubt($"no site can decide it: {reason}");
         run.ReportWaiting($"{other} is to decide it, since {reason}");
-        if (isUp) await _member.RecordAsync(new DeciderEntry(state.Id, site, other), () => state.Decider != site || state.Decision is not null);
-        else await Task.Delay(TimeSpan.FromMilliseconds(Bounds.DeciderSilentMaxMs), _parts.Time, _parts.Closing);
+        if (isUp)
+            await _member.RecordAsync(new DeciderEntry(state.Id, site, other), () => state.Decider != site || state.Decision is not null);
+        else
+            await Task.Delay(TimeSpan.FromMilliseconds(Bounds.DeciderSilentMaxMs), _parts.Time, _parts.Closing);
         throw new OperationCanceledException();
     }
 

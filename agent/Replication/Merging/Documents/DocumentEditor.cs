@@ -18,7 +18,7 @@ internal static class DocumentEditor
             : one.Content is null ? -1 : 1);
         foreach (var field in sorted)
         {
-            var segments = FieldPointer.Segments(field.Path);
+            var segments = FieldPointer.Segments(field.Kind == FieldKind.Empty ? FieldPointer.Parent(field.Path) : field.Path);
             if (field.Content is null) Remove(edited, segments, field);
             else if (field.Kind == FieldKind.Order) Sort(At(edited, FieldPointer.Parent(field.Path)) as JsonArray ?? [], field.Content);
             else Set(edited, segments, field);
@@ -58,7 +58,8 @@ internal static class DocumentEditor
         }
         else if (segments.Length == 1)
         {
-            if (field.Kind != FieldKind.Empty || child is null) holder[FieldPointer.Unescape(segments[0])] = Field.Parse(field.Content!);
+            if (field.Kind != FieldKind.Empty || child is null or JsonObject { Count: 0 } or JsonArray { Count: 0 })
+                holder[FieldPointer.Unescape(segments[0])] = Field.Parse(field.Content!);
         }
         else if (FieldPointer.IsElement(segments[1]) is var isList && (isList ? child is not JsonArray : child is not JsonObject))
         {

@@ -55,6 +55,7 @@ internal sealed class RecordEdit(MergeRecord record, string site, Dot last)
     {
         var isInsistence = change.Kind == ChangeKind.Insistence;
         var values = change.Values.RemoveAll(FillsUnset);
+        foreach (var path in values.IsEmpty ? [] : Seen.TurnedBy(values)) values = values.Add(new(path, null, Marks: FieldMarks.Quiet));
         TakeOutSeen(change);
         change = (Change)Add(change with
         {

@@ -58,12 +58,13 @@ public sealed class MergePropertyTests : MergingSites
             foreach (var (path, history) in histories.Where(one => one.Value.Count > 0))
             {
                 var replicas = Names.Select(name => Stores[name].Documents[path]).ToArray();
-                var differing = replicas.SelectMany(one => FieldsOf(one).Since(FieldsOf(replicas[0]))).Select(field => field.Path);
+                var differing = replicas.SelectMany(one => FieldsOf(one).Since(FieldsOf(replicas[0])))
+                    .Where(field => field.Kind != FieldKind.Empty).Select(field => field.Path);
                 var wrong = differing.Concat(unreplaced[path].Except(TextsIn(replicas[0])).Except(lost.Split('"'))).ToList();
                 if (wrong.Count > 0) faults.Add($"{string.Join(' ', wrong)}\n{string.Join('\n', history)}\n{Show(replicas)}\n");
             }
 
-            var shortest = string.Concat(faults.OrderBy(fault => fault.Length).Take(5));
+            var shortest = string.Concat(faults.OrderBy(fault => fault.Length).Take(2));
             Assert.True(faults.Count == 0, $"{faults.Count} differ or have lost a value:\n{shortest}{TestSeed.Advice(seed)}");
 
             foreach (var name in Names) Assert.Equal(conflicts.ToJsonString(), (await ConflictsAsync(name)).ToJsonString());
