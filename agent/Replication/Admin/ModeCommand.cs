@@ -80,7 +80,12 @@ internal sealed class ModeCommand(
     private async Task<bool> ChangeAsync(ReplicantRecord record, byte wanted, CancellationToken cancellation)
     {
         cancellation.ThrowIfCancellationRequested();
-        if (index.Handovers.Find(record.Key) is null && record.Operator == wanted) return false;
+        if (index.Handovers.Find(record.Key) is null && record.Operator == wanted
+            && groups.Require(record).RemainingSites.Contains(context.Site))
+        {
+            return false;
+        }
+
         await handovers.RunAsync(record, SitesFor(record, wanted), wanted, MoveOptions.None, cancellation);
         return true;
     }

@@ -367,6 +367,8 @@ internal sealed class SiteCommands(
             return new(record.Key, to, IsDone: true) { Note = $"the resource {id} is {_site}'s own. The other sites could not be told" };
         }
 
+        // All sites of a handover take part in it, so the removed ones stay behind.
+        if (from.Merges) to = to.RemoveRange(from.Sites.RemoveRange(from.RemainingSites));
         try
         {
             await moves.MoveAsync(record, to, options, cancellation);

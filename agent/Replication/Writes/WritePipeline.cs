@@ -84,7 +84,7 @@ internal sealed class WritePipeline
         _commit =
         [
             // Admit: everything that can refuse the write before anything is changed.
-            When(w => w.Operation.Replicant.MetaId.Length > 0, new AwaitHandover(context, parts.Index, parts.Policies, capture)),
+            When(Always, new AwaitHandover(context, parts.Index, parts.Policies, capture)),
             When(w => w.Sites.Length > 1, new RefuseSiteToken()),
             When(Always, openGroup),
             new(Always, w => w.Policy.AdmitAsync(w)),

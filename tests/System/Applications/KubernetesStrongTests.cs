@@ -63,6 +63,17 @@ public sealed class KubernetesStrongTests(KubernetesSitesWithWitness sites) : IA
         (await sites.RunAsync(1, "user", "", "get", "configmaps")).Succeeded();
     }
 
+    [Fact]
+    public async Task AnObjectBecomesMergeableAndStrongAgain()
+    {
+        const string Path = "/api/v1/namespaces/default/configmaps/strong-mode";
+        await ApplyAsync(1, "strong-mode", "0");
+        (await sites.Mesh[2].CheopsAsync("replicants", "mode", Path, "&~")).Succeeded();
+        (await sites.RunAsync(1, "user", "", "patch", "configmap", "strong-mode", "-p", """{"data":{"n":"1"}}""")).Succeeded();
+        (await sites.Mesh[1].CheopsAsync("replicants", "mode", Path, "&&")).Succeeded();
+        Assert.Equal("1", (await ReadAsync(2, Strong, "strong-mode")).Succeeded().Output);
+    }
+
     private Task<Harness.Ran> ReadAsync(int site, string scope, string name) =>
         sites.RunAsync(site, "user", scope, "get", "configmap", name, "-o", "jsonpath={.data.n}");
 

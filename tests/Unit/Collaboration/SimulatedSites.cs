@@ -389,6 +389,7 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 State = _all.Down.Contains(site) || !_all.Hears(Name, site) ? SiteState.Down : SiteState.Up,
                 SealingKey = _all.Unheard.Contains(site) || _all.Idle.Contains(site) ? "" : _all._sites[site]._sealingKey,
                 Grant = _all.HearsGrants ? _all._sites[site].GrantTo(Name) : Grant.All,
+                Policy = _all.HearsGrants && site != Name ? _all._sites[site].Policy : SitePolicy.Open,
                 IsOccasional = _all.Idle.Contains(site),
                 EntryVersion = _all.Old.Contains(site) ? (byte)1 : _all.EntryVersion,
                 HoldsReplicants = _all._sites[site].Replication?.Index.Any == true,

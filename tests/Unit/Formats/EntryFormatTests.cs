@@ -157,6 +157,16 @@ public sealed class EntryFormatTests
     }
 
     [Fact]
+    public void The_entries_of_a_handover_have_version_6()
+    {
+        var key = new ReplicantKey("s", "/c", "1");
+        Pin(new LeftEntry(default, key, ["A"]), [6, 34, .. new byte[16], .. Text("s"), .. Text("/c"), .. Text("1"), .. Int(1), .. Text("A")]);
+        var opening = new OpeningEntry(default, key, default, ["A"], 0, null, "", []);
+        Assert.NotNull(GroupEntry.Decode(opening.Encode()));
+        Assert.Null(GroupEntry.Decode(opening.Encode(5)));
+    }
+
+    [Fact]
     public void A_user_whose_name_is_not_ascii_has_version_5_and_is_read_in_all()
     {
         static byte[] Accented(byte[] bytes)

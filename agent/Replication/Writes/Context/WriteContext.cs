@@ -109,6 +109,9 @@ internal sealed class WriteContext(PlannedRequest request, AllPlan plan, Operato
     /// <summary>Whether the reconciler may look at this site's resource before the write is ordered.</summary>
     public bool MayAdopt { get; set; } = true;
 
+    /// <summary>The replicant of which the new resource is a part; null for none.</summary>
+    public ReplicantRecord? Owner { get; set; }
+
     /// <summary>Keeps a handover of the replicant waiting until the write is decided.</summary>
     public IDisposable? Pass { get; set; }
 

@@ -14,7 +14,9 @@ internal sealed class AwaitHandover(ReplicationContext context, ResourceIndex in
     /// <inheritdoc/>
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
-        var (gate, key) = (index.Handovers, write.Replicant?.Key ?? write.Operation.Replicant);
+        var planned = write.Replicant ?? write.Owner ?? Above(write);
+        var (gate, key) = (index.Handovers, planned?.Key ?? write.Operation.Replicant);
+        if (key.MetaId.Length == 0) return null;
         while ((write.Pass = gate.TryEnter(key)) is null)
         {
             if (gate.Find(key) is not { } open) continue;
@@ -28,7 +30,7 @@ internal sealed class AwaitHandover(ReplicationContext context, ResourceIndex in
         }
 
         // The plan is older than the pass.
-        if (gate.Changes == 0 || write.Replicant is not { } planned) return null;
+        if (gate.Changes == 0 || planned is null) return null;
         var isMergeable = planned.Operator == Operation.Mergeable;
         if (index.Find(key) is not { } now)
         {
@@ -40,9 +42,17 @@ internal sealed class AwaitHandover(ReplicationContext context, ResourceIndex in
         // Raft's groups pass a write on among themselves.
         if (now.Operator == planned.Operator && (now.Group == planned.Group || !isMergeable)) return null;
         var moved = index.ToReplicant(now);
-        write.Follow(moved, context.Site);
+        if (write.Replicant is not null) write.Follow(moved, context.Site);
+        else if (write.Owner is null && !moved.Sites.SequenceEqual(write.Sites))
+            throw new ReplicantMovedException($"{key.MetaId} is at {string.Join(" & ", moved.Sites)} now. Nothing was done");
         write.Place(write.Source, moved.Sites, policies.Of(moved.Operator), context.Site);
         await capture.ReissueAsync(write, moved.Sites);
         return null;
     }
+
+    // A POST that no profile describes may be an action on the replicant above it.
+    private ReplicantRecord? Above(WriteContext write) =>
+        write is { Operation.Replicant.MetaId: "", Shape.Resource.Collection.IsConvention: true }
+            ? index.FindAbove(write.Request.Service, write.Request.Exchange.Path)?.Record
+            : null;
 }

@@ -22,7 +22,7 @@ internal sealed class ResolveSites(
     {
         var key = write.Operation.Replicant;
         write.NameAddress = deletions.NameAddressOfCreate(write);
-        if (OwnerOf(write) is { } owner)
+        if ((write.Owner = OwnerOf(write)) is { } owner)
         {
             write.Place(SiteSource.Owner, groups.SitesOf(owner.Group), policies.Of((ReplicationOperator)owner.Operator), site);
         }

@@ -169,6 +169,51 @@ public sealed class HandoverTests : StockedSites
         await BecomesAsync("price", lost == "Site1" ? "1 2 2" : "2 2 1");
     }
 
+    [Theory]
+    [InlineData("Site1", 6)]
+    [InlineData("Site2", 6)]
+    [InlineData("Site3", 7)]
+    public async Task A_site_gets_one_copy_although_a_site_crashes(string crashed, int calls)
+    {
+        await CreateAsync("&~", 2);
+        await StallAsync(() => CallAsync("Site1", $"replicants/{Uri.EscapeDataString(Tea)}/sites", name: "add", value: "Site3"), calls);
+        await Sites.PassAsync(1500);
+        await CrashAsync(crashed);
+        await StartAsync(crashed);
+        Sites["Site1"].Opening = null;
+        await SetPriceAsync("Site2", 2);
+        await BecomesAsync("price", "2 2 2");
+        Assert.Equal("&~ &~ &~", Operators());
+    }
+
+    [Fact]
+    public async Task A_site_that_has_lost_its_data_finds_the_replicant_in_its_last_group()
+    {
+        await CreateAsync("&");
+        foreach (var symbol in (string[])["&~", "&&", "&~"]) await SucceedsAsync(ModeAsync(symbol));
+        await Sites.PassAsync(2500);
+        await CrashAsync("Site3");
+        Sites.Groups!.Lose("Site3");
+        (Sites["Site3"].Table, Sites["Site3"].MergeLog) = (new(), null);
+        await Sites.PassAsync(1500);
+        await StartAsync("Site3");
+        await CreateAsync("&", title: "cup");
+        await SetPriceAsync("Site3", 2);
+        await BecomesAsync("price", "2 2 2");
+        await SucceedsAsync(ModeAsync("&"));
+        Assert.Equal("&,& &,& &,&", Operators());
+    }
+
+    [Fact]
+    public async Task Of_two_commands_at_once_none_claims_what_has_not_happened()
+    {
+        await CreateAsync("&");
+        var told = await Sites.WithTimeAsync(Task.WhenAll(BeginAsync("&~"), BeginAsync("&&", "Site2")));
+        await EndedAsync(Names);
+        var now = told.SingleOrDefault(one => one["done"] is not null)?["operator"]!.ToString() ?? "&";
+        Assert.Equal($"{now} {now} {now}", Operators());
+    }
+
     [Fact]
     public async Task One_that_is_decided_cannot_be_called_off()
     {
@@ -217,6 +262,11 @@ public sealed class HandoverTests : StockedSites
         await SetPriceAsync("Site1", 3);
         await BecomesAsync("price", "3 2 2");
         Assert.Equal("&~ - -", Operators());
+
+        await SucceedsAsync(AddAsync(Tea, "Site3", "&taken=replace"));
+        await AskAsync("Site3", "POST", $"{Tea}/sell", "{}");
+        await BecomesAsync("stock", "999 1000 999");
+        Assert.Equal("3 2 3", Values("price"));
     }
 
     [Fact]
@@ -272,17 +322,19 @@ public sealed class HandoverTests : StockedSites
         await Sites.PassAsync(300);
     }
 
-    private Task<JsonNode> BeginAsync(string symbol) =>
-        CallAsync("Site1", $"replicants/{Uri.EscapeDataString(Tea)}/mode", name: "operator", value: symbol);
+    private Task<JsonNode> BeginAsync(string symbol, string site = "Site1") =>
+        CallAsync(site, $"replicants/{Uri.EscapeDataString(Tea)}/mode", name: "operator", value: symbol);
+
+    private Task StallAsync(string symbol, int calls) => StallAsync(() => BeginAsync(symbol), calls);
 
     // Site1 drives, and only its first calls arrive.
-    private async Task StallAsync(string symbol, int calls)
+    private async Task StallAsync(Func<Task> begin, int calls)
     {
         Sites["Site1"].Opening = (_, opening) =>
         {
             if (opening.Service == HandoverCalls.LinkService && --calls < 0) throw new IOException("the link has broken");
         };
-        _ = BeginAsync(symbol);
+        _ = begin();
         await Sites.UntilAsync("it stalls", () => calls < 0);
         await Sites.PassAsync(50);
     }

@@ -22,7 +22,7 @@ public sealed class RosterTests : StockedSites
         await CrashAsync("Site1");
         await StartAsync("Site1");
         Assert.Empty(await ListAsync("Site1", "operations"));
-        await SucceedsAsync(RemoveAsync("Site2"));
+        await SucceedsAsync(by is null ? AddAsync(Tea, "Site3") : RemoveAsync("Site2"));
         await SucceedsAsync(ModeAsync("&"));
     }
 
@@ -92,7 +92,8 @@ public sealed class RosterTests : StockedSites
     {
         await CreateAsync("&~");
         var rules = ImmutableDictionary<string, string>.Empty.Add("Site2", "write");
-        Sites["Site1"].Policy = forAllServices ? new() { Rules = rules } : new() { ServiceRules = SitePolicy.Open.ServiceRules.Add("shop", rules) };
+        Sites["Site1"].Policy = forAllServices ? new() { Rules = rules }
+            : new() { ServiceRules = SitePolicy.Open.ServiceRules.Add("shop", rules) };
         Assert.Contains("between Site2 and Site3", (await SetPriceAsync("Site2", 2)).Head, StringComparison.Ordinal);
         await SetPriceAsync("Site3", 3, 403);
         await AskAsync("Site1", "POST", $"{Tea}/sell", "{}");
