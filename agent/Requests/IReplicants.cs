@@ -44,7 +44,8 @@ internal static class ReplicantsOfRequests
     public static void Tell(this IReplicants replicants, Exchange exchange, Replicant replicant)
     {
         if (replicants.Describe(replicant) is { Length: > 0 } replicas) exchange.ForAdmitted.Add("Cheops-Replicas"u8, replicas);
-        foreach (var warning in replicants.WarningsOf(replicant)) exchange.ForAdmitted.Add("Warning"u8, WarningHeader.Unattributed(warning));
+        foreach (var warning in replicants.WarningsOf(replicant))
+            exchange.ForAdmitted.Add("Warning"u8, WarningHeader.Unattributed(warning));
     }
 }
 

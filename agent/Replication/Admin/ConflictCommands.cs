@@ -18,7 +18,10 @@ internal sealed class ConflictCommands(ReplicationContext context, GroupRegistry
 {
     private readonly string _site = context.Site;
 
-    private sealed record Listed(MergeGroup Group, Conflict Conflict);
+    private sealed record Listed(MergeGroup Group, Conflict Conflict)
+    {
+        public long AtUnixMs => Conflict.Note.Author.AtUnixMs;
+    }
 
     public ApiAnswer List(ApiRequest request)
     {
@@ -46,7 +49,9 @@ internal sealed class ConflictCommands(ReplicationContext context, GroupRegistry
         // Documents go first, since fields need their resource. Of several values for one place, only a person can choose.
         var (ended, failed) = (new List<string>(), new Dictionary<string, string>(StringComparer.Ordinal));
         var batches = chosen.Where(IsDocument).Concat(chosen.Where(one => !IsDocument(one))).GroupBy(static one =>
-            one.Conflict.Note is { Kind: ConflictKind.Action } ? one.Conflict.Id : $"{one.Conflict.Key} {IsDocument(one)} {OpaquePath(one)}");
+            one.Conflict.Note is { Kind: ConflictKind.Action }
+                ? one.Conflict.Id
+                : $"{one.Conflict.Key} {IsDocument(one)} {OpaquePath(one)}");
         foreach (var batch in batches)
         {
             var conflicts = batch.Select(static one => one.Conflict).ToList();
@@ -108,7 +113,8 @@ internal sealed class ConflictCommands(ReplicationContext context, GroupRegistry
         void WriteSide(string name, string? content, Author author)
         {
             json.WriteStartObject(name);
-            json.WriteConfidential(reader, "value", content is null ? "(removed)" : ForPeople(content, FieldPointer.IsPart(note.Lost.Path)));
+            json.WriteConfidential(
+                reader, "value", content is null ? "(removed)" : ForPeople(content, FieldPointer.IsPart(note.Lost.Path)));
             json.WriteString("user", author.User);
             json.WriteString("site", author.Site);
             json.WriteString("at", DateTimeOffset.FromUnixTimeMilliseconds(author.AtUnixMs).UtcDateTime);
@@ -146,9 +152,9 @@ internal sealed class ConflictCommands(ReplicationContext context, GroupRegistry
     private List<Listed> All()
     {
         var all = merging.All.SelectMany(static group => group.Conflicts.All.Select(conflict => new Listed(group, conflict))).ToList();
-        all.Sort(static (one, other) => one.Conflict.Note.Author.AtUnixMs.CompareTo(other.Conflict.Note.Author.AtUnixMs) is not 0 and var order
-            ? order
-            : string.CompareOrdinal(one.Conflict.Id, other.Conflict.Id));
+        all.Sort(static (one, other) => one.AtUnixMs == other.AtUnixMs
+            ? string.CompareOrdinal(one.Conflict.Id, other.Conflict.Id)
+            : one.AtUnixMs.CompareTo(other.AtUnixMs));
         return all;
     }
 

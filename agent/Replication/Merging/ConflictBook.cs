@@ -18,7 +18,8 @@ internal sealed class ConflictBook
         (_context, _store) = (context, store);
         store.FactChanged += (slot, former, now) =>
         {
-            if ((former ?? now) is not (SiteProgress or Change { Kind: ChangeKind.Action }) || slot.Record.Base is null) _changed.Add(slot.Key);
+            if ((former ?? now) is not (SiteProgress or Change { Kind: ChangeKind.Action }) || slot.Record.Base is null)
+                _changed.Add(slot.Key);
         };
     }
 

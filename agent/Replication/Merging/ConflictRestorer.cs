@@ -34,7 +34,8 @@ internal sealed class ConflictRestorer(ProtocolParts parts, ReplicaDocuments doc
         var replicant = parts.Index.Find(group.Id, key);
         using var lease = new BlobLease(parts.Blobs);
         if (replicant is { IsTerminating: true }) throw new CommandException(409, $"{key} is still being deleted; repeat this later");
-        if (replicant?.LocalIds.ContainsKey(_site) == false) throw new CommandException(409, $"{_site} has no replica: run this at another site");
+        if (replicant?.LocalIds.ContainsKey(_site) == false)
+            throw new CommandException(409, $"{_site} has no replica: run this at another site");
 
         if (note.Request is { } request)
         {
@@ -58,17 +59,18 @@ internal sealed class ConflictRestorer(ProtocolParts parts, ReplicaDocuments doc
         var form = await documents.FormOfAsync(documents.AsOperator(replicant), []);
         var read = (await documents.ReadAsync(replicant, form.Request)).Final();
         if (read.Document is not { } replica || note.Lost.IsOpaque)
-            throw new CommandException(409, $"{key} cannot be read as a document ({read.Reply.Describe()}): make the change with its client");
+            throw new CommandException(409, $"{key} cannot be read as a document ({read.Reply.Describe()}): use its own client");
 
         var values = form.Shape.Read(document)?.Fields.Since(replica.Fields) ?? conflicts.ConvertAll(static one => one.Note.Lost);
-        if (document is not null)
-            values.RemoveAll(value => isNew ? !FieldPointer.IsPart(value.Path) : form.Shape.LooksSiteOwn(replica.Fields[value.Path] ?? value));
+        if (isNew) values.RemoveAll(static value => !FieldPointer.IsPart(value.Path));
+        else if (document is not null) values.RemoveAll(value => form.Shape.LooksSiteOwn(replica.Fields[value.Path] ?? value));
 
         var result = await writer.WriteAsync(form, replicant, read, new(values, [], []), SubmitAsync);
         if (result.Refusal is not null) Require(new(ReplyKind.Responded, result.Refusal, ""));
         if (!result.IsDone) throw new CommandException(409, $"the service has not taken {result.Lacking}: make the change with its client");
 
-        async Task<ServiceReply> SubmitAsync(Operation made) => ReplyOf(await group.SubmitAsync(await PrepareAsync(made), null, cancellation));
+        async Task<ServiceReply> SubmitAsync(Operation made) =>
+            ReplyOf(await group.SubmitAsync(await PrepareAsync(made), null, cancellation));
 
         async Task<Operation> PrepareAsync(Operation made)
         {

@@ -17,7 +17,9 @@ using Cheops.Store.Log;
 
 namespace Cheops.Agent.Replication.Merging;
 
-/// <summary>One set of sites with mergeable replicants. It has no leader and no order: each site accepts changes, and passes them on.</summary>
+/// <summary>
+/// One set of sites with mergeable replicants. It has no leader and no order: each site accepts changes, and passes them on.
+/// </summary>
 internal sealed class MergeGroup : ISiteGroup
 {
     private readonly StepParts _parts;
@@ -194,7 +196,8 @@ internal sealed class MergeGroup : ISiteGroup
         Store.Edit(read.Replicant, edit =>
         {
             if (read.Origin == _parts.Site && found.Status == ServiceResult.NoReplica) edit.Replica = null;
-            else if (edit.Record.Base is { } create && edit.Progress.Holds(create)) edit.Pass(create, new(create.Dot, SetbackKind.Failed, found));
+            else if (edit.Record.Base is { } create && edit.Progress.Holds(create))
+                edit.Pass(create, new(create.Dot, SetbackKind.Failed, found));
         });
         return Store.SyncAsync();
     }
@@ -206,7 +209,8 @@ internal sealed class MergeGroup : ISiteGroup
     public IEnumerable<string> WarningsOf(ReplicantKey key)
     {
         var conflicts = Conflicts.Of(key);
-        var named = conflicts.TakeLast(Bounds.MergeWarningsMax).Select(static one => $"conflict {one.Id}: {one.Summary}; see 'cheops conflicts'");
+        var named =
+            conflicts.TakeLast(Bounds.MergeWarningsMax).Select(static one => $"conflict {one.Id}: {one.Summary}; see 'cheops conflicts'");
         if (Partners.DescribeCut() is { } cut) named = named.Append(cut);
         return conflicts.Count > Bounds.MergeWarningsMax ? named.Append($"{key.MetaId} has {conflicts.Count} conflicts in all") : named;
     }
@@ -258,8 +262,7 @@ internal sealed class MergeGroup : ISiteGroup
     private async Task RequireRoomAsync()
     {
         if (Store.Problem is not null) await Store.SyncAsync().IgnoringErrors();
-        if (Store.Problem is { } problem)
-            throw new GroupException(problem is OperationLogException { Error: OperationLogError.Full } ? GroupError.Full : GroupError.Closed, problem.Message);
+        if (Store.Problem is { } problem) throw LocalChanges.NotStored(problem, isSent: false);
         if (_backlog.Accumulated < Bounds.OperationsPendingMax) return;
 
         throw new GroupException(
@@ -273,7 +276,8 @@ internal sealed class MergeGroup : ISiteGroup
         var reader = copies.FirstOrDefault() ?? _parts.Documents.AsOperator(record);
         var form = await _parts.Documents.FormOfAsync(reader, RemainingSites);
         var document = (await _parts.Documents.ReadAsync(record, reader)).Document ?? form.Sent;
-        var first = (copies.IsEmpty ? _parts.OwnChange(ChangeKind.Copy, null) : _parts.ChangeOf(ChangeKind.Copy, reader)) with { Replicant = record };
+        var first = copies.IsEmpty ? _parts.OwnChange(ChangeKind.Copy, null) : _parts.ChangeOf(ChangeKind.Copy, reader);
+        first = first with { Replicant = record };
         var values = document is null && copies.IsEmpty ? [] : RequestEffect.OfCreate(form, document);
         Store.Edit(record.Key, edit =>
         {
@@ -308,7 +312,8 @@ internal sealed class MergeGroup : ISiteGroup
 
         foreach (var peer in Peers)
         {
-            if (now is not SiteProgress { Observed.IsEmpty: true } || slot.Record.Chains.Any(chain => chain[^1].Site == peer.Site)) peer.Hasten();
+            if (now is not SiteProgress { Observed.IsEmpty: true } || slot.Record.Chains.Any(chain => chain[^1].Site == peer.Site))
+                peer.Hasten();
         }
     }
 }

@@ -29,7 +29,8 @@ internal sealed class MergePolicy(ReplicationContext context, MergeProtocol prot
         {
             Then = () =>
             {
-                if (isDeletion && request.Exchange.Status < 300) ((MergeProtocol)Protocol).FindGroup(record.Group)?.Deletions.NoteDeleted(record);
+                if (isDeletion && request.Exchange.Status < 300)
+                    ((MergeProtocol)Protocol).FindGroup(record.Group)?.Deletions.NoteDeleted(record);
             },
         };
     }

@@ -4,6 +4,7 @@ using System.Collections.Immutable;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Merging.Moves;
+using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Steps;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Merging.Sync;
@@ -13,7 +14,9 @@ using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Merging;
 
-/// <summary>The protocol of <c>&amp;~</c>. A group begins with its first change, at any site: there is no founding and no witness.</summary>
+/// <summary>
+/// The protocol of <c>&amp;~</c>. A group begins with its first change, at any site: there is no founding and no witness.
+/// </summary>
 internal sealed class MergeProtocol : IReplicationProtocol
 {
     private readonly ProtocolParts _parts;
@@ -37,7 +40,7 @@ internal sealed class MergeProtocol : IReplicationProtocol
         (_parts, _storage, _log, _compactor) = (parts, storage, log, new(log));
         _documents = new(parts.Context, parts.Instance, requests);
         _writer = new(parts.Instance, _documents, sender);
-        _transfers = new(parts.Context, (site, sites, transfer) => Open(sites).ReceiveAsync(site, transfer));
+        _transfers = new(parts.Context, ReceiveAsync);
         Restorer = new(parts, _documents, _writer);
         _rosters = new(parts.Context, () => All.Select(static group => group.Roster), sites => Open(sites).Roster);
         Administration = new MergeAdministration(parts.Context.Site, this, _rosters);
@@ -63,7 +66,8 @@ internal sealed class MergeProtocol : IReplicationProtocol
 
     public MergeGroup? FindGroup(GroupId id) => _groups.TryGetValue(id, out var group) ? group : null;
 
-    public Task<ISiteGroup> OpenAsync(ImmutableArray<string> sites, CancellationToken cancellation) => Task.FromResult<ISiteGroup>(Open(sites));
+    public Task<ISiteGroup> OpenAsync(ImmutableArray<string> sites, CancellationToken cancellation) =>
+        Task.FromResult<ISiteGroup>(Open(sites));
 
     public Task StartAsync()
     {
@@ -77,13 +81,10 @@ internal sealed class MergeProtocol : IReplicationProtocol
         }
 
         // The table may be older than the records. Where those are lost, it keeps their replicas from being changed here alone.
-        foreach (var record in All.IsEmpty ? [] : _parts.Index.Store.FindAll(IsOutdated)) _parts.Index.Mirror(record.Group, record.Key, null);
+        if (!All.IsEmpty) DropOutdated();
         foreach (var group in All) group.Start();
         _isStarted = true;
         return Task.CompletedTask;
-
-        bool IsOutdated(ReplicantRecord record) =>
-            FindGroup(record.Group)?.Store is { } store && (store.Find(record.Key) is not { } slot || store.ReplicantOf(slot) is null);
     }
 
     public Task TickAsync()
@@ -134,6 +135,29 @@ internal sealed class MergeProtocol : IReplicationProtocol
 
             All = All.Insert(All.Count(other => other.Id < group.Id), group);
             return _groups[group.Id] = group;
+        }
+    }
+
+    // A site whose records are lost may still have its table. Its first transfer shows which of those replicants are left.
+    private async Task<VersionVector> ReceiveAsync(string site, ImmutableArray<string> sites, Transfer transfer)
+    {
+        var group = Open(sites);
+        var isFirst = group.Store.Seen.Dots.IsEmpty && transfer.Unchanged is not null;
+        var seen = await group.ReceiveAsync(site, transfer);
+        if (isFirst) DropOutdated();
+        return seen;
+    }
+
+    private void DropOutdated()
+    {
+        foreach (var record in _parts.Index.Store.FindAll(record => FindGroup(record.Group) is { Store.Seen.Dots.IsEmpty: false }))
+        {
+            var store = FindGroup(record.Group)!.Store;
+            store.Transact(() =>
+            {
+                if (store.Find(record.Key) is not { } slot || store.ReplicantOf(slot) is null)
+                    _parts.Index.Mirror(record.Group, record.Key, null);
+            });
         }
     }
 

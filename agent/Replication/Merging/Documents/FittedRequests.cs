@@ -172,7 +172,8 @@ internal sealed class FittedRequests
         foreach (var field in named)
         {
             if (target[field.Path] is { } merged) fields[field.Path] = merged;
-            else if (field is { Kind: FieldKind.Empty, Content: "{}" } && target.Has(FieldPointer.Parent(field.Path))) fields[field.Path] = field;
+            else if (field is { Kind: FieldKind.Empty, Content: "{}" } && target.Has(FieldPointer.Parent(field.Path)))
+                fields[field.Path] = field;
         }
 
         // These are in no merge, and the service would take their absence for a change.

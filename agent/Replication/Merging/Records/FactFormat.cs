@@ -113,7 +113,9 @@ internal static class FactFormat
                 Manager = ReadText(ref reader),
                 Replicant = ReadReplicant(ref reader),
             },
-            2 => ReadReplicant(ref reader) is { LocalIds.Count: 1 } replicant ? new Replica(replicant, ReadList(ref reader, ReadDot)) : null,
+            2 => ReadReplicant(ref reader) is { LocalIds.Count: 1 } replicant
+                ? new Replica(replicant, ReadList(ref reader, ReadDot))
+                : null,
             3 => new SiteProgress
             {
                 Passed = ReadVector(ref reader),
@@ -136,9 +138,11 @@ internal static class FactFormat
             _ => null,
         };
 
-        reader.Require(fact is not (null or Change { Kind: > ChangeKind.Deletion } or Change { Kind: <= ChangeKind.Copy, Replicant: null }));
+        reader.Require(
+            fact is not (null or Change { Kind: > ChangeKind.Deletion } or Change { Kind: <= ChangeKind.Copy, Replicant: null }));
         reader.Require(fact is not Change change || change.Values.All(static value => value.Path.StartsWith('/')));
-        return (fact ?? SiteProgress.None) with { Dot = ReadDot(ref reader), Site = ReadSite(ref reader), Request = ReadRequest(ref reader) };
+        fact ??= SiteProgress.None;
+        return fact with { Dot = ReadDot(ref reader), Site = ReadSite(ref reader), Request = ReadRequest(ref reader) };
     }
 
     private static EntryWriter Put(this EntryWriter writer, Field field) =>

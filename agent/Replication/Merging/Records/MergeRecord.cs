@@ -98,7 +98,9 @@ internal sealed class MergeRecord(ReplicantKey key, Action<Fact?, Fact?>? onChan
         }
     }
 
-    /// <summary>Merges another site's whole record. What only one has stays unless the other has seen it, and so has taken it out.</summary>
+    /// <summary>
+    /// Merges another site's whole record. What only one has stays unless the other has seen it, and so has taken it out.
+    /// </summary>
     /// <param name="seen">What this site had seen of the group.</param>
     /// <param name="theirs">The other site's facts.</param>
     /// <param name="theySaw">What it had seen.</param>

@@ -44,7 +44,8 @@ internal static class RecordViews
         };
 
     /// <summary>A change as an operation.</summary>
-    public static OperationView OperationOf(MergeRecord record, Change change, ImmutableArray<string> sites, ImmutableArray<string> remaining)
+    public static OperationView OperationOf(
+        MergeRecord record, Change change, ImmutableArray<string> sites, ImmutableArray<string> remaining)
     {
         var view = new OperationView(ShownRequest(record.Key, change), change.Dot.Number, change.Site, sites)
         {
@@ -56,7 +57,9 @@ internal static class RecordViews
         {
             var progress = record.ProgressOf(site);
             var setback = progress.SetbackOf(change.Dot);
-            var ruling = setback is null ? null : record.Remarks.OfType<Ruling>().LastOrDefault(one => one.Change == change.Dot && one.At == site);
+            var ruling = setback is null
+                ? null
+                : record.Remarks.OfType<Ruling>().LastOrDefault(one => one.Change == change.Dot && one.At == site);
             var step = !remaining.Contains(site) ? SiteStep.Removed
                 : !progress.Passed.Covers(change.Dot) || ruling is { How: Resolve.Retry } ? SiteStep.Pending
                 : setback is null || ruling is { How: Resolve.Done } ? SiteStep.Applied

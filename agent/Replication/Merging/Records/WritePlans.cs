@@ -43,8 +43,8 @@ internal static class WritePlans
         // Of a create that could not be read, nothing says which fields it lacks.
         foreach (var own in merged.Base?.Values.Any(static value => !value.IsOpaque) == true ? replica.Fields.All : [])
         {
-            if (!own.IsQuiet && own.Content != "null" && merged.At(own.Path) is null && !shape.LooksSiteOwn(own) && !isOfController(own.Path))
-                values.Add(own with { Content = null });
+            var isOfUser = !own.IsQuiet && own.Content != "null" && !shape.LooksSiteOwn(own) && !isOfController(own.Path);
+            if (isOfUser && merged.At(own.Path) is null) values.Add(own with { Content = null });
         }
 
         var touched = record.Touched;

@@ -103,7 +103,8 @@ internal sealed class ChangeAttempt
         return true;
     }
 
-    public bool Skip(int status, string reason, Action<RecordEdit>? also = null) => Pass(also, SetbackKind.Skipped, new(status, "", reason));
+    public bool Skip(int status, string reason, Action<RecordEdit>? also = null) =>
+        Pass(also, SetbackKind.Skipped, new(status, "", reason));
 
     public bool Fail(int status, string reason, Action<RecordEdit>? also = null)
     {
@@ -121,7 +122,9 @@ internal sealed class ChangeAttempt
             ifDone?.Invoke(edit);
         }),
         OutcomeKind.Absent => Pass(
-            outcome.Result.Status == ServiceResult.NoReplica ? static edit => edit.Replica = null : null, SetbackKind.Skipped, outcome.Result),
+            outcome.Result.Status == ServiceResult.NoReplica ? static edit => edit.Replica = null : null,
+            SetbackKind.Skipped,
+            outcome.Result),
         OutcomeKind.InDoubt => Pass(null, SetbackKind.InDoubt, outcome.Result),
         _ => Pass(null, SetbackKind.Failed, outcome.Result),
     };

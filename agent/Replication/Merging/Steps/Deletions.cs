@@ -56,7 +56,8 @@ internal sealed class Deletions(StepParts parts)
             {
                 if (edit.Replica is not { Replicant.IsTerminating: false }) return;
 
-                var note = parts.DocumentNote(edit, own, unseen[^1].Author, $"{deletion.Site} has deleted it") with { KeptBy = deletion.Author };
+                var note =
+                    parts.DocumentNote(edit, own, unseen[^1].Author, $"{deletion.Site} has deleted it") with { KeptBy = deletion.Author };
                 if (!edit.Record.Remarks.OfType<ConflictNote>().Any(known => known.Lost == note.Lost)) edit.Add(note);
                 foreach (var change in unseen)
                 {
@@ -85,7 +86,9 @@ internal sealed class Deletions(StepParts parts)
     /// <summary>Records that a controller has deleted this site's replica alone.</summary>
     public void NoteDeleted(ReplicantRecord deleted) => _store.Edit(deleted.Key, edit => Drop(edit, null, isTerminating: true));
 
-    /// <summary>Records that a replica is gone. If another group's container has taken it along, other sites may lack its changes.</summary>
+    /// <summary>
+    /// Records that a replica is gone. If another group's container has taken it along, other sites may lack its changes.
+    /// </summary>
     public void NoteGone(ReplicantRecord gone) => _store.Edit(gone.Key, edit =>
     {
         if (edit.Replica?.Replicant.CreatedBy != gone.CreatedBy) return;

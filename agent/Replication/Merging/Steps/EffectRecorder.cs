@@ -39,7 +39,13 @@ internal sealed class EffectRecorder(StepParts parts, Deletions deletions, Actio
     /// <summary>The form of a request as it concerns a slot. A POST below a replicant is an action there.</summary>
     public Task<RequestForm> FormOfAsync(RecordSlot slot, Operation request) => parts.Documents.FormOfAsync(
         request.Replicant != slot.Key && _store.ReplicantOf(slot) is { } above
-            ? request with { Kind = OperationKind.Update, RetrySafety = RetrySafety.JournalFirst, Replicant = above.Key, Resource = above.Resource }
+            ? request with
+            {
+                Kind = OperationKind.Update,
+                RetrySafety = RetrySafety.JournalFirst,
+                Replicant = above.Key,
+                Resource = above.Resource,
+            }
             : request,
         _store.Remaining);
 
@@ -72,14 +78,17 @@ internal sealed class EffectRecorder(StepParts parts, Deletions deletions, Actio
     /// <param name="effect">What it has done to the slot's replica, unless it has made or deleted that.</param>
     public async Task RecordAsync(RecordSlot slot, Operation request, RequestForm form, ExecutionOutcome outcome, RequestEffect? effect)
     {
-        var hasMade = ReplicaAddress.Parse(outcome.Result.LocalId) is { Id.Length: > 0 } made && (!made.IsUncertain || outcome.Result.Status == 201);
+        var hasMade = ReplicaAddress.Parse(outcome.Result.LocalId) is { Id.Length: > 0 } made
+            && (!made.IsUncertain || outcome.Result.Status == 201);
         if (request.Kind == OperationKind.Create && (form.Request.Kind == OperationKind.Create || hasMade))
         {
             await RecordCreateAsync(slot, request, outcome);
             return;
         }
 
-        var kind = request.Kind == OperationKind.Delete ? ChangeKind.Deletion : effect is { IsAction: true } ? ChangeKind.Action : ChangeKind.Values;
+        var kind = request.Kind == OperationKind.Delete ? ChangeKind.Deletion
+            : effect is { IsAction: true } ? ChangeKind.Action
+            : ChangeKind.Values;
         var change = effect is null && kind != ChangeKind.Deletion ? null : parts.ChangeOf(kind, form.Request) with
         {
             Values = [.. effect?.Values ?? []],
@@ -121,7 +130,8 @@ internal sealed class EffectRecorder(StepParts parts, Deletions deletions, Actio
     private async Task RecordCreateAsync(RecordSlot slot, Operation request, ExecutionOutcome outcome)
     {
         var key = outcome.MetaId.Length > 0 ? request.Replicant with { MetaId = outcome.MetaId } : request.Replicant;
-        var replicant = ReplicantOf(request, key, outcome.Result.LocalId.Length > 0 ? outcome.Result.LocalId : key.MetaId, outcome.Result.Identity);
+        var replicant =
+            ReplicantOf(request, key, outcome.Result.LocalId.Length > 0 ? outcome.Result.LocalId : key.MetaId, outcome.Result.Identity);
         var form = await parts.Documents.FormOfAsync(request, _store.Remaining);
         var created = parts.Documents.DocumentIn(outcome.Response, form, null);
         if (created is null && outcome.Result.LocalId.Length > 0 && (form.Sent is not null || request.BodyHash.IsEmpty))

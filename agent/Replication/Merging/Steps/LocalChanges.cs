@@ -49,7 +49,10 @@ internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder)
 
             // The replica may have come, or gone, since the request was planned.
             if (request.Method is "PUT" or "PATCH" && RequestForm.BelowOf(parts.Context.ProfileOf(slot.Key), request).Length == 0)
-                request = request with { Kind = hasReplica ? OperationKind.Update : replicant is null ? OperationKind.Create : request.Kind };
+            {
+                if (hasReplica) request = request with { Kind = OperationKind.Update };
+                else if (replicant is null) request = request with { Kind = OperationKind.Create };
+            }
 
             if (hasReplica && (request.Kind == OperationKind.Update || request.Replicant != slot.Key))
             {
@@ -92,12 +95,16 @@ internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder)
         if (slot.Key.MetaId != request.Id.ToString())
         {
             // Whatever has the name shows at least that the service is there, and takes the credential.
-            var named = replicant?.LocalIds.ContainsKey(_site) == true ? replicant : recorder.ReplicantOf(request, slot.Key, slot.Key.MetaId, "");
+            var named = replicant?.LocalIds.ContainsKey(_site) == true
+                ? replicant
+                : recorder.ReplicantOf(request, slot.Key, slot.Key.MetaId, "");
             read = await parts.Documents.ReadAnyhowAsync(named, request);
             read = (read.IsTransient && reader is not null ? await parts.Documents.ReadAsync(named, reader) : read).Final();
         }
 
-        var effect = form.Request.Kind == OperationKind.Update ? recorder.EffectOf(slot, form, before, read?.Document, intent.Status) : null;
+        var effect = form.Request.Kind == OperationKind.Update
+            ? recorder.EffectOf(slot, form, before, read?.Document, intent.Status)
+            : null;
         if (form.EditsItem && read?.Document is { } after && form.Shape.OfControllers(after) is var isOfController)
             effect?.Values.RemoveAll(value => isOfController(value.Path));
 
@@ -105,7 +112,8 @@ internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder)
         var outcome = intent.Status != 0 || request.IsDoneAt(_site) ? done
             : request.Kind == OperationKind.Delete && read is { IsGone: true } ? done
             : effect is { IsVisible: true } && (!effect.IsAction || form.EditsItem) ? done
-            : !IsVerifiedByRead(form, before) ? await parts.Shared.Executor.FindOutcomeAsync(ExecutionOf(slot, request, mayBeExecuted: true))
+            : !IsVerifiedByRead(form, before) ? await parts.Shared.Executor.FindOutcomeAsync(
+                ExecutionOf(slot, request, mayBeExecuted: true))
             : effect is { IsAction: true } or { Values.Count: > 0 } && !read!.IsGone ? ExecutionOutcome.InDoubt("")
             : null;
 
@@ -122,12 +130,20 @@ internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder)
         }
     }
 
+    /// <summary>The client's error for a log that cannot be written.</summary>
+    public static GroupException NotStored(IOException cause, bool isSent) => new(
+        cause is OperationLogException { Error: OperationLogError.Full } ? GroupError.Full : GroupError.Closed,
+        cause.Message,
+        surelyNotCommitted: !isSent,
+        cause);
+
     private static bool IsVerifiedByRead(RequestForm form, Document? before) => form.EditsItem && before is not null;
 
     private async Task<ExecutionOutcome> SendAsync(RecordSlot slot, Operation request, Document? before)
     {
         var form = await recorder.FormOfAsync(slot, request);
-        var outcome = await parts.Shared.Executor.RunAsync(ExecutionOf(slot, request, mayBeExecuted: false, IsVerifiedByRead(form, before)));
+        var outcome =
+            await parts.Shared.Executor.RunAsync(ExecutionOf(slot, request, mayBeExecuted: false, IsVerifiedByRead(form, before)));
         if (outcome.Kind == OutcomeKind.InDoubt) return outcome;
 
         if (outcome.Kind != OutcomeKind.Done)
@@ -156,7 +172,8 @@ internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder)
 
         var effect = form.Request.Kind == OperationKind.Update ? recorder.EffectOf(slot, form, before, after, outcome.Result.Status) : null;
         await recorder.RecordAsync(slot, request, form, outcome, effect);
-        if (request.Kind != OperationKind.Update || effect is { IsVisible: false } or { IsAction: true }) await SyncAsync(slot, isSent: true);
+        if (request.Kind != OperationKind.Update || effect is { IsVisible: false } or { IsAction: true })
+            await SyncAsync(slot, isSent: true);
         return outcome;
     }
 
@@ -184,8 +201,7 @@ internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder)
         catch (IOException e)
         {
             if (!isSent) recorder.End(slot, isInDoubt: false);
-            var error = e is OperationLogException { Error: OperationLogError.Full } ? GroupError.Full : GroupError.Closed;
-            throw new GroupException(error, e.Message, surelyNotCommitted: !isSent, e);
+            throw NotStored(e, isSent);
         }
     }
 }

@@ -53,5 +53,6 @@ internal sealed class MergeExecution(StepParts parts, RecordSlot slot, Execution
         if (!Decides) slot.Waiting = reason;
     }
 
-    public void RememberIdentity(ReplicantRecord replicant, string identity) => parts.Store.Edit(slot.Key, edit => edit.Retie(null, identity));
+    public void RememberIdentity(ReplicantRecord replicant, string identity) =>
+        parts.Store.Edit(slot.Key, edit => edit.Retie(null, identity));
 }

@@ -7,7 +7,9 @@ using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Merging.Steps;
 
-/// <summary>Finds another replicant's earlier change that this site must carry out first. All its methods run under the group's lock.</summary>
+/// <summary>
+/// Finds another replicant's earlier change that this site must carry out first. All its methods run under the group's lock.
+/// </summary>
 /// <remarks>Only the first change that each replicant has left counts, and dots are in one order. So no two wait for each other.</remarks>
 internal sealed class Prerequisites(StepParts parts)
 {
@@ -37,10 +39,14 @@ internal sealed class Prerequisites(StepParts parts)
 
         var own = DependenciesOf(request);
         var named = own.NamedIds.SelectMany(id => _working.GetValueOrDefault(id) ?? []);
-        return named.FirstOrDefault(other => EarlierIn(other, slot, change) is { } earlier && own.Needs(other.Key, earlier.Request!.Resource))
-            ?? (change.Kind == ChangeKind.Deletion && parts.Context.ResourceOf(request) is { Contains.Length: > 0 } or { Collection.IsConvention: true }
-                ? All.FirstOrDefault(other => other.Key.Collection != slot.Key.Collection && own.Holds(other.Key) && EarlierIn(other, slot, change) is not null)
-                : null);
+        var mayEndOthers = change.Kind == ChangeKind.Deletion
+            && parts.Context.ResourceOf(request) is { Contains.Length: > 0 } or { Collection.IsConvention: true };
+        return named.FirstOrDefault(IsNeeded) ?? (mayEndOthers ? All.FirstOrDefault(IsContent) : null);
+
+        bool IsNeeded(RecordSlot other) => EarlierIn(other, slot, change) is { } earlier && own.Needs(other.Key, earlier.Request!.Resource);
+
+        bool IsContent(RecordSlot other) =>
+            other.Key.Collection != slot.Key.Collection && own.Holds(other.Key) && EarlierIn(other, slot, change) is not null;
     }
 
     /// <summary>Whether a refusal may come of an earlier change that is still to be carried out here.</summary>

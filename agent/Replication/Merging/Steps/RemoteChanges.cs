@@ -33,7 +33,8 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
         if (change.Kind <= ChangeKind.Copy) return await CreateAsync(attempt);
         if (change.Kind == ChangeKind.Deletion) return await DeleteAsync(attempt);
         if (change.Request is null || change.Replicant?.LocalIds.ContainsKey(_site) == true) return attempt.Pass();
-        if (attempt.Replica is null && !change.Creates.IsEmpty) return attempt.Skip(ServiceResult.NoReplica, $"{_site} has no replica of it");
+        if (attempt.Replica is null && !change.Creates.IsEmpty)
+            return attempt.Skip(ServiceResult.NoReplica, $"{_site} has no replica of it");
 
         return await (change.Kind == ChangeKind.Action ? ActAsync(attempt) : values.WriteAsync(attempt));
     }
@@ -43,7 +44,8 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
     {
         var change = attempt.Change;
         var outcome = attempt.Replica is not null || !attempt.Retry.MayBeExecuted ? null
-            : await parts.Shared.Executor.FindOutcomeAsync(attempt.ExecutionOf(change.Request!, static job => job with { Replicant = null }));
+            : await parts.Shared.Executor.FindOutcomeAsync(
+                attempt.ExecutionOf(change.Request!, static job => job with { Replicant = null }));
         outcome = attempt.Retry.Accepted ?? outcome;
         if (outcome is { Kind: OutcomeKind.InDoubt } && parts.Instance.Limiters.Of(attempt.Slot.Key.Service).WhyUnreachable is { } reason)
             throw new IOException(reason);
@@ -70,7 +72,8 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
 
         if (change.Kind == ChangeKind.Action) edit.Mark(Deviation.Reordered | Deviation.Yields);
         if (change.Kind == ChangeKind.Deletion && edit.Record.LiveReplicaOf(_site) is null) edit.Replica = null;
-        if (change.Kind <= ChangeKind.Copy && ruling.How == Resolve.Done && edit.Replica is null) Tie(edit, change, ruling.LocalId, ServiceResult.Given);
+        if (change.Kind <= ChangeKind.Copy && ruling.How == Resolve.Done && edit.Replica is null)
+            Tie(edit, change, ruling.LocalId, ServiceResult.Given);
     });
 
     private async Task<bool> CreateAsync(ChangeAttempt attempt)
@@ -123,7 +126,7 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
         edit.Replica = new(replicant, create.Kind == ChangeKind.Create ? create.Creates.Add(create.Dot) : create.Creates);
         var missed = edit.Progress.Setbacks.RemoveAll(setback => setback.Kind != SetbackKind.Skipped);
         edit.Progress = edit.Progress with { Setbacks = edit.Progress.Setbacks.RemoveRange(missed) };
-        if (missed.Any(setback => !create.Basis.Covers(setback.Change) && edit.Record.Find(setback.Change)?.Creates.Any(edit.Record.IsLive) != false))
+        if (missed.Any(one => !create.Basis.Covers(one.Change) && edit.Record.Find(one.Change)?.Creates.Any(edit.Record.IsLive) != false))
             edit.Mark(Deviation.Stale | Deviation.Reordered | Deviation.Yields);
     }
 

@@ -43,14 +43,16 @@ internal sealed class RemoteValues(StepParts parts)
             if (outcome is null or { Kind: OutcomeKind.Absent } || isOpaque || (isSent && attempt.IsInStep)) return attempt.End(outcome);
 
             retry.MayBeExecuted = true;
-            if (isWhole && outcome.Response is { } refusal && !isSent) return await JudgeAsync(attempt, new(refusal), Plan([change]).Values);
+            if (isWhole && outcome.Response is { } refusal && !isSent)
+                return await JudgeAsync(attempt, new(refusal), Plan([change]).Values);
         }
 
         // Changes that were refused one by one may be valid together.
         var batch = _store.Read(() => slot.Record.ProgressOf(_site).Setbacks
             .Where(other => attempt.Setback is not null && other.Kind == SetbackKind.Deferred && other.Change != change.Dot)
             .Select(other => slot.Record.Find(other.Change)).OfType<Change>()
-            .Where(other => other is { Kind: ChangeKind.Values, Request: not null } && parts.Instance.Client.IsSameUser(request, other.Request))
+            .Where(other =>
+                other is { Kind: ChangeKind.Values, Request: not null } && parts.Instance.Client.IsSameUser(request, other.Request))
             .Prepend(change).ToList());
         if (batch.Count > 1 && await FitAsync(attempt, request, _ => Plan(batch)) is { IsDone: true })
             return attempt.Pass(edit => batch.ForEach(one => Merged(attempt, edit).Pass(one)));
@@ -107,10 +109,11 @@ internal sealed class RemoteValues(StepParts parts)
         request = parts.Documents.Admit(request, attempt.Slot.Key);
         using var fallback = attempt.AllowFallback(request);
         var read = (await parts.Documents.ReadAsync(attempt.Replicant!, request)).Final();
-        if (read.Document is null)
-            return read.IsAnother ? null : read.Reply.Response is { Status: >= 400 } refusal ? new(refusal) : new(null, "its whole content");
+        if (read.IsAnother) return null;
+        if (read.Document is null) return read.Reply.Response is { Status: >= 400 } refusal ? new(refusal) : new(null, "its whole content");
 
-        if (await parts.Instance.References.CompareAsync(request, isQuiet: false, ReadOptions.WithFallback, parts.Context.Closing) is { } other)
+        var references = parts.Instance.References;
+        if (await references.CompareAsync(request, isQuiet: false, ReadOptions.WithFallback, parts.Context.Closing) is { } other)
             return new(null, $"what it refers to: {other.Reason}");
 
         var form = await parts.Documents.FormOfAsync(request, _store.Remaining);
@@ -142,7 +145,8 @@ internal sealed class RemoteValues(StepParts parts)
         // A site that has refused a change for its own reasons must not take it back everywhere after an edit of its own.
         var mayInsist = isInvalid && attempt.Setback is not { Kind: SetbackKind.Retried };
         var present = !mayInsist || change.Request is null || read.Final().Document is not { } replica ? [] : _store.Read(() =>
-            slot.Record.ProgressOf(_site).Insisted < Bounds.MergeInsistedMax || (attempt.Setback is null && change.Kind != ChangeKind.Insistence)
+            slot.Record.ProgressOf(_site).Insisted < Bounds.MergeInsistedMax
+                || (attempt.Setback is null && change.Kind != ChangeKind.Insistence)
                 ? WritePlans.ToInsistOn(slot.Record, _site, change, written, replica)
                 : []);
         if (present.Count == 0)

@@ -78,7 +78,9 @@ internal sealed class ReplicaDocuments(ReplicationContext context, LocalInstance
             key = key with { Collection = FieldPointer.Parent(path) };
         }
 
-        var reader = Principal.HasOperators(context.ProfileOf(key)) ? AsOperator(replicant) : request with { Resource = replicant.Resource };
+        var reader = Principal.HasOperators(context.ProfileOf(key))
+            ? AsOperator(replicant)
+            : request with { Resource = replicant.Resource };
         var query = new ContentQuery(reader with { Replicant = key }, localId, options | ReadOptions.Outline);
         var read = await instance.Contents.ReadAsync(query, context.Closing);
         if (read.Content is null || read.Reply.Response!.IsOutline) return new(read.Reply);

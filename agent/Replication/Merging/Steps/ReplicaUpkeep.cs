@@ -38,7 +38,8 @@ internal sealed class ReplicaUpkeep(StepParts parts)
             // A new service counts its ids anew, so a resource that has nothing else of the replica is another one.
             var isAnother = replicant.AddressAt(_site)?.NumberInPath is not null
                 && replicant.Identities.GetValueOrDefault(_site, "") is "" or ResourceIdentity.ByName
-                && new MergedDocument(edit.Record).Fields().Count(value => !value.IsQuiet && document.Fields.Shows(value)) < differing.Count;
+                && new MergedDocument(edit.Record).Fields().Count(value =>
+                    !value.IsQuiet && document.Fields.Shows(value)) < differing.Count;
             if (isAnother)
             {
                 edit.Replica = null;
@@ -70,7 +71,8 @@ internal sealed class ReplicaUpkeep(StepParts parts)
             edit.Unmark(Deviation.Stale);
             var reason = $"the replica at {_site} lacks changes; {slot.Key.Advice("repair")} at another site brings them";
             if (read.IsGone) edit.Replica = null;
-            else if (!result.IsDone && edit.Record.Base is { } create) edit.Pass(create, new(create.Dot, SetbackKind.Failed, new(409, "", reason)));
+            else if (!result.IsDone && edit.Record.Base is { } create)
+                edit.Pass(create, new(create.Dot, SetbackKind.Failed, new(409, "", reason)));
         });
     }
 
@@ -80,9 +82,13 @@ internal sealed class ReplicaUpkeep(StepParts parts)
         var read = (await parts.Documents.ReadAnyhowAsync(_store.ReplicantOf(slot)!, UserOf(slot))).Final();
         _store.Edit(slot.Key, edit => edit.Progress = edit.Progress with
         {
-            Observed = read.Document is not { Fields: var fields } ? [new(FieldPointer.Opaque(""), null)] : [.. edit.Record.Touched.Select(path =>
-                new Field(path, fields.ContentAt(path), FieldPointer.IsElement(FieldPointer.Segments(path)[^1]) ? FieldKind.Element : FieldKind.Leaf))],
+            Observed = read.Document is null ? [new(FieldPointer.Opaque(""), null)] : [.. edit.Record.Touched.Select(Observe)],
         });
+
+        Field Observe(string path) => new(
+            path,
+            read.Document!.Fields.ContentAt(path),
+            FieldPointer.IsElement(FieldPointer.LastName(path)) ? FieldKind.Element : FieldKind.Leaf);
     }
 
     public void Insist(RecordSlot slot) => _store.Edit(slot.Key, edit =>
@@ -100,7 +106,8 @@ internal sealed class ReplicaUpkeep(StepParts parts)
         edit.Replica = null;
         var merged = new MergedDocument(edit.Record);
         foreach (var value in merged.Shown) edit.Remove(new(value.Change.Dot, value.Field.Path));
-        if (creates.Any()) edit.Make(parts.OwnChange(ChangeKind.Deletion, null) with { Creates = [.. creates.Select(static one => one.Dot)] });
+        if (creates.Any())
+            edit.Make(parts.OwnChange(ChangeKind.Deletion, null) with { Creates = [.. creates.Select(static one => one.Dot)] });
     });
 
     private Operation? UserOf(RecordSlot slot) =>

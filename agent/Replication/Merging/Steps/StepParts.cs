@@ -55,13 +55,16 @@ internal sealed record StepParts(ProtocolParts Shared, RecordStore Store, Replic
         var fields = read is null ? new MergedDocument(edit.Record).Fields() : read.Fields.All.Where(field =>
             written.Contains(field.Path) || !shape.LooksSiteOwn(field)
             || (!shape.IsDescribed && FieldPointer.LastName(field.Path) is not ("id" or "_id" or "uuid" or "_rev")));
-        return new(ConflictKind.Document, new("", DocumentEditor.With([], fields).ToJsonString()), author, reason) { Replicant = replicant };
+        var text = DocumentEditor.With([], fields).ToJsonString();
+        return new(ConflictKind.Document, new("", text), author, reason) { Replicant = replicant };
     }
 
     /// <summary>A conflict that keeps a request.</summary>
     public static ConflictNote ActionNote(Operation request, Author author, string reason)
     {
-        var body = request.Body.Length <= Bounds.ResponseExcerptSizeMax && request.IsJson() ? Encoding.UTF8.GetString(request.Body.Span) : "";
+        var body = request.Body.Length <= Bounds.ResponseExcerptSizeMax && request.IsJson()
+            ? Encoding.UTF8.GetString(request.Body.Span)
+            : "";
         var text = Field.Quote($"{request.Method} {request.Target} {body}".TrimEnd());
         return new(ConflictKind.Action, new("", text), author, reason) { Request = request };
     }

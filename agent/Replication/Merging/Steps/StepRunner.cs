@@ -122,7 +122,9 @@ internal sealed class StepRunner(StepParts parts, LocalChanges local, RemoteChan
 
             var reason = e is IOException ? e.Message : e.ToString();
             parts.Context.Events.Publish(
-                work.Step?.Change is { } change ? new OperationWaiting(_store.ViewOf(slot, change), reason) : new MergeWaiting(slot.Key, reason));
+                work.Step?.Change is { } change
+                    ? new OperationWaiting(_store.ViewOf(slot, change), reason)
+                    : new MergeWaiting(slot.Key, reason));
             return false;
         }
     }
@@ -178,7 +180,8 @@ internal sealed class StepRunner(StepParts parts, LocalChanges local, RemoteChan
     {
         var (last, next) = (work.Step, NextOf(work.Slot));
         work.Step = next;
-        if (last?.Change is { } interrupted && (work.Retry.MayBeExecuted || work.Retry.Accepted is not null)) work.Sent.Add(interrupted.Dot);
+        if (last?.Change is { } interrupted && (work.Retry.MayBeExecuted || work.Retry.Accepted is not null))
+            work.Sent.Add(interrupted.Dot);
         if (last is not null && last.Kind == next?.Kind && last.Change?.Dot == next.Change?.Dot) return;
 
         var mayBeExecuted = next?.Change is { } change && (work.Sent.Contains(change.Dot) || (change.Kind <= ChangeKind.Copy

@@ -53,7 +53,7 @@ internal sealed class ValueWriter(LocalInstance instance, ReplicaDocuments docum
 
             // A controller has written since the read, and a stale version is no verdict.
             if (response.Status is 409 or 412 && !JsonNode.DeepEquals(before.Document!.Json, read.Document!.Json))
-                next -= conflicts++ < Bounds.RepairConflictsMax ? 1 : throw new IOException("the replica changes faster than it is written");
+                next -= conflicts++ < Bounds.RepairConflictsMax ? 1 : throw new IOException("the replica keeps changing");
             else if (refusal is null || IsUnknownForm(refusal))
                 refusal = response;
             if (refusal is not null && !IsUnknownForm(refusal)) break;
@@ -78,7 +78,8 @@ internal sealed class ValueWriter(LocalInstance instance, ReplicaDocuments docum
 
         // What a service derives may come out otherwise here.
         List<Field> Lacking(List<Field> values) => values.FindAll(value =>
-            value is { Overrides: true, IsOpaque: false, IsWriteOnly: false } && !(value.IsDerived && (value.IsQuiet || !form.Shape.IsDescribed))
+            value is { Overrides: true, IsOpaque: false, IsWriteOnly: false }
+                && !(value.IsDerived && (value.IsQuiet || !form.Shape.IsDescribed))
             && !read.Document!.Fields.Shows(value));
 
         async Task<ReplicaRead> ReadAsync() => (await documents.ReadAsync(replicant, form.Request)).Final() is { Document: not null } now
@@ -103,7 +104,8 @@ internal sealed class ValueWriter(LocalInstance instance, ReplicaDocuments docum
         var template = form.EditsItem && replica is not null ? form.Request : instance.Contents.AsCopy(form.Request);
         var ofCopy = template.IsCopy() ? form.Shape.Kind.Copy.Headers : "";
         var headers = HeaderLines.Where(template.Headers.Span, name => !ofCopy.Contains($"{name}:", StringComparison.OrdinalIgnoreCase)
-            && !Array.Exists(["If-", "Content-", "Digest", "Idempotency-"], start => name.StartsWith(start, StringComparison.OrdinalIgnoreCase)));
+            && !Array.Exists(["If-", "Content-", "Digest", "Idempotency-"], start =>
+                name.StartsWith(start, StringComparison.OrdinalIgnoreCase)));
         var made = new InstanceRequest(template.Replicant.Service, request.Method, Encoding.ASCII.GetBytes(request.Target), headers);
         var body = request.Body;
         if (replica is not null && form.Shape.Kind.Revision is { } profile && OwnRevision.Of(profile, replica) is { } own)

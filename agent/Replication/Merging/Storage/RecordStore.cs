@@ -92,7 +92,8 @@ internal sealed class RecordStore(string site, ImmutableArray<string> sites, Mer
 
     public ReplicantRecord? ReplicantOf(RecordSlot slot) => Read(() => RecordViews.ReplicantAt(slot.Record, site, Id, Remaining));
 
-    public OperationView ViewOf(RecordSlot slot, Change change) => Read(() => RecordViews.OperationOf(slot.Record, change, Sites, Remaining));
+    public OperationView ViewOf(RecordSlot slot, Change change) =>
+        Read(() => RecordViews.OperationOf(slot.Record, change, Sites, Remaining));
 
     /// <summary>Waits until all who have asked before are done with a replica.</summary>
     public async Task<Turn> TakeTurnAsync(ReplicantKey key, CancellationToken cancellation)

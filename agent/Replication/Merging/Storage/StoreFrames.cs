@@ -32,7 +32,9 @@ internal static class StoreFrames
             .Text(slot.Intent?.Before?.ToJsonString() ?? "").Small(slot.Intent?.Status ?? 0).Written;
 
     /// <summary>Applies a frame from the log.</summary>
-    /// <remarks>A compaction writes each group and then its records, so the frames before those may be skipped or come to nothing.</remarks>
+    /// <remarks>
+    /// A compaction writes each group and then its records, so the frames before those may be skipped or come to nothing.
+    /// </remarks>
     /// <exception cref="IOException">The frame is of a newer version.</exception>
     public static void Replay(ReadOnlyMemory<byte> frame, Func<GroupId, RecordStore?> find, Func<ImmutableArray<string>, RecordStore> open)
     {
@@ -67,7 +69,8 @@ internal static class StoreFrames
         store.DropIfUnused(slot);
     }
 
-    public static ImmutableArray<string> ReadSites(ref EntryReader reader) => [.. reader.Texts(Bounds.GroupSitesMax, Bounds.SiteNameLengthMax)];
+    public static ImmutableArray<string> ReadSites(ref EntryReader reader) =>
+        [.. reader.Texts(Bounds.GroupSitesMax, Bounds.SiteNameLengthMax)];
 
     private static EntryWriter Head(byte kind, GroupId group) => new EntryWriter().Byte(kind).Id(new OperationId(group.Value));
 

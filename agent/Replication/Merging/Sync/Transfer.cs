@@ -61,9 +61,12 @@ internal sealed record Transfer(VersionVector Seen, VersionVector Since, Immutab
 
             foreach (var item in Items)
             {
-                foreach (var own in item.Added.OfType<SiteProgress>().Where(fact => fact.Site == store.Site && !store.Seen.Covers(fact.Dot)))
+                foreach (var own in item.Added.OfType<SiteProgress>().Where(one => one.Site == store.Site && !store.Seen.Covers(one.Dot)))
+                {
                     forgotten[item.Key] = own.Passed.With(store.SlotOf(item.Key).Record.ProgressOf(store.Site).Passed)
                         .With(forgotten.GetValueOrDefault(item.Key, VersionVector.Empty));
+                }
+
                 if (Unchanged is null && !store.Seen.Covers(item.Dot)) store.Apply(item);
             }
 

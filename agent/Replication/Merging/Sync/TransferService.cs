@@ -15,7 +15,8 @@ namespace Cheops.Agent.Replication.Merging.Sync;
 /// <summary>Carries transfers between agents, in parts. The response to the last part says what the site has seen.</summary>
 /// <param name="context">The site.</param>
 /// <param name="receive">Takes a site's transfer for a set of sites, durably.</param>
-internal sealed class TransferService(ReplicationContext context, Func<string, ImmutableArray<string>, Transfer, Task<VersionVector>> receive)
+internal sealed class TransferService(
+    ReplicationContext context, Func<string, ImmutableArray<string>, Transfer, Task<VersionVector>> receive)
     : AgentService(LinkService, 2 * Bounds.MergePartSize)
 {
     public const string LinkService = "cheops.merges";
@@ -38,7 +39,8 @@ internal sealed class TransferService(ReplicationContext context, Func<string, I
         context.ClientOf(LinkService, new CallLimits(Bounds.MergePartSize, Bounds.MergeCallTimeMaxMs));
 
     /// <exception cref="IOException">The site has not taken it.</exception>
-    public static async Task<VersionVector> SendAsync(AgentClient client, string to, ImmutableArray<string> sites, ReadOnlyMemory<byte> bytes)
+    public static async Task<VersionVector> SendAsync(
+        AgentClient client, string to, ImmutableArray<string> sites, ReadOnlyMemory<byte> bytes)
     {
         var hash = bytes.Length > Bounds.MergePartSize ? BinaryPrimitives.ReadInt64LittleEndian(SHA256.HashData(bytes.Span)) : 0;
         for (var at = 0; ; at += Bounds.MergePartSize)

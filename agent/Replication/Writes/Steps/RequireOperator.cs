@@ -11,7 +11,8 @@ internal sealed class RequireOperator(ReplicationContext context, PeerVersions v
 
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
-        await context.Mesh.ReachAllAsync(write.Sites.RemoveAll(site => PeerFeatures.Includes(versions.Of(site), write.Policy.Needs!.Value)));
+        await context.Mesh.ReachAllAsync(
+            write.Sites.RemoveAll(site => PeerFeatures.Includes(versions.Of(site), write.Policy.Needs!.Value)));
 
         // A site that only hands the write on need not have heard all of them.
         var handsOn = !write.Sites.Contains(context.Site);

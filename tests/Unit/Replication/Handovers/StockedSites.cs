@@ -65,7 +65,8 @@ public abstract class StockedSites : CommandedSites
         CommandAsync($"{Uri.EscapeDataString(Tea)}/sites", $"remove={removed}&replica={replica}", site);
 
     /// <summary>A call of the API that lets no time pass.</summary>
-    protected async Task<JsonNode> CallAsync(string site, string path, HttpMethod method = HttpMethod.Post, string name = "", string value = "")
+    protected async Task<JsonNode> CallAsync(
+        string site, string path, HttpMethod method = HttpMethod.Post, string name = "", string value = "")
     {
         var request = new ApiRequest(method, $"/_cheops/v1/{path}", ImmutableDictionary<string, string>.Empty.Add(name, value), true);
         return JsonNode.Parse((await Sites[site].Replication!.Api.AnswerAsync(request)).Body.Span)!;

@@ -123,6 +123,8 @@ internal sealed class DocumentStore
 
         if (action == "sell") now["stock"] = (int)now["stock"]! - 1;
         else if (action != "") now["power"] = action;
-        return (int?)now["min"] > (int?)now["max"] || (int?)now["stock"] < 0 ? (422, null) : (old is null ? 201 : 200, Documents[path] = now);
+        return (int?)now["min"] > (int?)now["max"] || (int?)now["stock"] < 0
+            ? (422, null)
+            : (old is null ? 201 : 200, Documents[path] = now);
     }
 }

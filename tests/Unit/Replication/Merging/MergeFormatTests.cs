@@ -1,0 +1,66 @@
+using System.Text;
+using Cheops.Agent.Identity;
+using Cheops.Agent.Replication.Merging.Documents;
+using Cheops.Agent.Replication.Merging.Records;
+using Cheops.Agent.Replication.Merging.Storage;
+using Cheops.Agent.Replication.Merging.Sync;
+using Cheops.Proto.Operations;
+using Cheops.Store.Log;
+
+namespace Cheops.Tests.Unit.Replication.Merging;
+
+/// <summary>What sites of <c>&amp;~</c> store and send. Later versions must read it.</summary>
+public sealed class MergeFormatTests : IDisposable
+{
+    private const string Pinned = """
+        AAAA
+        """;
+
+    private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("cheops-unit-");
+
+    public void Dispose() => _directory.Delete(recursive: true);
+
+    [Fact]
+    public void Facts_transfers_and_frames_keep_their_bytes()
+    {
+        var (key, by) = (new ReplicantKey("s", "/c", "1"), new Author("u", "A", 7));
+        var store = new RecordStore("A", ["A", "B"], new MergeLog(null!, null!, null!), writer: 9) { HeardSinceLoss = new() { ["B"] = 3 } };
+        var replicant = new ReplicantRecord { Key = key, Resource = "r", Group = store.Id }.WithReplicaOf("A", "5", "");
+        Field value = new("/f", "1", FieldKind.Leaf, FieldMarks.WriteOnly);
+        store.Edit(key, edit =>
+        {
+            var create = edit.Make(new() { Kind = ChangeKind.Create, Id = new(2), Author = by, Values = [value], Replicant = replicant });
+            edit.Replica = new(replicant, [create.Dot]);
+            edit.Add(new ConflictNote(ConflictKind.Action, value, by, "why") { Kept = "2" });
+            edit.Add(new Ruling(create.Dot, "B", Resolve.Skip, "", IsForWaiting: true));
+            edit.Remove(new(new(4, 1), "/g"));
+            edit.Mark(Deviation.Reordered);
+        });
+
+        var transfer = Transfer.Encode(store, VersionVector.Empty);
+        byte[] all = [.. transfer.Span, .. StoreFrames.OfGroup(store).Span, .. StoreFrames.OfUnderWay(store.Id, store.SlotOf(key)).Span];
+        Assert.True(Convert.FromBase64String(Pinned).SequenceEqual(all), Convert.ToBase64String(all));
+
+        var other = new RecordStore("B", store.Sites, new MergeLog(null!, null!, null!), writer: 8);
+        Transfer.Decode(transfer)!.ApplyTo(other);
+        Assert.Equal(transfer.ToArray(), Transfer.Encode(other, VersionVector.Empty).ToArray());
+    }
+
+    [Fact]
+    public async Task The_log_has_no_value_in_clear_and_opens_only_with_its_key()
+    {
+        var (path, frame) = (Path.Combine(_directory.FullName, "merge"), string.Concat(Enumerable.Repeat("password", 200_000)));
+        using CredentialSeal own = CredentialSeal.Open($"{path}.own"), other = CredentialSeal.Open($"{path}.other");
+        await using (var log = Open(own)) log.Append([Encoding.ASCII.GetBytes(frame), "last"u8.ToArray()]);
+        Assert.All(Directory.GetFiles(path), file => Assert.Equal(-1, File.ReadAllBytes(file).AsSpan().IndexOf("password"u8)));
+
+        var read = new List<string>();
+        await using (var log = Open(other))
+            Assert.Contains("sealing.key", Assert.ThrowsAny<IOException>(() => log.Recover(_ => { })).Message, StringComparison.Ordinal);
+        await using (var log = Open(own)) Assert.False(log.Recover(bytes => read.Add(Encoding.ASCII.GetString(bytes.Span))));
+        Assert.Equal([frame, "last"], read);
+
+        MergeLog Open(CredentialSeal seal) =>
+            new(new(visit => FasterOperationLog.Open(path, visit, MergeStorage.Options), Exists: true), seal, Random.Shared.NextBytes);
+    }
+}
