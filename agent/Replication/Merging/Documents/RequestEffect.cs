@@ -67,6 +67,10 @@ internal sealed record RequestEffect(List<Field> Values, List<string> Touched, b
         var unread = WriteOnly(form, before.Fields, after.Fields, isDeferred);
         var values = changed.FindAll(field =>
             IsAsked(form, field, before.Fields, recorded) && !unread.Exists(one => FieldPointer.IsWithin(field.Path, one.Path)));
+
+        // A controller may have written between the two reads.
+        if (shape.IsDescribed && values.Count > 0 && shape.OfControllers(after) is var isOfController)
+            values.RemoveAll(value => isOfController(value.Path) && form.Sent?.Fields.Shows(value) != true);
         if (method == "PUT") unread.RemoveAll(value => Field.AreSame(recorded(value.Path)?.Content, value.Content));
 
         // A body that names no field and changes one is an instruction, such as {"add": 1}.

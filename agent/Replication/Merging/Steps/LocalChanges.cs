@@ -105,9 +105,6 @@ internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder)
         var effect = form.Request.Kind == OperationKind.Update
             ? recorder.EffectOf(slot, form, before, read?.Document, intent.Status)
             : null;
-        if (form.EditsItem && read?.Document is { } after && form.Shape.OfControllers(after) is var isOfController)
-            effect?.Values.RemoveAll(value => isOfController(value.Path));
-
         var done = new ExecutionOutcome(OutcomeKind.Done, new ServiceResult(200, "", ""));
         var outcome = intent.Status != 0 || request.IsDoneAt(_site) ? done
             : request.Kind == OperationKind.Delete && read is { IsGone: true } ? done

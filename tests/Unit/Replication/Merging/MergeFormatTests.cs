@@ -18,13 +18,15 @@ public sealed class MergeFormatTests : IDisposable
 
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("cheops-unit-");
 
+    private static MergeLog Unwritten => new(new(static _ => new MemoryOperationLog(), Exists: false), null!, null!);
+
     public void Dispose() => _directory.Delete(recursive: true);
 
     [Fact]
     public void Facts_transfers_and_frames_keep_their_bytes()
     {
         var (key, by) = (new ReplicantKey("s", "/c", "1"), new Author("u", "A", 7));
-        var store = new RecordStore("A", ["A", "B"], new MergeLog(null!, null!, null!), writer: 9) { HeardSinceLoss = new() { ["B"] = 3 } };
+        var store = new RecordStore("A", ["A", "B"], Unwritten, writer: 9) { HeardSinceLoss = new() { ["B"] = 3 } };
         var replicant = new ReplicantRecord { Key = key, Resource = "r", Group = store.Id }.WithReplicaOf("A", "5", "");
         Field value = new("/f", "1", FieldKind.Leaf, FieldMarks.WriteOnly);
         store.Edit(key, edit =>
@@ -41,7 +43,7 @@ public sealed class MergeFormatTests : IDisposable
         byte[] all = [.. transfer.Span, .. StoreFrames.OfGroup(store).Span, .. StoreFrames.OfUnderWay(store.Id, store.SlotOf(key)).Span];
         Assert.True(Convert.FromBase64String(Pinned).SequenceEqual(all), Convert.ToBase64String(all));
 
-        var other = new RecordStore("B", store.Sites, new MergeLog(null!, null!, null!), writer: 8);
+        var other = new RecordStore("B", store.Sites, Unwritten, writer: 8);
         Transfer.Decode(transfer)!.ApplyTo(other);
         Assert.Equal(transfer.ToArray(), Transfer.Encode(other, VersionVector.Empty).ToArray());
     }
