@@ -423,6 +423,9 @@ public static class Bounds
     /// <summary>Most replicants whose replicas are compared concurrently.</summary>
     public const int ConcurrentChecksMax = 8;
 
+    /// <summary>Most retries that one command records concurrently.</summary>
+    public const int ConcurrentRetriesMax = 128;
+
     /// <summary>How long a command waits for an agent's API.</summary>
     public const int ApiTimeMaxMs = 5_000;
 
@@ -964,6 +967,24 @@ public static class Bounds
     /// <summary>How long whoever moves a replicant may take before another member completes the move, in milliseconds.</summary>
     public const int MoverSilentMaxMs = 10_000;
 
+    /// <summary>How long the leaving or the return of a site waits for mergeable changes to be passed on, in milliseconds.</summary>
+    public const int MergeFlushMaxMs = 3_000;
+
+    /// <summary>Handovers that a site takes part in at once.</summary>
+    public const int HandoversMax = 32;
+
+    /// <summary>How long a site accepts no changes for a handover that it may still call off, in milliseconds.</summary>
+    public const int HandoverTimeMaxMs = 40_000;
+
+    /// <summary>The first pause before the sites of a handover are asked again, in milliseconds.</summary>
+    public const int HandoverPauseMinMs = 10;
+
+    /// <summary>How long a write waits for the end of its replicant's handover, in milliseconds.</summary>
+    public const int HandoverWriteWaitMaxMs = 10_000;
+
+    /// <summary>How long a site that a handover leaves out tries to delete its replica, in milliseconds.</summary>
+    public const int HandoverDeletionMaxMs = 3_000;
+
     // ---- membership ----------------------------------------------------------------------------------------------------
 
     /// <summary>Bytes of what a site tells of itself, of a key and of a certificate among them.</summary>
@@ -1169,4 +1190,48 @@ public static class Bounds
 
     /// <summary>Most hops that <c>Max-Forwards</c> lets a request take; more count as these.</summary>
     public const int MaxForwardsMax = 255;
+
+    // ---- merging (&~) ----
+
+    /// <summary>Bytes of one transfer between two sites: all records of a group that the other lacks.</summary>
+    public const int MergeMessageSizeMax = 512 * 1024 * 1024;
+
+    /// <summary>Bytes of one call of such a transfer.</summary>
+    public const int MergePartSize = 1024 * 1024;
+
+    /// <summary>How long such a call may take: enough for 128 kbit/s.</summary>
+    public const int MergeCallTimeMaxMs = 120_000;
+
+    /// <summary>Bytes of deltas that a group keeps for sites that lag. Beyond that they get whole records.</summary>
+    public const int MergeTailSizeMax = 2 * 1024 * 1024;
+
+    /// <summary>How long a change waits for others that can travel with it.</summary>
+    public const int MergeLingerMs = 20;
+
+    /// <summary>How often a site without a standing link is asked what it lacks, since nothing tells of its new start.</summary>
+    public const int MergeIdlePollMs = 600_000;
+
+    /// <summary>Replaced changes of a replicant that are kept for sites that lag.</summary>
+    public const int MergeReplacedKept = 16;
+
+    /// <summary>Fields of a replicant that sites compare after actions.</summary>
+    public const int MergeTouchedMax = 256;
+
+    /// <summary>Segments of a field's path. JSON is read to a depth of 128.</summary>
+    public const int MergeDepthMax = 132;
+
+    /// <summary>How often a site insists between two changes of users.</summary>
+    public const int MergeInsistedMax = 2;
+
+    /// <summary>How long a request without a response may still take effect, before a read is taken for its outcome.</summary>
+    public const int MergeSettleMs = 2_000;
+
+    /// <summary>Operations of each site that a replicant's backlog names.</summary>
+    public const int MergeBacklogMax = 8;
+
+    /// <summary>Conflicts that a response warns of by name.</summary>
+    public const int MergeWarningsMax = 3;
+
+    /// <summary>Bytes by which the log of records grows at least before it is compacted.</summary>
+    public const int MergeLogSlack = 1024 * 1024;
 }

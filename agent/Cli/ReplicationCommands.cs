@@ -18,6 +18,8 @@ internal static class ReplicationCommands
 
     private static readonly Option Everything = new("--all", "", "also operations that were finished lately");
 
+    private static readonly Option AllWaiting = new("--all", "", "every operation that waits at the site");
+
     private static readonly Option Watch = new("--watch", "", "go on: print again whenever something has changed, until interrupted") { Short = "-w" };
 
     private static readonly Option AtSite = new("--site", "SITE", "the site at which it failed or is in doubt (default: this one)");
@@ -52,7 +54,18 @@ internal static class ReplicationCommands
     };
 
     /// <summary><c>cheops operations retry</c>.</summary>
-    public static readonly Command Retry = Resolving("retry", "carry out again what failed, or is in doubt, at a site; or what waits for its user, as the site itself");
+    public static readonly Command Retry = Resolving(
+        "retry", "carry out again what failed, or is in doubt, at a site; or what waits for its user, as the site itself", AllWaiting) with
+    {
+        Details = """
+            --all serves a site that comes back after its users' tokens have expired: wherever its service
+            refuses the user's credential of an operation that waits now, the site uses its own. It lists what
+            it leaves out: what belongs to a user, such as key pairs, what has failed, and what is in doubt.
+            """,
+        Positionals = [Id with { IsOptional = true }],
+        Examples = ["cheops operations retry 0123456789abcdef0123456789abcdef --site Site2", "cheops operations retry --all --site Site2"],
+        Run = RunRetryAsync,
+    };
 
     /// <summary><c>cheops operations skip</c>.</summary>
     public static readonly Command Skip = Resolving("skip", "leave out what waits, failed, or is in doubt, at a site") with { Run = RunSkipAsync };
@@ -131,6 +144,33 @@ internal static class ReplicationCommands
         Run = RunRepairAsync,
     };
 
+    /// <summary><c>cheops replicants mode</c>.</summary>
+    public static readonly Command Mode = new()
+    {
+        Name = "replicants mode",
+        Summary = "change a replicant's operator among &, && and &~",
+        Details = """
+            All its sites must be up. Its changes wait meanwhile, and its parts follow. Exit code 0 only when every site keeps the
+            new operator's promise. If that takes long, repeat the command to wait for it.
+            """,
+        Positionals = [Replicant, new("OPERATOR", "'&', '&&' or '&~', in quotes")],
+        Options = [Service, CommonOptions.Api, CommonOptions.EnvFile],
+        Examples = ["cheops replicants mode /apis/apps/v1/namespaces/default/deployments/web '&~'"],
+        Run = static invocation => ChangeAsync(
+            invocation,
+            $"{PathOf(invocation)}/mode?operator={Uri.EscapeDataString(invocation.Positionals[1])}{Query(invocation).Replace('?', '&')}",
+            static body => Format(body, ModeText),
+            static body => Format(body, static root => Text(root, "problem")) == "-"),
+    };
+
+    private static string ModeText(JsonElement root)
+    {
+        var (path, symbol, parts) = (Text(root, "path"), Text(root, "operator"), Number(root, "parts"));
+        return root.GetProperty("done").GetBoolean()
+            ? $"{path} has {symbol} at {string.Join(", ", SitesOf(root))}{(parts == "0" ? "" : $"; so have its parts ({parts})")}\n"
+            : $"{path} is still changing to {symbol}; repeat this to wait for it ({Text(root, "problem")})\n";
+    }
+
     /// <summary><c>cheops replicants divide</c>.</summary>
     public static readonly Command Divide = new()
     {
@@ -206,7 +246,7 @@ internal static class ReplicationCommands
 
     private static string MovedText(JsonElement root)
     {
-        var sites = string.Join(" & ", SitesOf(root));
+        var sites = string.Join(Text(root, "operator") is var symbol and not "-" ? $" {symbol} " : " & ", SitesOf(root));
         var problem = Text(root, "problem") is var reason and not "-" ? reason : "";
         if (Text(root, "note") is var note and not "-") sites += $"; {note}";
         if (root.GetProperty("moved").GetBoolean()) return $"{Text(root, "path")} is replicated at {sites}{(problem.Length > 0 ? $"; {problem}" : "")}\n";
@@ -220,11 +260,33 @@ internal static class ReplicationCommands
         Positionals = [Id],
         Options = [AtSite, .. more, CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
         Examples = [$"cheops operations {verb} 0123456789abcdef0123456789abcdef --site Site2"],
-        Run = invocation => ChangeAsync(
-            invocation,
-            $"{ReplicationPaths.Operations}/{Uri.EscapeDataString(invocation.Positionals[0])}/{verb}{Query(invocation)}",
-            null),
+        Run = invocation => ResolveAsync(invocation, verb),
     };
+
+    private static Task<int> ResolveAsync(Invocation invocation, string verb) => ChangeAsync(
+        invocation, $"{ReplicationPaths.Operations}/{Uri.EscapeDataString(invocation.Positionals[0])}/{verb}{Query(invocation)}", null);
+
+    private static Task<int> RunRetryAsync(Invocation invocation) => (invocation.Positionals, invocation.Has(AllWaiting)) switch
+    {
+        ([{ Length: > 0 }], false) => ResolveAsync(invocation, "retry"),
+        ([], true) => ChangeAsync(
+            invocation,
+            $"{ReplicationPaths.Operations}/retry{Query(invocation)}",
+            invocation.WantsJson ? null : static body => Format(body, RetriedText),
+            static body => Format(body, ProblemsText).Length == 0),
+        _ => Task.FromResult(invocation.Fail(ExitCode.Mistake, "give either an operation's ID or --all")),
+    };
+
+    private static string RetriedText(JsonElement root) =>
+        $"{Text(root, "site")} may use its own credential for {Number(root, "retried")} waiting operation(s); "
+        + "'cheops operations' shows how far it is\n"
+        + string.Concat(root.GetProperty("leftOut").EnumerateArray().Select(static one =>
+            $"left out: {Text(one, "id")} {Text(one, "request")}: {Text(one, "reason")}\n"))
+        + (root.GetProperty("more").GetBoolean() ? "(more are left out than these)\n" : "")
+        + ProblemsText(root);
+
+    private static string ProblemsText(JsonElement root) =>
+        string.Concat(root.GetProperty("problems").EnumerateArray().Select(static one => $"not all are retried in {one.GetString()}\n"));
 
     // What each site has then is said before anything is changed.
     private static async Task<int> RunSkipAsync(Invocation invocation)
@@ -259,7 +321,7 @@ internal static class ReplicationCommands
         return values.Count == 0 ? "" : "?" + string.Join('&', values);
     }
 
-    private static async Task<int> ShowAsync(Invocation invocation, string target, Func<JsonElement, string> table)
+    public static async Task<int> ShowAsync(Invocation invocation, string target, Func<JsonElement, string> table)
     {
         if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
         var reply = await client.GetAsync(target);
@@ -268,7 +330,7 @@ internal static class ReplicationCommands
         return ExitCode.Ok;
     }
 
-    private static string Format(string body, Func<JsonElement, string> table)
+    public static string Format(string body, Func<JsonElement, string> table)
     {
         try
         {
@@ -319,7 +381,7 @@ internal static class ReplicationCommands
         using var document = JsonDocument.Parse(reply.Body);
         foreach (var group in document.RootElement.GetProperty("groups").EnumerateArray())
         {
-            if (!SitesOf(group).SequenceEqual(wanted)) continue;
+            if (!SitesOf(group).SequenceEqual(wanted) || Merges(group)) continue;
             return await ChangeAsync(
                 invocation,
                 $"{ReplicationPaths.Groups}/{group.GetProperty("id").GetString()}/lead/{Uri.EscapeDataString(invocation.Positionals[1])}",
@@ -333,19 +395,23 @@ internal static class ReplicationCommands
 
     private static IEnumerable<string> SitesOf(JsonElement group) => group.GetProperty("sites").EnumerateArray().Select(site => site.GetString()!);
 
-    private static string Text(JsonElement of, string name) =>
+    public static string Text(JsonElement of, string name) =>
         of.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String ? Printable.Line(value.GetString()!) : "-";
 
     private static string Number(JsonElement of, string name) => of.GetProperty(name).GetInt64().ToString(CultureInfo.InvariantCulture);
+
+    private static bool Merges(JsonElement group) => Text(group, "operator") == "&~";
 
     private static string GroupsTable(JsonElement root) => TextTable.Format(
         ["GROUP", "WITNESS", "LEADER", "STATE", "TERM", "COMMITTED", "APPLIED", "OPEN", "DIVERGED", "PROBLEM"],
         [.. root.GetProperty("groups").EnumerateArray().Select(group => new[]
         {
-            string.Join(" & ", SitesOf(group)),
-            Text(group, "witness") is var witness && witness == "-" && SitesOf(group).Count() == 2 ? "no witness" : witness,
+            string.Join(Merges(group) ? " &~ " : " & ", SitesOf(group)),
+            Text(group, "witness") is var witness && witness == "-" && SitesOf(group).Count() == 2 && !Merges(group)
+                ? "no witness"
+                : witness,
             Text(group, "leader"),
-            group.GetProperty("awake").GetBoolean() ? "awake" : "asleep",
+            Merges(group) ? "-" : group.GetProperty("awake").GetBoolean() ? "awake" : "asleep",
             Number(group, "term"),
             Number(group, "commitIndex"),
             Number(group, "appliedIndex"),
@@ -372,7 +438,8 @@ internal static class ReplicationCommands
         path.Split('/') is [.., var kind, _] && !kind.EndsWith(resource, StringComparison.Ordinal) ? kind : resource;
 
     // What is left out is said: whoever sees nothing of an operation must not think that there is none.
-    private static string More(JsonElement root, string what) => root.GetProperty("more").GetBoolean() ? $"({what}: --limit N shows more of them)\n" : "";
+    public static string More(JsonElement root, string what) =>
+        root.GetProperty("more").GetBoolean() ? $"({what}: --limit N shows more of them)\n" : "";
 
     private static string Replica(JsonProperty replica, string metaId)
     {

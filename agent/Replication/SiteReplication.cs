@@ -3,8 +3,10 @@ using Cheops.Agent.Api;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Replication.Admin;
 using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Handovers;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Merging;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Replication.Reads;
@@ -61,7 +63,7 @@ internal sealed class SiteReplication : IAsyncDisposable
 
         // Ordering.
         var (silent, versions) = (new SilentSites(parts.Mesh, parts.Time), new PeerVersions(parts.Mesh, parts.SiteVersions));
-        Protocol = parts.Protocol(new ProtocolParts
+        var shared = new ProtocolParts
         {
             Context = context,
             Table = parts.Table,
@@ -72,8 +74,13 @@ internal sealed class SiteReplication : IAsyncDisposable
             Journal = parts.Journal,
             Silent = silent,
             EntryVersionOf = versions.Of,
-        });
+            GoneSites = parts.GoneSites,
+        };
+        Protocol = parts.Protocol(shared);
+        Merging = new MergeProtocol(shared, parts.MergeStorage, new(parts.MergeStorage, parts.Seal, parts.Random), requests, sender);
         groups.Register(Protocol);
+        groups.Register(Merging);
+        var driver = new HandoverDriver(shared, groups);
 
         // Probing and reconciliation.
         var dryRuns = new DryRuns(context, instance, sender);
@@ -114,34 +121,39 @@ internal sealed class SiteReplication : IAsyncDisposable
             Policies = new OperatorPolicies(
                 new OperatorPolicy(ReplicationOperator.Eventual, Protocol),
                 new StrongPolicy(context, Protocol, _current, instance.Reader),
+                new MergePolicy(context, Merging, parts.Tokens),
                 new DividedPolicy(context, Protocol, Index, dryRuns, reporter)),
         };
         Guard = new ReplicantGuard(_writes);
         _locator = new RemoteReplicantLocator(context, groups, Index);
         Replicants = new KnownReplicants(context, groups, Index, deletions);
-        Services = [parts.Blobs, _locator, preflight, probe, .. Protocol.Services];
+        Services = [parts.Blobs, _locator, preflight, probe, driver.Calls, .. Protocol.Services, .. Merging.Services];
 
         // Status and commands.
-        var administration = Protocol.Administration;
+        var handovers = new HandoverRequests(shared, groups, driver);
+        var administration = Administration = new SiteAdministration(groups, Index.Handovers, handovers);
         var finder = new ReplicantFinder(context, new ReplicantSearch(parts.Site, parts.Profiles, parts.Table, Index));
-        var confirmation = new ReplicaConfirmation(context, Index, instance);
+        var confirmation = new ReplicaConfirmation(context, groups, Index, instance);
         Status = new ReplicationStatus(parts.Site, parts.Mesh, groups, administration, Index, checks, conflicts, _locator);
         var (outcomes, gone) = (new RepairOutcomes(context, Index, reconciler), new GoneReplicants(groups, Index, checks));
         Api = new ReplicationApi(
             parts.Site,
-            new ReplicantCommands(context, groups, Protocol, finder, Status, checks, reconciler, outcomes, gone, confirmation, divider),
-            new SiteCommands(context, groups, Protocol, finder, Index, checks, reconciler, outcomes),
-            new OperationCommands(context, administration, Status),
+            new ReplicantCommands(context, groups, finder, Status, checks, reconciler, outcomes, gone, confirmation, divider),
+            new SiteCommands(context, groups, administration, finder, Index, checks, reconciler, outcomes),
+            new ModeCommand(context, groups, finder, Index, instance, handovers),
+            new OperationCommands(context, groups, administration, Status),
+            new ConflictCommands(context, groups, Index, Merging),
             new GroupCommands(context, groups, administration, Status, parts.RemoveFromMesh));
 
         _housekeeping = new Housekeeping(
             context,
-            Protocol,
+            [Merging, Protocol],
             credentials.RememberKeys,
             versions.Tick,
             silent.Tick,
             deletions.Tick,
             retrier.Tick,
+            driver.Tick,
             new ReplicaVerifier(context, groups, Index, instance, probe, divider.RestoreAsync).Tick,
             new DriftScanner(context, groups, Index, changes, checks).Tick,
             new ShareRebalancer(context, groups, Index, silent, divider, parts.TakeOverAfter).Tick,
@@ -149,6 +161,11 @@ internal sealed class SiteReplication : IAsyncDisposable
     }
 
     public IReplicationProtocol Protocol { get; }
+
+    /// <summary>The protocol of <c>&amp;~</c>. <see cref="Protocol"/> serves all other operators.</summary>
+    public MergeProtocol Merging { get; }
+
+    public SiteAdministration Administration { get; }
 
     public ResourceIndex Index { get; }
 
@@ -174,6 +191,7 @@ internal sealed class SiteReplication : IAsyncDisposable
     {
         var replication = new SiteReplication(parts);
         replication.Index.Store.AddCommonPaths();
+        await replication.Merging.StartAsync();
         await replication.Protocol.StartAsync();
         replication._running = replication._housekeeping.RunAsync();
         return replication;
@@ -216,6 +234,7 @@ internal sealed class SiteReplication : IAsyncDisposable
 
         _closing.Cancel();
         await _running;
+        await Merging.DisposeAsync();
         await Protocol.DisposeAsync();
         await _table.DisposeAsync();
         _closing.Dispose();

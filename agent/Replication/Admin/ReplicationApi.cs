@@ -8,7 +8,13 @@ namespace Cheops.Agent.Replication.Admin;
 
 /// <summary>Routes the API's requests about replication, and turns exceptions into its errors.</summary>
 internal sealed class ReplicationApi(
-    string site, ReplicantCommands replicants, SiteCommands sites, OperationCommands operations, GroupCommands groups) : IApiSection
+    string site,
+    ReplicantCommands replicants,
+    SiteCommands sites,
+    ModeCommand mode,
+    OperationCommands operations,
+    ConflictCommands conflicts,
+    GroupCommands groups) : IApiSection
 {
     /// <inheritdoc/>
     public ImmutableArray<string> Paths => ReplicationPaths.All;
@@ -21,6 +27,8 @@ internal sealed class ReplicationApi(
         {
             return (path, request.Method is HttpMethod.Get or HttpMethod.Head) switch
             {
+                (["conflicts"], true) => conflicts.List(request),
+                (["conflicts", var id], true) => conflicts.Show(id, request),
                 (["groups"], true) => groups.List(),
                 (["replicants"], true) => await replicants.ListAsync(request),
                 (["operations"], true) => operations.List(request),
@@ -32,15 +40,19 @@ internal sealed class ReplicationApi(
                     "not-from-elsewhere",
                     "Changes are made on the machine itself",
                     $"run the command at {site}, against the API's own address"),
+                (["operations", "retry"], _) when request.Flag("all") => await operations.RetryAllAsync(request),
                 (["operations", var id, "retry"], _) => await operations.ResolveAsync(id, Resolve.Retry, request),
                 (["operations", var id, "skip"], _) => await operations.ResolveAsync(id, Resolve.Skip, request),
                 (["operations", var id, "done"], _) => await operations.ResolveAsync(id, Resolve.Done, request),
                 (["replicants", "check"], _) => await replicants.CheckAsync(request),
                 (["replicants", var name, "sites"], _) => await sites.ChangeAsync(Uri.UnescapeDataString(name), request),
+                (["replicants", var name, "mode"], _) => await mode.ChangeAsync(Uri.UnescapeDataString(name), request),
                 (["replicants", var name, "repair"], _) => await replicants.RepairAsync(Uri.UnescapeDataString(name), request),
                 (["replicants", var name, "divide"], _) => await replicants.DivideAsync(Uri.UnescapeDataString(name), request),
                 (["replicants", var name, "confirm"], _) => await replicants.ConfirmAsync(Uri.UnescapeDataString(name), request),
                 (["groups", var id, "lead", var to], _) => await groups.LeadAsync(id, Uri.UnescapeDataString(to)),
+                (["conflicts", "restore" or "dismiss"], _) => await conflicts.EndAsync(null, path[^1] == "restore"),
+                (["conflicts", var id, "restore" or "dismiss"], _) => await conflicts.EndAsync(id, path[^1] == "restore"),
                 (["removed-sites", var name], _) => await groups.RemoveSiteAsync(Uri.UnescapeDataString(name), request),
                 _ => NotFound(request.Path),
             };
@@ -48,6 +60,10 @@ internal sealed class ReplicationApi(
         catch (GroupException e) when (e.Error == GroupError.NotAllowed)
         {
             return ApiAnswer.Failure(site, 403, "not-allowed", TitleFor(path), e.Message);
+        }
+        catch (GroupException e) when (e.Error == GroupError.TooOld && path is [.., "mode"])
+        {
+            return ApiAnswer.Failure(site, 503, "upgrade-first", TitleFor(path), e.Message);
         }
         catch (GroupException e)
         {
@@ -73,8 +89,10 @@ internal sealed class ReplicationApi(
 
     private static string TitleFor(string[] path) => path switch
     {
+        ["conflicts", ..] => "The conflict is not ended",
         ["replicants", "check"] => "The replicant is not checked",
         ["replicants", _, "repair"] => "The replicant is not repaired",
+        ["replicants", _, "mode"] => "The operator is not changed",
         ["replicants", _, "divide"] => "The replicant is not divided anew",
         ["replicants", _, "confirm"] => "The replica is not confirmed",
         _ => "The replicant is not moved",

@@ -36,11 +36,11 @@ internal sealed class OperationSender(
             job = WithRevisions(job, read.Response);
         }
 
-        var isJournalled = operation.RetrySafety == RetrySafety.JournalFirst;
+        var isJournalled = operation.RetrySafety == RetrySafety.JournalFirst && !job.IsVerifiedByRead;
         if (isJournalled) await journal.NoteSendingAsync(job.Group, job.View.Position, operation.Id);
 
         // A client that waits gets its own 401. Only work that goes on without the client may fall back to another credential.
-        var mayFallBack = !job.Decides || job.View.IsTakenOver;
+        var mayFallBack = !job.Decides || job.View.IsTakenOver || job.MayUseSiteCredential;
         var reply = await instance.Client.SendAsync(operation, mayFallBack, BuildAsync, cancellation);
         reply = ReportedFailures.Judge(context, job, reply);
         if (!isJournalled) return reply;

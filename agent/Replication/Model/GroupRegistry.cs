@@ -28,6 +28,18 @@ internal sealed class GroupRegistry(ReplicationContext context) : IGroupProgress
     /// <summary>Adds a protocol before its start. Protocols are built later, because they need the index, which needs this.</summary>
     public void Register(IReplicationProtocol protocol) => _protocols.Add(protocol);
 
+    public IReadOnlyList<IReplicationProtocol> Protocols => _protocols;
+
+    /// <summary>The protocol of an operator's replicants.</summary>
+    public IReplicationProtocol ProtocolOf(byte replicationOperator) => _protocols.Find(protocol => protocol.Serves(replicationOperator))!;
+
+    /// <inheritdoc cref="IReplicationProtocol.CheckpointAsync"/>
+    /// <remarks>The first protocol writes the table, so the logs of the others are durable before it.</remarks>
+    public async Task CheckpointAsync()
+    {
+        for (var at = _protocols.Count - 1; at >= 0; at--) await _protocols[at].CheckpointAsync();
+    }
+
     /// <summary>Finds a group, also one that is not ready yet.</summary>
     public ISiteGroup? Find(GroupId id)
     {

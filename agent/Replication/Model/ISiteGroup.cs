@@ -28,6 +28,9 @@ internal interface IOperationBacklog
     /// <summary>The operations that are unfinished or have diverged, and that pass a filter, oldest first.</summary>
     ImmutableArray<OperationView> Open(Func<OperationView, bool> filter);
 
+    /// <summary>The operations that some site's service has refused, oldest first.</summary>
+    ImmutableArray<OperationView> Diverged() => Open(static operation => operation.IsDiverged);
+
     /// <summary>The operations that have finished lately, followed by the open ones.</summary>
     ImmutableArray<OperationView> History();
 
@@ -49,6 +52,17 @@ internal interface ISiteGroup : IOperationBacklog
 
     /// <summary>False for a moment after the start, while the group can be read but takes no operations.</summary>
     bool IsReady { get; }
+
+    /// <summary>Whether changes merge. A retry then writes only what still wins, and so may come at any time.</summary>
+    bool Merges => false;
+
+    /// <summary>What each response about a replicant is to warn of.</summary>
+    IEnumerable<string> WarningsOf(ReplicantKey key) => [];
+
+    /// <summary>Tells a group that keeps its own records which identity a person has given this site's replica.</summary>
+    void Confirm(ReplicantKey key, string identity)
+    {
+    }
 
     /// <summary>The member that is to take the group's own initiatives, as of the last barrier; null when there is none.</summary>
     string? Coordinator { get; }
@@ -94,6 +108,9 @@ internal interface ISiteGroup : IOperationBacklog
     /// <param name="found">What is wrong, as <see cref="LapseEntry.Answer"/> says it.</param>
     /// <param name="cancellation">Ends the wait.</param>
     Task ReportLapseAsync(Operation read, ServiceResult found, CancellationToken cancellation);
+
+    /// <summary>Makes this site's replica its own resource. Only a group that <see cref="Merges"/> can record that alone.</summary>
+    void Release(ReplicantKey key) => throw new NotSupportedException();
 
     /// <summary>Records how an operation goes on at a site where it has failed or is in doubt.</summary>
     Task ResolveAsync(OperationResolution resolution, CancellationToken cancellation);

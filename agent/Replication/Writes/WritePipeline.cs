@@ -54,7 +54,7 @@ internal sealed class WritePipeline
             When(w => w.IsPlanned, w => moves.WhyNotReplicated(w.Request, w.Replicant)),
             When(w => w.IsPlanned && w.Shape.Resource.Upload is not null, new Uploads(verbatim, openGroup)),
             When(w => w.IsPlanned && siteBound.MayHaveAny, w => siteBound.WhyNotWithToken(w)),
-            When(NamesItem, new BlockedSiteRouting(context, parts.Groups, parts.Index)),
+            When(w => NamesItem(w) && !w.Policy.IsLocalFirst, new BlockedSiteRouting(context, parts.Groups, parts.Index)),
             When(NamesItem, new MissingReplicaRouting(context, parts.Index, instance.Operations, parts.Credentials, own)),
 
             // Capture: the body may show that the write concerns this site alone, or which sites it concerns.
@@ -84,6 +84,7 @@ internal sealed class WritePipeline
         _commit =
         [
             // Admit: everything that can refuse the write before anything is changed.
+            When(Always, new AwaitHandover(context, parts.Index, parts.Policies, capture)),
             When(w => w.Sites.Length > 1, new RefuseSiteToken()),
             When(Always, openGroup),
             new(Always, w => w.Policy.AdmitAsync(w)),
@@ -152,7 +153,17 @@ internal sealed class WritePipeline
 
     private async Task<WriteOutcome> RunAsync(WriteContext write) => await RunAsync(_capture, write) ?? await CommitAsync(write);
 
-    private async Task<WriteOutcome> CommitAsync(WriteContext write) => await RunAsync(_commit, write) ?? write.Result;
+    private async Task<WriteOutcome> CommitAsync(WriteContext write)
+    {
+        try
+        {
+            return await RunAsync(_commit, write) ?? write.Result;
+        }
+        finally
+        {
+            write.Pass?.Dispose();
+        }
+    }
 
     private static async ValueTask<WriteOutcome?> RunAsync(Step[] steps, WriteContext write)
     {

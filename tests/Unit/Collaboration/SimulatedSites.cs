@@ -235,6 +235,9 @@ internal sealed class SimulatedSites : IAsyncDisposable
 
         public MemoryOperationLog OperationLog { get; } = new();
 
+        /// <summary>The log of its mergeable replicants; null before it has one.</summary>
+        public MemoryOperationLog? MergeLog { get; set; }
+
         /// <summary>The state machines of its groups.</summary>
         public Dictionary<GroupId, Cheops.Raft.IGroupMachine> Machines { get; } = [];
 
@@ -253,7 +256,9 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 Mesh = this,
                 Table = Table,
                 Journal = new Journal.Recovery().Open(OperationLog, new LogRetention()),
+                MergeStorage = new(visit => MergeLog = MergeLog?.Crash(new Random(1), visit) ?? new(), Exists: MergeLog is not null),
                 Blobs = contents,
+                Tokens = _parts.Tokens,
                 Service = new PooledReplicaService(Name, _parts.Services),
                 Seal = seal,
                 SiteKeys = SiteKeys,
@@ -266,6 +271,7 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 },
                 Protocol = parts => protocol(ProtocolParts = parts),
                 RemoveFromMesh = (site, _) => Task.FromResult(RemoveFromMesh(site)),
+                GoneSites = () => _all.Gone(Name),
                 TakeOverAfter = _all.TakeOverAfter,
                 Warn = Warnings.Enqueue,
             });
@@ -383,6 +389,7 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 State = _all.Down.Contains(site) || !_all.Hears(Name, site) ? SiteState.Down : SiteState.Up,
                 SealingKey = _all.Unheard.Contains(site) || _all.Idle.Contains(site) ? "" : _all._sites[site]._sealingKey,
                 Grant = _all.HearsGrants ? _all._sites[site].GrantTo(Name) : Grant.All,
+                Policy = _all.HearsGrants && site != Name ? _all._sites[site].Policy : SitePolicy.Open,
                 IsOccasional = _all.Idle.Contains(site),
                 EntryVersion = _all.Old.Contains(site) ? (byte)1 : _all.EntryVersion,
                 HoldsReplicants = _all._sites[site].Replication?.Index.Any == true,
