@@ -1,3 +1,5 @@
+using System.Buffers;
+
 namespace Cheops.Agent.Replication.Strong;
 
 /// <summary>Makes entity tags that mean the same at every site.</summary>
@@ -9,6 +11,8 @@ internal static class EntityTags
 {
     private const string Mark = "cheops-";
     private const int HashDigitsMin = 32;
+
+    private static readonly SearchValues<char> OfVersions = SearchValues.Create("0123456789abcdef.");
 
     /// <summary>The tag that clients get for a service's own, which may be empty.</summary>
     public static string For(string own, string version) => HasHash(own) ? own
@@ -37,7 +41,7 @@ internal static class EntityTags
         var at = condition.LastIndexOf(Mark, StringComparison.Ordinal);
         if (at < 0 || condition.Contains(',', StringComparison.Ordinal)) return null;
         var version = condition[(at + Mark.Length)..].TrimEnd('"');
-        return version.Length > 0 && !version.AsSpan().ContainsAnyExcept("0123456789abcdef.") ? version : null;
+        return version.Length > 0 && !version.AsSpan().ContainsAnyExcept(OfVersions) ? version : null;
     }
 
     /// <summary>Whether an <c>If-Match</c> holds for a replica, given its service's own tag and its version.</summary>

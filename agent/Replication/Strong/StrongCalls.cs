@@ -11,7 +11,6 @@ using Cheops.Agent.Requests;
 using Cheops.Agent.Spread.Merging;
 using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Changes;
-using Cheops.Proto;
 using Cheops.Proto.Http;
 using Cheops.Proto.Operations;
 using Cheops.Proto.Problems;
