@@ -59,6 +59,12 @@ internal sealed class WorkQueue<TKey>(Func<TKey, Task<WorkResult>> attempt, Back
     /// <summary>Whether no key is queued. Takes no lock.</summary>
     public bool IsEmpty => Volatile.Read(ref _count) == 0;
 
+    /// <summary>The keys that are queued now.</summary>
+    public TKey[] Keys()
+    {
+        lock (_gate) return [.. _items.Keys];
+    }
+
     /// <summary>Queues a key. A key that is queued already keeps its pause.</summary>
     public void Add(TKey key, int delayMs = 0)
     {

@@ -41,7 +41,11 @@ internal sealed class FailedReplicaRetrier
     {
         var refused = _groups.All.SelectMany(group =>
             group.Diverged().Where(IsRetriable).Select(failed => (group.Id, failed.Key)).Distinct().Take(Bounds.RepairsMax));
-        _queue.Sync(refused, Bounds.RepairPauseMinMs);
+
+        // A refusal does not show while it is retried, and its backoff must outlast that.
+        var retried = Array.FindAll(_queue.Keys(), item =>
+            _groups.Find(item.Group) is { Merges: true } group && !group.BacklogOf(item.Key).IsSettled);
+        _queue.Sync([.. refused, .. retried], Bounds.RepairPauseMinMs);
         _queue.Tick();
     }
 

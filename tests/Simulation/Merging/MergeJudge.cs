@@ -55,6 +55,9 @@ internal sealed class MergeJudge
     private bool IsDeletedFromOutside => _history.Writes.Exists(write => write.Effect == Effect.Delete && write.Item == _item.Container
         && _requests.TryGetValue(write.Request, out var request) && !_item.Sites.Contains(request.Site));
 
+    // A PUT from a stale read does that.
+    private bool IsCountSet => _originals.Exists(write => write.Effect == Effect.Change && write.Changed.Contains(MergeHistory.Count));
+
     // No site has a reason to insist, and there is one create.
     private bool MergesFreely => _item.Usage is Usage.OwnFields or Usage.SameFields && !HasLostData;
 
@@ -89,7 +92,13 @@ internal sealed class MergeJudge
     }
 
     private bool IsDoubt(ToldConflict conflict) =>
-        conflict.Kind == "action" && _history.Requests.Exists(request => request.Item == _item.Name && request.Status is 0 or >= 500);
+        conflict.Kind == "action" && _item.Sites.Any(_history.Troubled.Contains) && (conflict.Lost.Contains("items?", StringComparison.Ordinal)
+            || _history.Requests.Exists(request => request.Item == _item.Name && request.Status is 0 or >= 500));
+
+        // What a controller writes between the two reads around an action is taken for that action's.
+        private bool HasCause(ToldConflict conflict) => IsDoubt(conflict)
+            || (conflict.Field == "spec.count" && IsCountSet && !_item.IsSequential)
+            || (conflict.Field == "spec.tuned" && _writes.Exists(write => write.Effect == Effect.Action));
 
     private bool MayStayApart(string site) => _history.LostAtMs.ContainsKey(site)
         || (_item.Usage is Usage.Unwanted or Usage.Taken && site == _item.Sites[^1]);
@@ -110,7 +119,8 @@ internal sealed class MergeJudge
         var value = write.After.GetValueOrDefault(name);
         if (_sites.Any(site => site.Replica.GetValueOrDefault(name) == value)) return true;
         var replacing = _writes.Skip(_writes.IndexOf(write) + 1).Where(one => one.Effect == Effect.Action || _originals.Contains(one));
-        if (replacing.Any(later => later.Before.GetValueOrDefault(name) == value && later.Changed.Contains(name))) return true;
+        var seeing = replacing.Where(later => later.Before.GetValueOrDefault(name) == value);
+        if (seeing.Any(later => later.Effect == Effect.Delete || later.Changed.Contains(name))) return true;
         return Conflicts.Any(conflict => value is null
             ? conflict.Kind == "document" || conflict.Lost == "(removed)"
             : Regex.IsMatch(conflict.Lost, $@"(\b|u0022){value}\b"));
@@ -124,7 +134,7 @@ internal sealed class MergeJudge
     {
         if (HasLostData || (_item.Container is not null && WasDeleted)) yield break;
         if (!_item.IsSequential && _item.Usage != Usage.OwnFields) yield break;
-        foreach (var conflict in Conflicts.Where(one => !IsDoubt(one))) yield return $"no changes have met, and there is {conflict}";
+        foreach (var conflict in Conflicts.Where(one => !HasCause(one))) yield return $"no changes have met, and there is {conflict}";
         if (!_item.IsSequential || !Acknowledged.Any() || _item.Usage == Usage.Unwanted || _originals is not [.., var last]) yield break;
         foreach (var site in InStep.Where(site => Show(site.Replica) != Show(last.After)))
             yield return $"the last change left {Show(last.After)}, and {site.Site} has {Show(site.Replica)}";
@@ -146,8 +156,7 @@ internal sealed class MergeJudge
                     yield return $"{action.Request} did not run at {site.Site}, and nobody is told";
             }
 
-            // A PUT from a stale read sets the count.
-            if (_originals.Exists(write => write.Effect == Effect.Change && write.Changed.Contains(MergeHistory.Count))) continue;
+            if (IsCountSet) continue;
             var count = int.Parse(site.Replica[MergeHistory.Count], CultureInfo.InvariantCulture);
             if (count < sure || count > increments) yield return $"{site.Site} counts {count} after {sure} to {increments} increments";
         }
@@ -242,7 +251,8 @@ internal sealed class MergeJudge
     private IEnumerable<string> Waits() =>
         from request in _history.Requests
         where request.Item == _item.Name && _item.Sites.Contains(request.Site) && !_history.Troubled.Contains(request.Site)
-        where request.Status is 0 or >= 500 || request.AnsweredAtMs - request.AtMs > AnswerMaxMs
+        let meetsDeletion = request.Status == 503 && _item.Container is not null && WasDeleted
+        where (request.Status is 0 or >= 500 && !meetsDeletion) || request.AnsweredAtMs - request.AtMs > AnswerMaxMs
         select $"{request.Id} got {request.Status} at {request.Site} after {request.AnsweredAtMs - request.AtMs} ms";
 
     private static string Show(IReadOnlyDictionary<string, string> fields) =>

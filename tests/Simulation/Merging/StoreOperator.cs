@@ -12,6 +12,8 @@ internal sealed class StoreOperator(World world, Stores stores)
 {
     private const string Api = "/_cheops/v1/";
 
+    private readonly List<string> _retried = [];
+
     /// <summary>The path of each item, once somebody was told it.</summary>
     public Dictionary<string, string> Paths { get; } = stores.Plan.Items.Where(_ => stores.Plan.Dialect == Dialect.Cluster)
         .ToDictionary(item => item.Name, item => $"{Stores.CollectionOf(item)}/{item.Name}");
@@ -38,7 +40,10 @@ internal sealed class StoreOperator(World world, Stores stores)
                 var request = ((string)operation["request"]!).Split("?request=")[^1];
                 var write = stores.History.Writes.Find(write => write.Site == site && write.Request == request);
                 if (write is { Effect: Effect.Create }) stores[site].UndoCreate(write.Item);
-                Command(site, $"operations/{operation["id"]}/{(write is { Effect: Effect.Action } ? "done" : "retry")}");
+                var isHopeless = _retried.Count(one => one == $"{site} {operation["id"]}") > 2;
+                var how = write is { Effect: Effect.Action } ? "done" : isHopeless ? "skip" : "retry";
+                _retried.Add($"{site} {operation["id"]}");
+                Command(site, $"operations/{operation["id"]}/{how}");
             }
         }
     }

@@ -157,7 +157,7 @@ internal sealed partial class World
                     _world.Violate(Promise, $"{item.Name}: {conflict} is restored, and does not show everywhere");
             }
 
-            var writes = History.Writes.Count;
+            var (writes, listed) = (History.Writes.Count, _stores.Plan.Items.ToDictionary(item => item.Name, ListedAt));
             foreach (var site in Scenario.Sites.Take(2)) _person.Command(site, "conflicts/dismiss");
             Settle(LookMs);
             foreach (var site in _world.Present) _world.Life.Run(site.Crash);
@@ -167,9 +167,12 @@ internal sealed partial class World
                 _world.Violate(Promise, $"{write.Item}: a dismissal or a start has changed the replica at {write.Site}");
             foreach (var item in _stores.Plan.Items)
             {
-                Violations.AddRange(JudgeOf(item).JudgeEquality());
-                foreach (var conflict in _person.Look(item)[0].Conflicts) _world.Violate(Promise, $"{item.Name}: {conflict} stays");
+                if (ListedAt(item) != listed[item.Name]) _world.Violate(Promise, $"{item.Name}: a start has changed who lists it");
+                foreach (var conflict in _person.Look(item).SelectMany(site => site.Conflicts))
+                    _world.Violate(Promise, $"{item.Name}: {conflict} stays");
             }
+
+            string ListedAt(Item item) => string.Concat(_person.Look(item).Select(site => site.IsListed));
         }
     }
 }

@@ -157,11 +157,13 @@ internal sealed class RecordEdit(MergeRecord record, string site, Dot last)
             && (written.GetValueOrDefault(parent) is { Overrides: true } || IsOverridden(parent));
     }
 
-    // A change that the replica lacks may have taken out the winner, or the create. What it knew and has left had lost.
+    // A change that the replica lacks may have taken out the winner, or the create. What it knew and has left had lost. What has lost to
+    // such a change was passed without being written.
     private bool WasShown(Change earlier, Field old) =>
         (Field.AreSame(old.Content, Seen.At(old.Path)?.Field.Content) || Seen.Base is null)
-        && !record.Edits.Any(later => !Progress.Holds(later) && later.Basis.Covers(earlier.Dot) && (later.Kind == ChangeKind.Deletion
-            || (later.Kind == ChangeKind.Values && later.Values.Any(value => FieldPointer.IsWithin(old.Path, value.Path)))));
+        && !record.Edits.Any(later => !Progress.Holds(later) && (later.Kind == ChangeKind.Deletion
+            ? later.Basis.Covers(earlier.Dot)
+            : later.IsAfter(earlier) && later.Values.Any(value => value.Overrides && FieldPointer.IsWithin(old.Path, value.Path))));
 
     // A site that is a little behind repeats each request. One that is far behind gets only the state that each action has met.
     private void TrimReplaced()

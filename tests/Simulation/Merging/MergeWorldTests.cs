@@ -1,0 +1,38 @@
+using Cheops.Tests.Simulation.Worlds;
+
+namespace Cheops.Tests.Simulation.Merging;
+
+/// <summary>Worlds of <c>&amp;~</c>. <c>scripts/simulate --merges 1</c> looks for other seeds.</summary>
+public sealed class MergeWorldTests
+{
+    private const int Seeds = 200;
+    private const int SeedsOfFirstTier = 40;
+
+    private static readonly Wishes Merges = new() { Merges = true };
+
+    [Fact]
+    public void Some_merges_break_no_promise() => AllPass(1, SeedsOfFirstTier);
+
+    [Fact]
+    [Trait("Tier", "full")]
+    public void Many_merges_break_no_promise() => AllPass(1 + SeedsOfFirstTier, Seeds - SeedsOfFirstTier);
+
+    [Theory]
+    [InlineData(158, "the backoff of a refused change began anew with each retry")]
+    [InlineData(304, "an insistence took out values that its replica had never shown")]
+    public void Merges_that_failed_once_do_not_fail_again(int seed, string once) => Passes(seed, $"once, {once}");
+
+    [Fact]
+    public void The_same_seed_is_the_same_merge() =>
+        Assert.Equal(World.Run(Scenario.Of(6, Merges)).Trace, World.Run(Scenario.Of(6, Merges)).Trace);
+
+    private static void AllPass(int first, int count) =>
+        Parallel.For(first, first + count, new() { MaxDegreeOfParallelism = Environment.ProcessorCount }, seed => Passes(seed, ""));
+
+    private static void Passes(int seed, string remark)
+    {
+        var scenario = Scenario.Of(seed, Merges);
+        var outcome = World.Run(scenario);
+        if (!outcome.Violations.IsEmpty) Assert.Fail($"--merges 1 --seed {seed} {remark}\n{Report.Whole(scenario, outcome)}");
+    }
+}
