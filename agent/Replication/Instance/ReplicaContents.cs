@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Collections.Immutable;
 using System.Security.Cryptography;
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
@@ -128,6 +129,14 @@ internal sealed class ReplicaContents(ReplicationContext context, ReplicaReader 
         ResourceContent wanted)
     {
         if (record is not null && resource.Id is null) ignored = ignored.AddRange(FieldsInPaths(record, own, wanted));
+
+        // Replicas that merge get different numbers of writes, so a service's count of them is no difference.
+        foreach (var (name, value) in record is { Operator: Operation.Mergeable } && resource.Guard is null ? own.Item : [])
+        {
+            if (name.TrimStart('_') is "version" or "revision" or "rev" or "generation" && value?.GetValueKind() == JsonValueKind.Number)
+                ignored = ignored.Add(new FieldPath(name, [name]));
+        }
+
         return new(resource, AdoptedRecord.IsNamedByClients(resource, key.MetaId), ignored, own, wanted);
     }
 

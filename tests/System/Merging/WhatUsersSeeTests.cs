@@ -36,6 +36,11 @@ public sealed class WhatUsersSeeTests : ShopSites
             APasswordThatNoReadShowsAsync,
             ALargeDocumentAsync);
 
+        // No merge is taken for drift, although each service has counted its own versions.
+        var check = await Mesh[1].CheopsAsync("replicants", "check");
+        Assert.Matches("/v1/items/taken.*missing", check.Output);
+        Assert.False(check.Output.Contains("differs", StringComparison.Ordinal), check.All);
+
         var conflicts = await SharedCut.ListAsync(Mesh[1], "conflicts");
         Assert.Equal(conflicts.Length, await Mesh[2].MetricAsync("cheops_conflicts"));
         (await Mesh[1].CheopsAsync("conflicts", "dismiss", "--all")).Succeeded();
