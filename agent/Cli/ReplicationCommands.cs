@@ -144,6 +144,33 @@ internal static class ReplicationCommands
         Run = RunRepairAsync,
     };
 
+    /// <summary><c>cheops replicants mode</c>.</summary>
+    public static readonly Command Mode = new()
+    {
+        Name = "replicants mode",
+        Summary = "change a replicant's operator among &, && and &~",
+        Details = """
+            All its sites must be up. Its changes wait meanwhile, and its parts follow. Exit code 0 only when every site keeps the
+            new operator's promise. If that takes long, repeat the command to wait for it.
+            """,
+        Positionals = [Replicant, new("OPERATOR", "'&', '&&' or '&~', in quotes")],
+        Options = [Service, CommonOptions.Api, CommonOptions.EnvFile],
+        Examples = ["cheops replicants mode /apis/apps/v1/namespaces/default/deployments/web '&~'"],
+        Run = static invocation => ChangeAsync(
+            invocation,
+            $"{PathOf(invocation)}/mode?operator={Uri.EscapeDataString(invocation.Positionals[1])}{Query(invocation).Replace('?', '&')}",
+            static body => Format(body, ModeText),
+            static body => Format(body, static root => Text(root, "problem")) == "-"),
+    };
+
+    private static string ModeText(JsonElement root)
+    {
+        var (path, symbol, parts) = (Text(root, "path"), Text(root, "operator"), Number(root, "parts"));
+        return root.GetProperty("done").GetBoolean()
+            ? $"{path} has {symbol} at {string.Join(", ", SitesOf(root))}{(parts == "0" ? "" : $"; so have its parts ({parts})")}\n"
+            : $"{path} is still changing to {symbol}; repeat this to wait for it ({Text(root, "problem")})\n";
+    }
+
     /// <summary><c>cheops replicants divide</c>.</summary>
     public static readonly Command Divide = new()
     {
@@ -219,7 +246,7 @@ internal static class ReplicationCommands
 
     private static string MovedText(JsonElement root)
     {
-        var sites = string.Join(" & ", SitesOf(root));
+        var sites = string.Join(Text(root, "operator") is var symbol and not "-" ? $" {symbol} " : " & ", SitesOf(root));
         var problem = Text(root, "problem") is var reason and not "-" ? reason : "";
         if (Text(root, "note") is var note and not "-") sites += $"; {note}";
         if (root.GetProperty("moved").GetBoolean()) return $"{Text(root, "path")} is replicated at {sites}{(problem.Length > 0 ? $"; {problem}" : "")}\n";
@@ -354,7 +381,7 @@ internal static class ReplicationCommands
         using var document = JsonDocument.Parse(reply.Body);
         foreach (var group in document.RootElement.GetProperty("groups").EnumerateArray())
         {
-            if (!SitesOf(group).SequenceEqual(wanted)) continue;
+            if (!SitesOf(group).SequenceEqual(wanted) || Merges(group)) continue;
             return await ChangeAsync(
                 invocation,
                 $"{ReplicationPaths.Groups}/{group.GetProperty("id").GetString()}/lead/{Uri.EscapeDataString(invocation.Positionals[1])}",
@@ -373,14 +400,18 @@ internal static class ReplicationCommands
 
     private static string Number(JsonElement of, string name) => of.GetProperty(name).GetInt64().ToString(CultureInfo.InvariantCulture);
 
+    private static bool Merges(JsonElement group) => Text(group, "operator") == "&~";
+
     private static string GroupsTable(JsonElement root) => TextTable.Format(
         ["GROUP", "WITNESS", "LEADER", "STATE", "TERM", "COMMITTED", "APPLIED", "OPEN", "DIVERGED", "PROBLEM"],
         [.. root.GetProperty("groups").EnumerateArray().Select(group => new[]
         {
-            string.Join(" & ", SitesOf(group)),
-            Text(group, "witness") is var witness && witness == "-" && SitesOf(group).Count() == 2 ? "no witness" : witness,
+            string.Join(Merges(group) ? " &~ " : " & ", SitesOf(group)),
+            Text(group, "witness") is var witness && witness == "-" && SitesOf(group).Count() == 2 && !Merges(group)
+                ? "no witness"
+                : witness,
             Text(group, "leader"),
-            group.GetProperty("awake").GetBoolean() ? "awake" : "asleep",
+            Merges(group) ? "-" : group.GetProperty("awake").GetBoolean() ? "awake" : "asleep",
             Number(group, "term"),
             Number(group, "commitIndex"),
             Number(group, "appliedIndex"),

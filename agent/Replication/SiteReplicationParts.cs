@@ -23,6 +23,9 @@ internal sealed record SiteReplicationParts
 
     public required IReplicantTable Table { get; init; }
 
+    /// <inheritdoc cref="ProtocolParts.GoneSites"/>
+    public Func<IEnumerable<string>> GoneSites { get; init; } = static () => [];
+
     public required Journal Journal { get; init; }
 
     public required MergeStorage MergeStorage { get; init; }

@@ -4,6 +4,7 @@ using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Merging.Documents;
+using Cheops.Agent.Replication.Merging.Moves;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Steps;
 using Cheops.Agent.Replication.Merging.Storage;
@@ -16,7 +17,9 @@ using Cheops.Store.Log;
 
 namespace Cheops.Agent.Replication.Merging;
 
-/// <summary>One set of sites with mergeable replicants. It has no leader and no order: each site accepts changes, and passes them on.</summary>
+/// <summary>
+/// One set of sites with mergeable replicants. It has no leader and no order: each site accepts changes, and passes them on.
+/// </summary>
 internal sealed class MergeGroup : ISiteGroup
 {
     private readonly StepParts _parts;
@@ -34,7 +37,9 @@ internal sealed class MergeGroup : ISiteGroup
         _recorder = new(parts, Deletions, _mirror.Release);
         _local = new(parts, _recorder);
         _runner = new(parts, _local, new RemoteChanges(parts, new RemoteValues(parts), Deletions), _upkeep);
-        Peers = [.. Sites.Remove(parts.Site).Select(site => new PeerSync(parts.Context, Store, client, site, WakeAll))];
+        Partners = new(parts.Context.Mesh, Store);
+        Peers = [.. Sites.Remove(parts.Site).Select(site => new PeerSync(parts.Context, Store, Partners, client, site, WakeAll))];
+        Roster = new(parts.Context, Store, Peers, _mirror.Invalidate);
     }
 
     public RecordStore Store => _parts.Store;
@@ -45,11 +50,15 @@ internal sealed class MergeGroup : ISiteGroup
 
     public ImmutableArray<PeerSync> Peers { get; }
 
+    public Partners Partners { get; }
+
+    public Roster Roster { get; }
+
     public GroupId Id => Store.Id;
 
     public ImmutableArray<string> Sites => Store.Sites;
 
-    public ImmutableArray<string> RemainingSites => Store.Remaining;
+    public ImmutableArray<string> RemainingSites => Roster.Remaining;
 
     public bool IsReady => true;
 
@@ -79,10 +88,12 @@ internal sealed class MergeGroup : ISiteGroup
     {
         lock (Store.Gate)
         {
+            Partners.Tick();
             foreach (var peer in Peers) peer.Tick();
-            Store.Tail.DropWhile(dot => Peers.All(peer => peer.Seen.Covers(dot)));
+            Store.Tail.DropWhile(dot => Peers.All(peer => peer.Seen.Covers(dot) || Roster.IsOut(peer.Site)));
         }
 
+        Roster.Tick();
         Conflicts.Refresh();
         return _mirror.TickAsync(_backlog);
     }
@@ -91,6 +102,8 @@ internal sealed class MergeGroup : ISiteGroup
     /// <exception cref="IOException">The log cannot be written.</exception>
     public async Task<VersionVector> ReceiveAsync(string site, Transfer transfer)
     {
+        if (Roster.IsOut(site)) Roster.Retell(site);
+        if (Partners.WhyRefused(site, transfer) is { } refusal) throw new IOException(refusal);
         if (Store.Problem is not null) await Store.SyncAsync();
 
         var seen = VersionVector.Empty;
@@ -146,6 +159,20 @@ internal sealed class MergeGroup : ISiteGroup
         await Store.SyncAsync();
     }
 
+    /// <inheritdoc cref="IHandoverSide.GiveUpAsync"/>
+    public async Task GiveUpAsync(Handover handover, CancellationToken cancellation)
+    {
+        using (await Store.TakeTurnAsync(handover.Key, cancellation))
+        {
+            Store.Transact(() =>
+            {
+                if (RecordHandovers.KeepConflicts(Store, handover)) _upkeep.Forget(handover.Key);
+            });
+        }
+
+        await Store.SyncAsync();
+    }
+
     public async Task<OperationView> WaitAsync(OperationView operation, Func<OperationView, bool> until, CancellationToken cancellation)
     {
         while (true)
@@ -169,24 +196,28 @@ internal sealed class MergeGroup : ISiteGroup
         Store.Edit(read.Replicant, edit =>
         {
             if (read.Origin == _parts.Site && found.Status == ServiceResult.NoReplica) edit.Replica = null;
-            else if (edit.Record.Base is { } create && edit.Progress.Holds(create)) edit.Pass(create, new(create.Dot, SetbackKind.Failed, found));
+            else if (edit.Record.Base is { } create && edit.Progress.Holds(create))
+                edit.Pass(create, new(create.Dot, SetbackKind.Failed, found));
         });
         return Store.SyncAsync();
     }
+
+    public void Release(ReplicantKey key) => Store.Edit(key, static edit => edit.Replica = null);
 
     public void Confirm(ReplicantKey key, string identity) => Store.Edit(key, edit => edit.Retie(null, identity));
 
     public IEnumerable<string> WarningsOf(ReplicantKey key)
     {
         var conflicts = Conflicts.Of(key);
-        var named = conflicts.TakeLast(Bounds.MergeWarningsMax).Select(static one => $"conflict {one.Id}: {one.Summary}; see 'cheops conflicts'");
+        var named =
+            conflicts.TakeLast(Bounds.MergeWarningsMax).Select(static one => $"conflict {one.Id}: {one.Summary}; see 'cheops conflicts'");
+        if (Partners.DescribeCut() is { } cut) named = named.Append(cut);
         return conflicts.Count > Bounds.MergeWarningsMax ? named.Append($"{key.MetaId} has {conflicts.Count} conflicts in all") : named;
     }
 
     public Task BarrierAsync(CancellationToken cancellation) => Task.CompletedTask;
 
-    public Task<ImmutableArray<(string Site, string Reason)>> ReadmitAsync(CancellationToken cancellation) =>
-        Task.FromResult(ImmutableArray<(string, string)>.Empty);
+    public Task<ImmutableArray<(string Site, string Reason)>> ReadmitAsync(CancellationToken cancellation) => Roster.ReadmitAsync();
 
     public string[] MembersLacking(PeerFeature feature) =>
         [.. RemainingSites.Where(site => site != _parts.Site && _parts.Shared.EntryVersionOf(site) is > 0 and var version
@@ -231,8 +262,7 @@ internal sealed class MergeGroup : ISiteGroup
     private async Task RequireRoomAsync()
     {
         if (Store.Problem is not null) await Store.SyncAsync().IgnoringErrors();
-        if (Store.Problem is { } problem)
-            throw new GroupException(problem is OperationLogException { Error: OperationLogError.Full } ? GroupError.Full : GroupError.Closed, problem.Message);
+        if (Store.Problem is { } problem) throw LocalChanges.NotStored(problem, isSent: false);
         if (_backlog.Accumulated < Bounds.OperationsPendingMax) return;
 
         throw new GroupException(
@@ -246,7 +276,8 @@ internal sealed class MergeGroup : ISiteGroup
         var reader = copies.FirstOrDefault() ?? _parts.Documents.AsOperator(record);
         var form = await _parts.Documents.FormOfAsync(reader, RemainingSites);
         var document = (await _parts.Documents.ReadAsync(record, reader)).Document ?? form.Sent;
-        var first = (copies.IsEmpty ? _parts.OwnChange(ChangeKind.Copy, null) : _parts.ChangeOf(ChangeKind.Copy, reader)) with { Replicant = record };
+        var first = copies.IsEmpty ? _parts.OwnChange(ChangeKind.Copy, null) : _parts.ChangeOf(ChangeKind.Copy, reader);
+        first = first with { Replicant = record };
         var values = document is null && copies.IsEmpty ? [] : RequestEffect.OfCreate(form, document);
         Store.Edit(record.Key, edit =>
         {
@@ -281,7 +312,8 @@ internal sealed class MergeGroup : ISiteGroup
 
         foreach (var peer in Peers)
         {
-            if (now is not SiteProgress { Observed.IsEmpty: true } || slot.Record.Chains.Any(chain => chain[^1].Site == peer.Site)) peer.Hasten();
+            if (now is not SiteProgress { Observed.IsEmpty: true } || slot.Record.Chains.Any(chain => chain[^1].Site == peer.Site))
+                peer.Hasten();
         }
     }
 }

@@ -2,6 +2,7 @@ using Cheops.Agent.Identity;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Proto;
+using Cheops.Proto.Operations;
 using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Replication.Merging;
@@ -20,11 +21,18 @@ internal sealed class MergePolicy(ReplicationContext context, MergeProtocol prot
         if (request.Profile.Paths.Match(request.Exchange.ResourcePath).Resource is { IsVerbatim: true } or { Upload: not null })
             return ReplicationProblems.NotReplicable("what is stored byte for byte needs one order at all sites: replicate it with '&'");
 
-        // What a site's controllers write stays at their site. What they delete is deleted, as with '&'.
-        return request.Workflow is null && request.Profile.IsOfSite(request.User?.Name) && write.Replicant is not null
-            && request.Exchange.Request.Method != Proto.Http.HttpMethod.Delete
-                ? new WriteOutcome.Forward(context.Site)
-                : null;
+        // What a site's controllers write stays at their site.
+        if (request.Workflow is not null || !request.Profile.IsOfSite(request.User?.Name) || write.Replicant is not { } record) return null;
+
+        var isDeletion = RequestShape.Of(request, write.Plan.Replicant).Shape is { Kind: OperationKind.Delete };
+        return new WriteOutcome.Forward(context.Site)
+        {
+            Then = () =>
+            {
+                if (isDeletion && request.Exchange.Status < 300)
+                    ((MergeProtocol)Protocol).FindGroup(record.Group)?.Deletions.NoteDeleted(record);
+            },
+        };
     }
 
     /// <summary>Finds the user's name, which a conflict is to show.</summary>

@@ -3,15 +3,20 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Merging.Moves;
+using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Steps;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Merging.Sync;
 using Cheops.Agent.Replication.Model;
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Merging;
 
-/// <summary>The protocol of <c>&amp;~</c>. A group begins with its first change, at any site: there is no founding and no witness.</summary>
+/// <summary>
+/// The protocol of <c>&amp;~</c>. A group begins with its first change, at any site: there is no founding and no witness.
+/// </summary>
 internal sealed class MergeProtocol : IReplicationProtocol
 {
     private readonly ProtocolParts _parts;
@@ -19,6 +24,7 @@ internal sealed class MergeProtocol : IReplicationProtocol
     private readonly MergeLog _log;
     private readonly LogCompactor _compactor;
     private readonly TransferService _transfers;
+    private readonly RosterCalls _rosters;
     private readonly ReplicaDocuments _documents;
     private readonly ValueWriter _writer;
     private readonly Lock _gate = new();
@@ -26,6 +32,7 @@ internal sealed class MergeProtocol : IReplicationProtocol
     private Task _upkeep = Task.CompletedTask;
     private Task _compaction = Task.CompletedTask;
     private string _reported = "";
+    private int _ticks;
     private bool _isStarted;
 
     public MergeProtocol(ProtocolParts parts, MergeStorage storage, MergeLog log, RequestBuilder requests, DirectSender sender)
@@ -33,9 +40,10 @@ internal sealed class MergeProtocol : IReplicationProtocol
         (_parts, _storage, _log, _compactor) = (parts, storage, log, new(log));
         _documents = new(parts.Context, parts.Instance, requests);
         _writer = new(parts.Instance, _documents, sender);
-        _transfers = new(parts.Context, (site, sites, transfer) => Open(sites).ReceiveAsync(site, transfer));
+        _transfers = new(parts.Context, ReceiveAsync);
         Restorer = new(parts, _documents, _writer);
-        Administration = new MergeAdministration(this);
+        _rosters = new(parts.Context, () => All.Select(static group => group.Roster), sites => Open(sites).Roster);
+        Administration = new MergeAdministration(parts.Context.Site, this, _rosters);
         parts.Context.Events.Subscribe<ReplicaGone>(gone => FindGroup(gone.Replicant.Group)?.Deletions.NoteGone(gone.Replicant));
     }
 
@@ -46,17 +54,20 @@ internal sealed class MergeProtocol : IReplicationProtocol
 
     public IEnumerable<ISiteGroup> Groups => All;
 
-    public IEnumerable<IAgentService> Services => [_transfers];
+    public IEnumerable<IAgentService> Services => [_transfers, _rosters];
 
     public IGroupAdministration Administration { get; }
 
     public int ConflictCount => All.Sum(static group => group.Conflicts.All.Count);
 
+    public bool Serves(byte replicationOperator) => replicationOperator == Operation.Mergeable;
+
     public ISiteGroup? Find(GroupId id) => FindGroup(id);
 
     public MergeGroup? FindGroup(GroupId id) => _groups.TryGetValue(id, out var group) ? group : null;
 
-    public Task<ISiteGroup> OpenAsync(ImmutableArray<string> sites, CancellationToken cancellation) => Task.FromResult<ISiteGroup>(Open(sites));
+    public Task<ISiteGroup> OpenAsync(ImmutableArray<string> sites, CancellationToken cancellation) =>
+        Task.FromResult<ISiteGroup>(Open(sites));
 
     public Task StartAsync()
     {
@@ -70,13 +81,10 @@ internal sealed class MergeProtocol : IReplicationProtocol
         }
 
         // The table may be older than the records. Where those are lost, it keeps their replicas from being changed here alone.
-        foreach (var record in All.IsEmpty ? [] : _parts.Index.Store.FindAll(IsOutdated)) _parts.Index.Mirror(record.Group, record.Key, null);
+        if (!All.IsEmpty) DropOutdated();
         foreach (var group in All) group.Start();
         _isStarted = true;
         return Task.CompletedTask;
-
-        bool IsOutdated(ReplicantRecord record) =>
-            FindGroup(record.Group)?.Store is { } store && (store.Find(record.Key) is not { } slot || store.ReplicantOf(slot) is null);
     }
 
     public Task TickAsync()
@@ -84,6 +92,11 @@ internal sealed class MergeProtocol : IReplicationProtocol
         if (All.IsEmpty) return Task.CompletedTask;
 
         _transfers.Tick();
+        foreach (var gone in ++_ticks % Bounds.GoneSitesTicks == 0 ? _parts.GoneSites() : [])
+        {
+            foreach (var group in All.Where(group => group.Sites.Contains(gone))) group.Roster.Set(gone, isOut: true);
+        }
+
         if (_upkeep.IsCompleted) _upkeep = ReportAsync(TickGroupsAsync());
         if (_compaction.IsCompleted && _compactor.IsDue) _compaction = ReportAsync(_compactor.CompactAsync(Stores));
         return Task.CompletedTask;
@@ -122,6 +135,29 @@ internal sealed class MergeProtocol : IReplicationProtocol
 
             All = All.Insert(All.Count(other => other.Id < group.Id), group);
             return _groups[group.Id] = group;
+        }
+    }
+
+    // A site whose records are lost may still have its table. Its first transfer shows which of those replicants are left.
+    private async Task<VersionVector> ReceiveAsync(string site, ImmutableArray<string> sites, Transfer transfer)
+    {
+        var group = Open(sites);
+        var isFirst = group.Store.Seen.Dots.IsEmpty && transfer.Unchanged is not null;
+        var seen = await group.ReceiveAsync(site, transfer);
+        if (isFirst) DropOutdated();
+        return seen;
+    }
+
+    private void DropOutdated()
+    {
+        foreach (var record in _parts.Index.Store.FindAll(record => FindGroup(record.Group) is { Store.Seen.Dots.IsEmpty: false }))
+        {
+            var store = FindGroup(record.Group)!.Store;
+            store.Transact(() =>
+            {
+                if (store.Find(record.Key) is not { } slot || store.ReplicantOf(slot) is null)
+                    _parts.Index.Mirror(record.Group, record.Key, null);
+            });
         }
     }
 

@@ -86,6 +86,9 @@ internal sealed record SharesReturned(ReplicantKey Key, ImmutableArray<string> S
 /// <summary>A new division could not be recorded, and is retried.</summary>
 internal sealed record RebalancingDelayed(string Reason) : Notice;
 
+/// <summary>A replicant keeps its operator and its sites.</summary>
+internal sealed record MoveCalledOff(ReplicantKey Key, string Reason) : Notice;
+
 /// <summary>A move cannot go on for now.</summary>
 internal sealed record MoveWaiting(ReplicantKey Key, ImmutableArray<string> To, string Reason) : Notice;
 
@@ -109,3 +112,6 @@ internal sealed record FinalCheckpointFailed(string Reason) : Notice;
 
 /// <summary>An acknowledged change has lost against another one.</summary>
 internal sealed record ConflictFound(ReplicantKey Key, string Id, string Summary) : Notice;
+
+/// <summary>A replica cannot be compared with the others for now, so it may differ.</summary>
+internal sealed record MergeWaiting(ReplicantKey Key, string Reason) : Notice;

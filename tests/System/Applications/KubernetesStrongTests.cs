@@ -36,7 +36,8 @@ public sealed class KubernetesStrongTests(KubernetesSitesWithWitness sites) : IA
         {
             for (var done = 0; done < 8;)
             {
-                var read = JsonNode.Parse((await sites.RunAsync(site, "user", Strong, "get", "cm", "strong-count", "-ojson")).Succeeded().Output)!;
+                var got = await sites.RunAsync(site, "user", Strong, "get", "configmap", "strong-count", "-o", "json");
+                var read = JsonNode.Parse(got.Succeeded().Output)!;
                 read["data"]!["n"] = $"{int.Parse((string)read["data"]!["n"]!, CultureInfo.InvariantCulture) + 1}";
                 var replaced = await sites.RunWithAsync(read.ToJsonString(), site, "user", "", "replace", "-f", "-");
                 if (replaced.ExitCode == 0) done++;
@@ -60,6 +61,17 @@ public sealed class KubernetesStrongTests(KubernetesSitesWithWitness sites) : IA
         var here = (await ReadAsync(1, "/@here", "strong-own")).Succeeded();
         Assert.Contains("may be outdated", here.Error, StringComparison.Ordinal);
         (await sites.RunAsync(1, "user", "", "get", "configmaps")).Succeeded();
+    }
+
+    [Fact]
+    public async Task AnObjectBecomesMergeableAndStrongAgain()
+    {
+        const string Path = "/api/v1/namespaces/default/configmaps/strong-mode";
+        await ApplyAsync(1, "strong-mode", "0");
+        (await sites.Mesh[2].CheopsAsync("replicants", "mode", Path, "&~")).Succeeded();
+        (await sites.RunAsync(1, "user", "", "patch", "configmap", "strong-mode", "-p", """{"data":{"n":"1"}}""")).Succeeded();
+        (await sites.Mesh[1].CheopsAsync("replicants", "mode", Path, "&&")).Succeeded();
+        Assert.Equal("1", (await ReadAsync(2, Strong, "strong-mode")).Succeeded().Output);
     }
 
     private Task<Harness.Ran> ReadAsync(int site, string scope, string name) =>

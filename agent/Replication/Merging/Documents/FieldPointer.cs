@@ -8,12 +8,14 @@ using Cheops.Agent.Translation.Resources;
 namespace Cheops.Agent.Replication.Merging.Documents;
 
 /// <summary>
-/// The paths of fields: JSON Pointers (RFC 6901) with three more kinds of segment. <c>~kNAME=JSON</c> is the element of a list with that
-/// key, <c>~o</c> is the order of a list, and <c>~pTEXT</c> is what no document shows.
+/// The paths of fields: JSON Pointers (RFC 6901) with four more kinds of segment. <c>~kNAME=JSON</c> is the element of a list with that
+/// key, <c>~o</c> is the order of a list, <c>~e</c> says that a list or an object is empty, and <c>~pTEXT</c> is what no document shows.
 /// </summary>
 internal static class FieldPointer
 {
     public const string Order = "/~o";
+
+    public const string Empty = "/~e";
 
     /// <summary>The member in which a document has the parts and states that the profile's <c>copy</c> describes.</summary>
     public const string PartsMember = "cheops:parts";
@@ -44,7 +46,7 @@ internal static class FieldPointer
 
     /// <summary>Whether a path leads through a member of an object at another, and not through a list there.</summary>
     public static bool IsInMemberOf(string path, string above) =>
-        IsBelow(path, above) && path.AsSpan(above.Length + 1) is not ['~', 'k' or 'o', ..];
+        IsBelow(path, above) && path.AsSpan(above.Length + 1) is not ['~', 'k' or 'o' or 'e', ..];
 
     public static bool IsWithin(string path, string above) => path == above || IsBelow(path, above);
 

@@ -44,13 +44,14 @@ internal sealed record RequestEffect(List<Field> Values, List<string> Touched, b
     public static RequestEffect? Of(RequestForm form, Document? before, Document? after, Func<string, Field?> recorded, bool isDeferred)
     {
         var (shape, method) = (form.Shape, form.Request.Method);
-        if (form.Rule is { Sets.Length: > 0 } or { Method: "PUT", Action.Length: > 0 } && (form.Rule.Sets.Length > 0 || form.Body is null))
-            return new([form.AsOpaque()], []);
-        if (before is null || after is null) return Unseen(form);
+        var isSetter = form.Rule is { Sets.Length: > 0 };
+        if (!isSetter && form is { Rule: { Method: "PUT", Action.Length: > 0 }, Body: null }) return new([form.AsOpaque()], []);
+        if (before is null || after is null) return isSetter ? new([form.AsOpaque()], []) : Unseen(form);
 
         var changed = after.Fields.Since(before.Fields);
         var ofUser = changed.FindAll(field => !shape.LooksSiteOwn(field));
         var action = new RequestEffect([], ofUser.FindAll(field => !Marked(form, field).IsQuiet).ConvertAll(field => field.Path), true);
+        if (isSetter) return new([form.AsOpaque()], action.Touched);
         if (!form.EditsItem)
         {
             if (ofUser.Exists(static field => FieldPointer.IsPart(field.Path))) return new(ofUser, []);
@@ -66,6 +67,10 @@ internal sealed record RequestEffect(List<Field> Values, List<string> Touched, b
         var unread = WriteOnly(form, before.Fields, after.Fields, isDeferred);
         var values = changed.FindAll(field =>
             IsAsked(form, field, before.Fields, recorded) && !unread.Exists(one => FieldPointer.IsWithin(field.Path, one.Path)));
+
+        // A controller may have written between the two reads.
+        if (shape.IsDescribed && values.Count > 0 && shape.OfControllers(after) is var isOfController)
+            values.RemoveAll(value => isOfController(value.Path) && form.Sent?.Fields.Shows(value) != true);
         if (method == "PUT") unread.RemoveAll(value => Field.AreSame(recorded(value.Path)?.Content, value.Content));
 
         // A body that names no field and changes one is an instruction, such as {"add": 1}.

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Cheops.Agent.Replication.Merging.Documents;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Agent.Translation.Text;
@@ -27,11 +28,7 @@ internal sealed class MergedDocument
             if (change.Kind == ChangeKind.Create ? !ReferenceEquals(change, Base) : !change.Creates.Any(record.IsLive)) continue;
 
             _changes.Add(change);
-            foreach (var field in change.Values)
-            {
-                if (field.Kind != FieldKind.Empty || _winners.GetValueOrDefault(field.Path) is not { Field.IsTerminal: true })
-                    _winners[field.Path] = new(change, field);
-            }
+            foreach (var field in change.Values) _winners[field.Path] = new(change, field);
         }
 
         foreach (var order in _winners.Values.Where(static value => value.Field.Kind == FieldKind.Order)) FindClash(order);
@@ -96,6 +93,11 @@ internal sealed class MergedDocument
         bool IsWithinWritten(string path) => FieldPointer.Parent(path) is { Length: > 0 } above
             && (fields.GetValueOrDefault(above) is { Overrides: true } || IsWithinWritten(above));
     }
+
+    /// <summary>The places where new values would turn a list into an object, or back, and so uncover what has lost there.</summary>
+    public IEnumerable<string> TurnedBy(ImmutableArray<Field> values) => _clashes.Keys.Where(clash => values.Any(value =>
+        value is { Content: not null, Kind: not FieldKind.Empty } && FieldPointer.IsBelow(value.Path, clash)
+        && FieldPointer.IsInMemberOf(value.Path, clash) != FieldPointer.IsInMemberOf(_clashes[clash].Field.Path, clash)));
 
     /// <summary>All fields of the document.</summary>
     public List<Field> Fields() => ToWrite(_winners.Keys, static _ => true);

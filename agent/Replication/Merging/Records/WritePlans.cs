@@ -18,8 +18,13 @@ internal static class WritePlans
         var paths = changes.SelectMany(change => change.Values
             .Where(value => restoresWinners || value.Kind == FieldKind.Order || merged.Shows(change, value))
             .Select(static value => value.Path));
-        var values = merged.ToWrite(paths, change => progress.Holds(change) || changes.Exists(one => one.Dot == change.Dot));
-        return Plan(record, progress, values, changes[0].Manager);
+        var values = merged.ToWrite(paths, MayWrite);
+        var elements = values.FindAll(static value => value is { Kind: FieldKind.Element, Content: not null });
+        var awaited = merged.Shown.Where(value => !MayWrite(value.Change)).Select(static value => value.Field.Path)
+            .Where(path => elements.Exists(element => FieldPointer.IsBelow(path, element.Path)));
+        return Plan(record, progress, values, changes[0].Manager) with { Awaited = elements.Count == 0 ? [] : [.. awaited] };
+
+        bool MayWrite(Change change) => progress.Holds(change) || changes.Exists(one => one.Dot == change.Dot);
     }
 
     /// <summary>All that a replica needs to be the merged document, but for the changes that are still to come.</summary>
@@ -38,8 +43,8 @@ internal static class WritePlans
         // Of a create that could not be read, nothing says which fields it lacks.
         foreach (var own in merged.Base?.Values.Any(static value => !value.IsOpaque) == true ? replica.Fields.All : [])
         {
-            if (!own.IsQuiet && own.Content != "null" && merged.At(own.Path) is null && !shape.LooksSiteOwn(own) && !isOfController(own.Path))
-                values.Add(own with { Content = null });
+            var isOfUser = !own.IsQuiet && own.Content != "null" && !shape.LooksSiteOwn(own) && !isOfController(own.Path);
+            if (isOfUser && merged.At(own.Path) is null) values.Add(own with { Content = null });
         }
 
         var touched = record.Touched;
@@ -80,9 +85,7 @@ internal static class WritePlans
         return
         [
             .. paths.Where(value => value.Kind != FieldKind.Order || replica.Fields.Has(value.Path))
-                .Select(value => replica.Fields[value.Path] is { } shown
-                    ? shown with { Kind = value.Kind == FieldKind.Leaf ? value.Kind : shown.Kind }
-                    : new Field(value.Path, null, value.Kind))
+                .Select(value => replica.Fields[value.Path] ?? new Field(value.Path, null, value.Kind))
                 .Concat(within)
                 .DistinctBy(static field => field.Path),
         ];

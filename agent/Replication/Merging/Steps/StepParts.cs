@@ -32,6 +32,14 @@ internal sealed record StepParts(ProtocolParts Shared, RecordStore Store, Replic
         Request = request,
     };
 
+    /// <summary>Keeps changes off what a request deletes with a container: it would destroy them unrecorded. Null for others.</summary>
+    public async ValueTask<Permit?> HoldContentsAsync(Operation request)
+    {
+        if (request.Kind != OperationKind.Delete || Context.ResourceOf(request) is not { Contains.Length: > 0 }) return null;
+        var container = new OperationDependencies(Context.ProfileOf(request.Replicant), request);
+        return await Store.HoldAsync(key => key != request.Replicant && container.Holds(key));
+    }
+
     public Author AuthorOf(Operation request) => new(request.UserName(), Site, request.AtUnixMs);
 
     /// <summary>A conflict that keeps a whole document: the one that was read, else the one that the record knows.</summary>
@@ -47,13 +55,16 @@ internal sealed record StepParts(ProtocolParts Shared, RecordStore Store, Replic
         var fields = read is null ? new MergedDocument(edit.Record).Fields() : read.Fields.All.Where(field =>
             written.Contains(field.Path) || !shape.LooksSiteOwn(field)
             || (!shape.IsDescribed && FieldPointer.LastName(field.Path) is not ("id" or "_id" or "uuid" or "_rev")));
-        return new(ConflictKind.Document, new("", DocumentEditor.With([], fields).ToJsonString()), author, reason) { Replicant = replicant };
+        var text = DocumentEditor.With([], fields).ToJsonString();
+        return new(ConflictKind.Document, new("", text), author, reason) { Replicant = replicant };
     }
 
     /// <summary>A conflict that keeps a request.</summary>
     public static ConflictNote ActionNote(Operation request, Author author, string reason)
     {
-        var body = request.Body.Length <= Bounds.ResponseExcerptSizeMax && request.IsJson() ? Encoding.UTF8.GetString(request.Body.Span) : "";
+        var body = request.Body.Length <= Bounds.ResponseExcerptSizeMax && request.IsJson()
+            ? Encoding.UTF8.GetString(request.Body.Span)
+            : "";
         var text = Field.Quote($"{request.Method} {request.Target} {body}".TrimEnd());
         return new(ConflictKind.Action, new("", text), author, reason) { Request = request };
     }

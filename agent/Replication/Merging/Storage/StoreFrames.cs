@@ -18,7 +18,8 @@ internal static class StoreFrames
         var writer = Head(GroupKind, store.Id).Texts(store.Sites).Texts(store.Remaining).Put(store.Seen).Text(store.Incarnation)
             .Small(store.HeardSinceLoss?.Count ?? -1);
         foreach (var (site, highest) in store.HeardSinceLoss ?? []) writer.Text(site).Number(highest);
-        return writer.Written;
+        foreach (var epoch in store.Epochs) writer.Small(epoch);
+        return writer.Small(store.MendedEpoch).Written;
     }
 
     public static ReadOnlyMemory<byte> OfDelta(GroupId group, Delta delta) => Head(DeltaKind, group).Put(delta).Written;
@@ -31,7 +32,9 @@ internal static class StoreFrames
             .Text(slot.Intent?.Before?.ToJsonString() ?? "").Small(slot.Intent?.Status ?? 0).Written;
 
     /// <summary>Applies a frame from the log.</summary>
-    /// <remarks>A compaction writes each group and then its records, so the frames before those may be skipped or come to nothing.</remarks>
+    /// <remarks>
+    /// A compaction writes each group and then its records, so the frames before those may be skipped or come to nothing.
+    /// </remarks>
     /// <exception cref="IOException">The frame is of a newer version.</exception>
     public static void Replay(ReadOnlyMemory<byte> frame, Func<GroupId, RecordStore?> find, Func<ImmutableArray<string>, RecordStore> open)
     {
@@ -66,7 +69,8 @@ internal static class StoreFrames
         store.DropIfUnused(slot);
     }
 
-    public static ImmutableArray<string> ReadSites(ref EntryReader reader) => [.. reader.Texts(Bounds.GroupSitesMax, Bounds.SiteNameLengthMax)];
+    public static ImmutableArray<string> ReadSites(ref EntryReader reader) =>
+        [.. reader.Texts(Bounds.GroupSitesMax, Bounds.SiteNameLengthMax)];
 
     private static EntryWriter Head(byte kind, GroupId group) => new EntryWriter().Byte(kind).Id(new OperationId(group.Value));
 
@@ -77,6 +81,8 @@ internal static class StoreFrames
         store.Tail.Skip(store.Seen);
         store.HeardSinceLoss = heard < 0 ? null : new(StringComparer.Ordinal);
         for (; heard > 0 && !reader.Failed; heard--) store.HeardSinceLoss![FactFormat.ReadText(ref reader)] = reader.Number();
+        for (var at = 0; at < store.Epochs.Length; at++) store.Epochs[at] = reader.Small();
+        store.MendedEpoch = reader.Small();
     }
 
     private static Intent? ReadIntent(ref EntryReader reader)

@@ -58,6 +58,7 @@ internal sealed class AdmitSites(ReplicationContext context, GroupRegistry group
         }
 
         var sites = SitesOf(group);
+        if (group.Merges) return WhyNot(write, group, record);
         if (StandsApart(service, group) && write.Policy.MayChangeAlone)
         {
             // The client has read the sum of all shares, and would write it into this site's.
@@ -94,7 +95,7 @@ internal sealed class AdmitSites(ReplicationContext context, GroupRegistry group
     private WriteOutcome? AdmitMembers(WriteContext write)
     {
         var apart = write.Members.RemoveAll(member => !policies.Of(member.Operator).MayChangeAlone
-            || groups.Find(member.Record!.Group) is not { } group || !StandsApart(write.Request.Service, group));
+            || groups.Find(member.Record!.Group) is not { Merges: false } group || !StandsApart(write.Request.Service, group));
         var shared = write.Members.RemoveRange(apart);
         foreach (var member in shared)
         {
@@ -116,6 +117,11 @@ internal sealed class AdmitSites(ReplicationContext context, GroupRegistry group
         if (write.Request.Exchange.Origin.Link is { } link && _mesh.WhyNotWriter(service, link.FromSite, sites) is { } ofEntry)
             return CallProblems.NotAllowed($"{ofEntry}. Nothing was done");
 
+
+        // A merging site records its changes as in a cut, unless the others have shut it out.
+        var goesOn = group.Merges && (_mesh.WhyNotWriter(service, _site, sites) is null || StandsApart(service, group)
+            || (_mesh.Together(service, sites) is { Length: > 1 } together && together.Contains(_site)));
+        if (goesOn) return null;
         if (_mesh.WhyNotWriter(service, _site, sites) is { } ofThis)
             return CallProblems.NotAllowed($"{ofThis}. Nothing was done. {Advice(_site)} at {_site} makes the replica that site's own");
 

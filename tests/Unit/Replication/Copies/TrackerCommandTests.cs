@@ -53,6 +53,20 @@ public sealed class TrackerCommandTests : CommandedSites
         await FailsAsync(RemoveAsync(Repo, "delete"), "Site2 has not deleted its replica yet", 200);
     }
 
+    [Fact]
+    public async Task The_parts_get_the_operator_of_their_parent_and_leave_with_it()
+    {
+        foreach (var name in (string[])["tea", "teapot"]) await AskAsync("POST", "/repos", Both, $"{{'title':'{name}'}}");
+        _one.PathField = _two.PathField = "number";
+        foreach (var repo in (string[])[Repo, Repo, "/repos/teapot"]) await AskAsync("POST", $"{repo}/tickets", "", "{'title':'a'}");
+
+        await FailsAsync(CommandAsync($"{Uri.EscapeDataString(Repo)}/mode", "operator=%26~"), "\"parts\":2", 200);
+        var records = Sites["Site2"].Replication!.Status.Records("", 100).Items;
+        Assert.Equal([0, 0, 2, 2, 2], records.Select(record => (int)record.Operator).Order());
+        await FailsAsync(RemoveAsync(Repo, "keep"), "Site2 has left its parts too (2)", 200);
+        Assert.Equal(2, await ReplicantsAtAsync("Site2"));
+    }
+
     [Theory]
     [InlineData("keep", "Site1")]
     [InlineData("keep", "Site2")]
