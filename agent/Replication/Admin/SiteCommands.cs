@@ -239,9 +239,16 @@ internal sealed class SiteCommands(
     }
 
     // The copies that follow a refused create end a moment after it.
-    private static async Task SettleAsync(ISiteGroup group, ReplicantKey key, CancellationToken cancellation)
+    private async Task SettleAsync(ISiteGroup group, ReplicantKey key, CancellationToken cancellation)
     {
-        foreach (var operation in group.BacklogOf(key).Queue) await group.WaitAsync(operation, static now => now.IsFinished, cancellation);
+        foreach (var operation in group.BacklogOf(key).Queue)
+        {
+            await group.WaitAsync(operation, static now => now.IsFinished, cancellation);
+
+            // A mergeable change without a request shows in the backlog alone.
+            while (!cancellation.IsCancellationRequested && group.BacklogOf(key).Queue.Any(open => open.Id == operation.Id))
+                await Task.Delay(TimeSpan.FromMilliseconds(Bounds.FollowPauseMinMs), context.Time, cancellation).IgnoringErrors();
+        }
     }
 
     private static OperationId? LastChangeOf(ISiteGroup group, ReplicantKey key) =>

@@ -160,7 +160,8 @@ public sealed class EntryFormatTests
     public void The_entries_of_a_handover_have_version_6()
     {
         var key = new ReplicantKey("s", "/c", "1");
-        Pin(new LeftEntry(default, key, ["A"]), [6, 34, .. new byte[16], .. Text("s"), .. Text("/c"), .. Text("1"), .. Int(1), .. Text("A")]);
+        byte[] named = [.. Text("s"), .. Text("/c"), .. Text("1")];
+        Pin(new LeftEntry(default, key, ["A"]), [6, 34, .. new byte[16], .. named, .. Int(1), .. Text("A")]);
         var opening = new OpeningEntry(default, key, default, ["A"], 0, null, "", []);
         Assert.NotNull(GroupEntry.Decode(opening.Encode()));
         Assert.Null(GroupEntry.Decode(opening.Encode(5)));

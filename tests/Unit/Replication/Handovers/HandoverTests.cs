@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Cheops.Agent.Replication.Handovers;
 using Cheops.Agent.Replication.Model;
+using Cheops.Proto.Operations;
 
 namespace Cheops.Tests.Unit.Replication.Handovers;
 
@@ -212,6 +213,28 @@ public sealed class HandoverTests : StockedSites
         await EndedAsync(Names);
         var now = told.SingleOrDefault(one => one["done"] is not null)?["operator"]!.ToString() ?? "&";
         Assert.Equal($"{now} {now} {now}", Operators());
+    }
+
+    [Theory]
+    [InlineData("items", Operation.Divided, "is divided")]
+    [InlineData("files", 0, "byte for byte")]
+    public async Task What_is_divided_or_verbatim_does_not_become_mergeable(string kind, byte replication, string reason)
+    {
+        await CreateAsync("&");
+        var site = Sites["Site1"].Replication!;
+        site.Index.Import(site.Status.Records("", 1).Items[0] with { Resource = kind, Operator = replication });
+        await FailsAsync(ModeAsync("&~"), reason, 422);
+    }
+
+    [Fact]
+    public async Task An_action_that_no_profile_describes_waits_too()
+    {
+        var made = await AskAsync("Site1", "POST", "/goods", "{'title':'tea','stock':9}", 201, "Scope: Site1 &~ Site2 &~ Site3\r\n");
+        Tea = $"/goods/{JsonNode.Parse(made.Content)!["id"]}";
+        await BecomesAsync("stock", "9 9 9");
+        await StallAsync("&", 6);
+        await AskAsync("Site2", "POST", $"{Tea}/sell", "{}", 503, "Scope: Site1 &~ Site2 &~ Site3\r\n");
+        Assert.Equal("9 9 9", Values("stock"));
     }
 
     [Fact]
