@@ -51,6 +51,10 @@ internal sealed class MergeJudge
     private bool WasDeleted =>
         _history.Writes.Exists(write => write.Effect == Effect.Delete && (write.Item == _item.Name || write.Item == _item.Container));
 
+    // Such a site cannot see the item. It goes with its container, as each site's own resources do.
+    private bool IsDeletedFromOutside => _history.Writes.Exists(write => write.Effect == Effect.Delete && write.Item == _item.Container
+        && _requests.TryGetValue(write.Request, out var request) && !_item.Sites.Contains(request.Site));
+
     // No site has a reason to insist, and there is one create.
     private bool MergesFreely => _item.Usage is Usage.OwnFields or Usage.SameFields && !HasLostData;
 
@@ -73,8 +77,9 @@ internal sealed class MergeJudge
         foreach (var site in _sites.Where(site => !site.Conflicts.ToHashSet().SetEquals(Conflicts)))
             yield return $"{site.Site} lists [{string.Join(", ", site.Conflicts)}], {_sites[0].Site} [{string.Join(", ", Conflicts)}]";
 
-        // A replica of which only a lost disk knew is its site's own.
-        var replicas = InStep.Where(site => site.IsListed || !_history.LostAtMs.ContainsKey(site.Site) || site.Replica.Count == 0).ToList();
+        // A resource of which only a lost disk knew is its site's own. So is one whose create is told as in doubt.
+        var replicas = InStep.Where(site => site.IsListed || site.Replica.Count == 0
+            || !(_history.LostAtMs.ContainsKey(site.Site) || Conflicts.Any(IsDoubt))).ToList();
         if (replicas.DistinctBy(site => Show(site.Replica)).Count() > 1)
             yield return string.Join("; ", replicas.Select(site => $"{site.Site} has {Show(site.Replica)}"));
         foreach (var site in replicas.Where(site => site.IsListed != site.Replica.Count > 0))
@@ -83,12 +88,15 @@ internal sealed class MergeJudge
             yield return $"{site.Site} stays apart with {Show(site.Replica)}, though its service would take the merge";
     }
 
+    private bool IsDoubt(ToldConflict conflict) =>
+        conflict.Kind == "action" && _history.Requests.Exists(request => request.Item == _item.Name && request.Status is 0 or >= 500);
+
     private bool MayStayApart(string site) => _history.LostAtMs.ContainsKey(site)
         || (_item.Usage is Usage.Unwanted or Usage.Taken && site == _item.Sites[^1]);
 
     private IEnumerable<string> Losses() =>
         from write in Acknowledged
-        where write.Effect is Effect.Create or Effect.Change
+        where write.Effect is Effect.Create or Effect.Change && !IsDeletedFromOutside
         from name in write.Changed
         where IsValue(write, name) && !IsKept(write, name) && !IsLostWithDisk(write, name)
         select $"{name} = {write.After.GetValueOrDefault(name, "(removed)")} of {write.Request} does not show, and is no conflict";
@@ -105,7 +113,7 @@ internal sealed class MergeJudge
         if (replacing.Any(later => later.Before.GetValueOrDefault(name) == value && later.Changed.Contains(name))) return true;
         return Conflicts.Any(conflict => value is null
             ? conflict.Kind == "document" || conflict.Lost == "(removed)"
-            : Regex.IsMatch(conflict.Lost, $@"\b{value}\b"));
+            : Regex.IsMatch(conflict.Lost, $@"(\b|u0022){value}\b"));
     }
 
     private bool IsLostWithDisk(ItemWrite write, string name) =>
@@ -116,8 +124,8 @@ internal sealed class MergeJudge
     {
         if (HasLostData || (_item.Container is not null && WasDeleted)) yield break;
         if (!_item.IsSequential && _item.Usage != Usage.OwnFields) yield break;
-        foreach (var conflict in Conflicts) yield return $"no changes have met, and there is {conflict}";
-        if (!_item.IsSequential || _item.Usage == Usage.Unwanted || _originals is not [.., var last]) yield break;
+        foreach (var conflict in Conflicts.Where(one => !IsDoubt(one))) yield return $"no changes have met, and there is {conflict}";
+        if (!_item.IsSequential || !Acknowledged.Any() || _item.Usage == Usage.Unwanted || _originals is not [.., var last]) yield break;
         foreach (var site in InStep.Where(site => Show(site.Replica) != Show(last.After)))
             yield return $"the last change left {Show(last.After)}, and {site.Site} has {Show(site.Replica)}";
     }
@@ -204,8 +212,9 @@ internal sealed class MergeJudge
             yield return $"{write.Request} was written at {write.Site}, outside the scope";
         foreach (var copy in Copies)
         {
+            // After a loss of data, no user's request may be left to write as.
             var isForeign = _requests.TryGetValue(copy.Request, out var request) && request.User != copy.User;
-            if (isForeign || copy.User is MergeHistory.Agent or MergeHistory.Controller)
+            if (isForeign || copy.User == MergeHistory.Controller || (copy.User == MergeHistory.Agent && !HasLostData))
                 yield return $"an agent wrote {copy.Request} as {copy.User} at {copy.Site}";
         }
 
