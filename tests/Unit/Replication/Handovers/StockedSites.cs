@@ -17,8 +17,8 @@ public abstract class StockedSites : CommandedSites
     private const string Profile = """
         { "profile": "p", "services": { "shop": { "resources": {
           "items": { "collection": "/items", "id": "id", "actions": { "/sell": "operation" } },
-          "others": { "collection": "/**" },
-          "files": { "collection": "/files", "verbatim": true },
+          "others": { "collection": "/{path+}", "item": "/{path+}/{id}" },
+          "files": { "collection": "/files", "idChosenBy": "client", "verbatim": "*/*" },
           "kinds": { "collection": "/kinds", "id": "title", "idChosenBy": "client", "actions": { "/sell": "operation" } } } } } }
         """;
 
