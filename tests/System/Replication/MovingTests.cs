@@ -49,12 +49,15 @@ public sealed class MovingTests
         var at = 0;
         foreach (var symbol in (string[])["&&", "&", "&~", "&&", "&~", "&", "&~"])
             await RunAsync(1 + (at++ % 2), $"has {symbol} at Site1, Site2", "mode", metaId, symbol);
-        await RunAsync(1, "Site1 &~ Site2 &~ Site3", "add-site", metaId, "Site3");
         await done.CancelAsync();
         var sum = (await adding).Sum().ToString(CultureInfo.InvariantCulture);
         await Wait.UntilAsync(
-            $"all have {sum}", () => Enumerable.Range(1, 3).All(site => sites.ThingAt(site, "moved").Value == sum), more: sites.Mesh.Logs);
+            $"all have {sum}", () => Enumerable.Range(1, 2).All(site => sites.ThingAt(site, "moved").Value == sum), more: sites.Mesh.Logs);
 
+        // No request gives a copy what an addition leaves in the field "last".
+        Assert.Equal(200, (await sites.PutAsync(2, metaId, "moved", "copied")).Status);
+        await RunAsync(1, "Site1 &~ Site2 &~ Site3", "add-site", metaId, "Site3");
+        Assert.Equal("copied", sites.ThingAt(3, "moved").Value);
         await RunAsync(1, "at Site2 &~ Site3", "remove-site", metaId, "Site1", "--delete-replica");
         Assert.DoesNotContain(sites.Of(1).Things, thing => thing.Key == "moved");
         await sites.Mesh[3].KillAsync();
