@@ -10,6 +10,7 @@ class Lines:
     def __init__(self, hosts: list[str], port: int, target: int) -> None:
         self.round_trip = 0.0  # seconds
         self.is_cut = False
+        self._ports = (b':%d"' % target, b':%d"' % port)
         self._loop = asyncio.new_event_loop()
         self._relays: set[object] = set()  # the loop refers to its tasks only weakly
         for host in hosts:
@@ -32,6 +33,9 @@ class Lines:
         due = 0.0
         try:
             while (data := await reader.read(1 << 18)) and not self.is_cut:
+                # A nats-server announces its own address, which the other would dial after a cut.
+                if b'"leafnode_urls"' in data:
+                    data = data.replace(*self._ports)
                 # Always later than the piece before, also when the line has just become faster.
                 due = max(due + 1e-6, self._loop.time() + self.round_trip / 2)
                 self._loop.call_at(due, deliver, data)

@@ -84,10 +84,12 @@ def merge(shops: Shops, lines: Lines, changes: int, figures: Figures) -> None:
     wait('every site is alone', lambda: not any(map(sees, shops.all)))
     for site in (1, 2):
         shops.send(site, 64, itertools.islice(shops.changes('&~', site), changes // 2))
+    if any(map(sees, shops.all)):
+        raise SystemExit('the sites have found a way round the cut')
     lines.round_trip, lines.is_cut = ROUND_TRIP_MS / 1000, False
     wait('a link is up', lambda: any(map(sees, shops.all)), 60)
     begun = time.perf_counter()
-    shops.settle(600)
+    shops.settle()
     figures['merge'].append(time.perf_counter() - begun)
     if conflicts := shops.status(1, 'conflicts?limit=1')['conflicts']:
         raise SystemExit(f'changes of different fields are a conflict: {conflicts}')

@@ -11,7 +11,7 @@ import subprocess
 import time
 from collections.abc import Iterable, Iterator
 
-from sites import LISTEN, SERVICE, Sites, get, wait
+from sites import LISTEN, SERVICE, Sites, get
 
 ITEMS = 1000
 PROFILE = {'profile': 'bench', 'services': {'items': {'resources': {
@@ -136,13 +136,19 @@ class Shops(Sites):
             self._expected[name][field] = value
             yield request('PUT', f'/items/{name}', self._seen[name] | {field: value})
 
-    def settle(self, seconds: int = 120) -> None:
-        """Waits until each service has the last value of every field."""
-        def has_all(site: int) -> bool:
-            self._seen = {item['name']: item for item in json.loads(get(f'http://{self.host(site)}:{SERVICE}/all'))}
-            if self._seen != self._expected:
-                time.sleep(0.05)
-            return self._seen == self._expected
-
+    def settle(self) -> None:
+        """Waits until each service has the last value of every field, as long as it makes progress."""
         for site in self.all:
-            wait(f'the service of Site{site} has all changes', lambda: has_all(site), seconds)
+            changed = time.monotonic()
+            while (seen := self._items_at(site)) != self._expected:
+                if seen != self._seen:
+                    self._seen, changed = seen, time.monotonic()
+                elif time.monotonic() > changed + 60:
+                    wrong = [name for name, item in self._expected.items() if seen.get(name) != item]
+                    raise SystemExit(f'{len(wrong)} items stay wrong at Site{site}: {seen.get(wrong[0])} is not {self._expected[wrong[0]]}'
+                                     f'\n{[self.status(one, what) for one in self.all for what in ("groups", "operations?limit=1")]}')
+                time.sleep(0.05)
+            self._seen = seen
+
+    def _items_at(self, site: int) -> dict[str, dict[str, object]]:
+        return {item['name']: item for item in json.loads(get(f'http://{self.host(site)}:{SERVICE}/all'))}
