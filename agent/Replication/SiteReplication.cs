@@ -77,7 +77,11 @@ internal sealed class SiteReplication : IAsyncDisposable
             GoneSites = parts.GoneSites,
         };
         Protocol = parts.Protocol(shared);
-        Merging = new MergeProtocol(shared, parts.MergeStorage, new(parts.MergeStorage, parts.Seal, parts.Random), requests, sender);
+        var checks = new ReplicaChecks(context, groups, instance, probe);
+        Merging = new MergeProtocol(shared, parts.MergeStorage, new(parts.MergeStorage, parts.Seal, parts.Random), requests, sender)
+        {
+            Checks = checks,
+        };
         groups.Register(Protocol);
         groups.Register(Merging);
         var driver = new HandoverDriver(shared, groups);
@@ -89,7 +93,6 @@ internal sealed class SiteReplication : IAsyncDisposable
         var reconciler = new Reconciler(context, Index, parts.Blobs, instance, probe, preflight);
         var changes = new RecentChanges(context);
         var conflicts = new WriteConflictDetector(context, changes);
-        var checks = new ReplicaChecks(context, groups, instance, probe);
         var retrier = new FailedReplicaRetrier(context, groups, Index, changes, reconciler, instance.Origins);
         var deletions = new PendingDeletions(context, Index, instance);
 

@@ -60,7 +60,17 @@ internal sealed class ConflictCommands(ReplicationContext context, GroupRegistry
             conflicts.RemoveAll(one => failed.ContainsKey(one.Id));
 
             var reason = restores && conflicts.Count > 0 ? await WhyNotRestoredAsync(conflicts, batch.First().Group) : null;
-            foreach (var one in batch.Where(one => !failed.ContainsKey(one.Conflict.Id)))
+            var ending = batch.ToList();
+
+            // The fields of one request may be valid only together.
+            if (id is not null && reason is not null
+                && All().FindAll(one => one.Conflict.Note.Dot == conflicts[0].Note.Dot) is { Count: > 1 } together
+                && await WhyNotRestoredAsync(together.ConvertAll(static one => one.Conflict), together[0].Group) is null)
+            {
+                (reason, ending) = (null, together);
+            }
+
+            foreach (var one in ending.Where(one => !failed.ContainsKey(one.Conflict.Id)))
             {
                 if (reason is not null)
                 {

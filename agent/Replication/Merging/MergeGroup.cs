@@ -109,7 +109,7 @@ internal sealed class MergeGroup : ISiteGroup
         var seen = VersionVector.Empty;
         Store.Transact(() =>
         {
-            if (transfer.ApplyTo(Store)) _parts.Context.Events.Publish(new DataAreOlder(Sites));
+            if (transfer.ApplyTo(Store)) _parts.Context.Events.Publish(new RecordsAreLost(Sites));
             Peers.First(peer => peer.Site == site).Heard(transfer.Seen);
             seen = Store.Seen;
         });

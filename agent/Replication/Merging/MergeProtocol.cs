@@ -9,6 +9,7 @@ using Cheops.Agent.Replication.Merging.Steps;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Merging.Sync;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
@@ -49,6 +50,8 @@ internal sealed class MergeProtocol : IReplicationProtocol
 
     /// <summary>The groups, in the order of their ids.</summary>
     public ImmutableArray<MergeGroup> All { get; private set; } = [];
+
+    public required ReplicaChecks Checks { private get; init; }
 
     public ConflictRestorer Restorer { get; }
 
@@ -126,7 +129,8 @@ internal sealed class MergeProtocol : IReplicationProtocol
 
             var writer = BinaryPrimitives.ReadInt64LittleEndian(_parts.Instance.Operations.Random());
             var store = new RecordStore(_parts.Context.Site, sites, _log, writer) { Incarnation = _storage.Incarnation };
-            var group = new MergeGroup(new StepParts(_parts, store, _documents, _writer), TransferService.ClientOf(_parts.Context));
+            var steps = new StepParts(_parts, store, _documents, _writer) { IsEqualElsewhereAsync = IsEqualElsewhereAsync };
+            var group = new MergeGroup(steps, TransferService.ClientOf(_parts.Context));
             if (_isStarted)
             {
                 store.SaveGroup();
@@ -160,6 +164,9 @@ internal sealed class MergeProtocol : IReplicationProtocol
             });
         }
     }
+
+    private async Task<bool> IsEqualElsewhereAsync(ReplicantRecord replicant) =>
+        (await Checks.CheckAsync([replicant])).Any(check => check.Site != _parts.Context.Site && check.State == ReplicaState.Same);
 
     private async Task TickGroupsAsync()
     {

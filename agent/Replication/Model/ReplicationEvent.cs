@@ -115,3 +115,6 @@ internal sealed record ConflictFound(ReplicantKey Key, string Id, string Summary
 
 /// <summary>A replica cannot be compared with the others for now, so it may differ.</summary>
 internal sealed record MergeWaiting(ReplicantKey Key, string Reason) : Notice;
+
+/// <summary>Another site has sent changes of this site which its data do not know.</summary>
+internal sealed record RecordsAreLost(ImmutableArray<string> Sites) : Notice;

@@ -175,7 +175,8 @@ internal static class ReplicationProblems
 
     /// <summary>Says why some sites get no replica under an operator.</summary>
     public static string LacksOperator(IEnumerable<string> sites, ReplicationOperator replication) =>
-        $"{string.Join(" and ", sites)} has not said that it knows '{ScopePrinter.PrintOperator(replication)}': upgrade it first";
+        $"{string.Join(" and ", sites)} has not said that it knows '{ScopePrinter.PrintOperator(replication)}': upgrade it first, "
+        + "or link it if this site has never heard it";
 
     public static Problem UpgradeFirst(string detail) => new()
     {

@@ -30,6 +30,8 @@ internal static class ReplicationLog
             + "'cheops operations retry' takes it for the replica, 'skip' leaves it alone",
         ConflictFound e => $"conflict {e.Id} in {e.Key}: {e.Summary}; 'cheops conflicts' shows it",
         MergeWaiting e => $"the merge of {e.Key} is not finished at {site}: {e.Reason}; it is tried again",
+        RecordsAreLost e =>
+            $"the data of {site} are new or from a backup, so its replicas of {string.Join(" &~ ", e.Sites)} are compared with the others",
         BodyLost e => $"{Name(e.Operation)} cannot be carried out at {site}: {e.Reason}; {SeeOperations}",
         PreferenceDropped e => $"{Name(e.Operation)}: {site} cannot give it what it asks for, and chooses itself",
         DeciderReplaced e => $"{e.Silent} is silent: {e.Decider} decides operation {e.Operation}",

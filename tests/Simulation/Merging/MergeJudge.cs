@@ -92,7 +92,8 @@ internal sealed class MergeJudge
     }
 
     private bool IsDoubt(ToldConflict conflict) =>
-        conflict.Kind == "action" && _item.Sites.Any(_history.Troubled.Contains) && (conflict.Lost.Contains("items?", StringComparison.Ordinal)
+        conflict.Kind == "action" && _item.Sites.Any(_history.Troubled.Contains)
+            && (conflict.Lost.Contains("items?", StringComparison.Ordinal)
             || _history.Requests.Exists(request => request.Item == _item.Name && request.Status is 0 or >= 500));
 
         // What a controller writes between the two reads around an action is taken for that action's.

@@ -13,6 +13,10 @@ namespace Cheops.Agent.Replication.Merging.Documents;
 internal sealed record Document(JsonObject Json, FieldSet Fields)
 {
     public static Document Nothing => new([], FieldSet.None);
+
+    /// <summary>Whether it is as a field says, also in a list whose elements have other keys by now.</summary>
+    public bool Shows(Field value) => Fields.Shows(value) || (value.Content is not null && DocumentEditor.At(Json, value.Path) is { } found
+        && (value.Kind == FieldKind.Element || Field.AreSame(found.ToJsonString(), value.Content)));
 }
 
 /// <summary>Says which fields of one kind of resource merge.</summary>

@@ -68,6 +68,8 @@ internal sealed class FittedRequests
         }
 
         var isPut = _form.EditsItem && request.Method == "PUT";
+        if (_form is { EditsItem: true, Form: not null })
+            forms.Add(() => new(request.Method, own, FormBody.Encode(isPut ? Whole(false) : Patch(isDeep: false)), Forms.Encoded));
         if (isPut) forms.Add(() => Made("PUT", own, Whole(isComplete: false), Sent is null ? Json : type));
 
         var isPatch = _form is { EditsItem: true, IsApply: false, Request.Method: "PATCH" };

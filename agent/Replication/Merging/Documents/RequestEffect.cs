@@ -52,6 +52,7 @@ internal sealed record RequestEffect(List<Field> Values, List<string> Touched, b
         var ofUser = changed.FindAll(field => !shape.LooksSiteOwn(field));
         var action = new RequestEffect([], ofUser.FindAll(field => !Marked(form, field).IsQuiet).ConvertAll(field => field.Path), true);
         if (isSetter) return new([form.AsOpaque()], action.Touched);
+        if (form.Form is { HasFile: true }) return action;
         if (!form.EditsItem)
         {
             if (ofUser.Exists(static field => FieldPointer.IsPart(field.Path))) return new(ofUser, []);
@@ -84,7 +85,7 @@ internal sealed record RequestEffect(List<Field> Values, List<string> Touched, b
         if (values.Count + unread.Count > 0)
             return new([.. values.Select(value => Marked(form, value)), .. unread], instructs ? action.Touched : []);
         if (shape.IsDescribed) return JsonNode.DeepEquals(before.Json, after.Json) ? null : new([], []);
-        if (form.Body is null && form.Request.BodySize > 0) return method == "PUT" ? new([], []) : action;
+        if (form is { Body: null, Form: null, Request.BodySize: > 0 }) return method == "PUT" ? new([], []) : action;
 
         // What was asked for and is not seen may still happen, so sites with the same state get the request.
         return form.Sent?.Fields.All.Any(field => after.Fields.Has(field.Path) && !after.Fields.Shows(field)) == true ? new([], []) : null;
@@ -104,6 +105,8 @@ internal sealed record RequestEffect(List<Field> Values, List<string> Touched, b
                 || (!Field.AreSame(asked.Content, before[path]?.Content) && !DocumentShape.IsVersion(FieldPointer.LastName(path)));
         }
 
+        if (shape.IsDescribed && field.Content is null && recorded(path) is not null) return true;
+
         var top = "/" + FieldPointer.Segments(path)[0];
         if (form.Body is JsonArray steps && (!shape.IsDescribed || shape.LooksSiteOwn(field)) && !FieldPointer.IsPart(path))
         {
@@ -114,7 +117,7 @@ internal sealed record RequestEffect(List<Field> Values, List<string> Touched, b
         }
 
         if (form.Sent is null || shape.IsDescribed || FieldPointer.IsPart(path))
-            return !shape.LooksSiteOwn(field) || form.Request.Body.Span.IndexOf(Encoding.UTF8.GetBytes($"{top[1..]}=")) >= 0;
+            return !shape.LooksSiteOwn(field) || form.Form?.Values.ContainsKey(top[1..]) == true;
 
         // What a body leaves out is removed, or gets its default.
         return (form.Request.Method == "PUT" || form.Sent.Fields.Has(top))
@@ -126,7 +129,10 @@ internal sealed record RequestEffect(List<Field> Values, List<string> Touched, b
     private static List<Field> WriteOnly(RequestForm form, FieldSet before, FieldSet after, bool isDeferred)
     {
         var values = new List<Field>();
-        foreach (var sent in form.Shape.IsDescribed ? [] : form.Sent?.Fields.All ?? [])
+        var named = form.Sent?.Fields.All ?? form.Shape.Read(form.Form?.Values)?.Fields.All.Where(field =>
+            !field.Path.Contains("csrf", StringComparison.OrdinalIgnoreCase)
+                && (!after.Has(field.Path) || CredentialNames.Has(field.Path)));
+        foreach (var sent in form.Shape.IsDescribed ? [] : named ?? [])
         {
             var shown = after[sent.Path]?.Content;
             if (sent.IsQuiet || Field.AreSame(sent.Content, shown) || Field.AreSame(sent.Content, before[sent.Path]?.Content)) continue;

@@ -30,6 +30,7 @@ internal sealed class RequestForm
         // Clients such as curl name another media type for their JSON, and services read it all the same.
         Body = body.IsEmpty ? null : JsonTree.TryParse(body.Span) ?? (IsApply ? FromYaml(body) : null);
         Sent = Below.Length == 0 ? shape.Read(Body) : null;
+        Form = Body is null && Below.Length == 0 ? FormBody.Of(request) : null;
     }
 
     public DocumentShape Shape { get; }
@@ -46,6 +47,9 @@ internal sealed class RequestForm
 
     /// <summary>The body, where it has the shape of the resource.</summary>
     public Document? Sent { get; }
+
+    /// <summary>The body, where it is a form about the item itself.</summary>
+    public FormBody? Form { get; }
 
     /// <summary>Whether it is a PUT or PATCH of the item itself.</summary>
     public bool EditsItem => Below.Length == 0 && Request.Method is "PUT" or "PATCH";

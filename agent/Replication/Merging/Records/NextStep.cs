@@ -41,9 +41,11 @@ internal sealed record NextStep(StepKind Kind, Change? Change = null, Ruling? Ru
     /// <param name="site">The site.</param>
     /// <param name="sites">The group's remaining sites.</param>
     /// <param name="hasHeardAll">Whether it has heard each of them since it lost data.</param>
-    /// <param name="lacksReader">Whether only a user's change can bring a credential to read with.</param>
+    /// <param name="isEarly">
+    /// Whether a verification lacks a credential, or any other site's record, so that only a change starts it.
+    /// </param>
     /// <returns>Null when there is nothing to do.</returns>
-    public static NextStep? Of(MergeRecord record, string site, ImmutableArray<string> sites, bool hasHeardAll, bool lacksReader)
+    public static NextStep? Of(MergeRecord record, string site, ImmutableArray<string> sites, bool hasHeardAll, bool isEarly)
     {
         var progress = record.ProgressOf(site);
         var head = record.Ahead(progress.Passed, 1).FirstOrDefault();
@@ -56,7 +58,7 @@ internal sealed record NextStep(StepKind Kind, Change? Change = null, Ruling? Ru
                 return new(StepKind.Obey, change, ruling);
         }
 
-        if (progress.Deviates(Deviation.Unverified)) return lacksReader && head is null ? null : new(StepKind.Verify, head);
+        if (progress.Deviates(Deviation.Unverified)) return isEarly && head is null ? null : new(StepKind.Verify, head);
         if (With(SetbackKind.Retried).FirstOrDefault() is { } retried) return new(StepKind.CarryOut, retried);
         if (With(SetbackKind.InDoubt).FirstOrDefault() is { } doubtful) return IsVoid(doubtful) ? new(StepKind.GiveUp, doubtful) : null;
         if ((head ?? With(SetbackKind.Deferred).FirstOrDefault()) is { } next) return new(StepKind.CarryOut, next);

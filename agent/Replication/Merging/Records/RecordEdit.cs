@@ -28,6 +28,9 @@ internal sealed class RecordEdit(MergeRecord record, string site, Dot last)
     /// <summary>What the site's users have seen: the document of the changes that its replica holds.</summary>
     public MergedDocument Seen => field ??= new(record, record.ProgressOf(site).Holds);
 
+    /// <summary>What the replica has shown before the change that is made; null when that is not known.</summary>
+    public FieldSet? Before { get; set; }
+
     public Fact Add(Fact fact)
     {
         _added.Add(fact with { Dot = _last = _last with { Number = _last.Number + 1 }, Site = site });
@@ -131,6 +134,15 @@ internal sealed class RecordEdit(MergeRecord record, string site, Dot last)
         {
             written[value.Path] = value;
             for (var path = value.Path; value.Content is not null && (path = FieldPointer.Parent(path)).Length > 0;) above.Add(path);
+        }
+
+        // A change that was left out here may be in the replica all the same, by a repair.
+        foreach (var unheld in Progress.Setbacks.Select(setback => record.Find(setback.Change)).OfType<Change>())
+        {
+            foreach (var old in unheld.Values.Where(old => (written.ContainsKey(old.Path) || IsOverridden(old.Path)) && !old.IsOpaque))
+            {
+                if (Before?.Shows(old) == true) Remove(new(unheld.Dot, old.Path));
+            }
         }
 
         foreach (var earlier in record.Edits.Where(earlier => !earlier.Values.IsEmpty && Progress.Holds(earlier)))

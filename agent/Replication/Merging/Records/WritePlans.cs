@@ -41,14 +41,17 @@ internal static class WritePlans
         values.RemoveAll(value => value.Kind != FieldKind.Order && replica.Fields.Shows(value));
 
         // Of a create that could not be read, nothing says which fields it lacks.
-        foreach (var own in merged.Base?.Values.Any(static value => !value.IsOpaque) == true ? replica.Fields.All : [])
+        var isKnown = merged.Shown.Any() && merged.Base?.Values.Any(static value => value.IsOpaque) == false;
+        foreach (var own in isKnown ? replica.Fields.All : [])
         {
-            var isOfUser = !own.IsQuiet && own.Content != "null" && !shape.LooksSiteOwn(own) && !isOfController(own.Path);
+            var isOfUser = !own.IsQuiet && own.Content != "null" && !shape.LooksSiteOwn(own) && !isOfController(own.Path)
+                && !FieldPointer.IsAmong(own.Path, shape.Kind.Bookkeeping);
             if (isOfUser && merged.At(own.Path) is null) values.Add(own with { Content = null });
         }
 
         var touched = record.Touched;
-        if (keepsActions) values.RemoveAll(value => value.IsQuiet || value.IsWriteOnly || value.IsOpaque || touched.Contains(value.Path));
+        values.RemoveAll(value => keepsActions && (touched.Contains(value.Path) || FieldPointer.IsAmong(value.Path, shape.Kind.Bookkeeping)
+            || value is { Overrides: false } or { IsQuiet: true, IsDerived: true } or { IsWriteOnly: true } or { IsOpaque: true }));
         return Plan(record, progress, values, merged.Base?.Manager ?? "");
     }
 

@@ -57,8 +57,23 @@ internal sealed class EffectRecorder(StepParts parts, Deletions deletions, Actio
             return new([], [], IsAction: true);
 
         MergedDocument? seen = null;
+        if (status != 0 && before is not null && form is { Request.Method: "PATCH", Sent: not null }) before = WithoutDrift(before);
+
         var effect = RequestEffect.Of(form, before, after, Recorded, isDeferred: status == 202);
         return effect ?? (_store.Sites.Any(form.Request.TiesAt) ? new([], []) : null);
+
+        // Whoever sets what somebody has put into the replica past the agent changes nothing here, and still means it for all sites.
+        Document WithoutDrift(Document read)
+        {
+            var unchanged = form.Sent!.Fields.All.Where(sent => sent.Kind == FieldKind.Leaf && read.Fields.Shows(sent)).ToList();
+            var drifted = _store.Read(() => unchanged.Count == 0 || !IsUpToDate(slot.Record) ? [] : unchanged
+                .Select(static sent => sent.Path).Except(slot.Record.Touched)
+                .Select(path => Recorded(path) ?? (form.Shape.IsDescribed ? new Field(path, null) : null)).OfType<Field>()
+                .Where(known => !known.IsWriteOnly && !known.IsQuiet && !form.Shape.LooksSiteOwn(known) && !read.Fields.Shows(known))
+                .Where(known => after?.Fields[known.Path] == read.Fields[known.Path] && FieldPointer.LastName(known.Path) is var name
+                    && !DocumentShape.IsVersion(name)).ToList());
+            return drifted.Count == 0 ? read : form.Shape.Read(DocumentEditor.With(read.Json, drifted)) ?? read;
+        }
 
         Field? Recorded(string path) =>
             (seen ??= _store.Read(() => new MergedDocument(slot.Record, slot.Record.ProgressOf(_site).Holds))).At(path)?.Field;
@@ -99,13 +114,19 @@ internal sealed class EffectRecorder(StepParts parts, Deletions deletions, Actio
         {
             if (change is not null && (slot.Record.ReplicaOf(_site) is not null || form.Shape.Kind.HasNoItems))
             {
-                if (request.IsRepair() && form.Shape.Read(slot.Intent!.Before) is { } source) RecordOverruled(slot, source);
+                if (request.IsRepair() && form.Shape.Read(slot.Intent!.Before) is { } source) RecordOverruled(slot, form.Shape, source);
                 if (kind == ChangeKind.Deletion) deletions.Record(slot, change, outcome.IsTerminating);
-                else _store.Edit(slot.Key, edit => edit.Make(change));
+                else _store.Edit(slot.Key, Make);
             }
 
             End(slot, isInDoubt: false);
         });
+
+        void Make(RecordEdit edit)
+        {
+            edit.Before = edit.Progress.Setbacks.IsEmpty ? null : form.Shape.Read(slot.Intent!.Before)?.Fields;
+            edit.Make(change!);
+        }
     }
 
     /// <summary>Records a create whose replica this site has. Other sites' replicas of an earlier one are brought to it.</summary>
@@ -117,13 +138,18 @@ internal sealed class EffectRecorder(StepParts parts, Deletions deletions, Actio
         edit.Replica = new(own, earlier.Add(edit.Make(create).Dot));
     }
 
+    private bool IsUpToDate(MergeRecord record) => record.LiveReplicaOf(_site) is not null && record.ProgressOf(_site) is var progress
+        && record.IsWhole(progress) && record.Ahead(progress.Passed, 1).Count == 0;
+
+    // The record gets what a repair's source has, also past the agent.
     // A repair overwrites the winning values that this site has refused, so they become conflicts. The repair itself does the writing.
-    private void RecordOverruled(RecordSlot slot, Document source) => _store.Edit(slot.Key, edit =>
+    private void RecordOverruled(RecordSlot slot, DocumentShape shape, Document source) => _store.Edit(slot.Key, edit =>
     {
         var refused = new MergedDocument(edit.Record).Shown.Where(value => edit.Progress.SetbackOf(value.Change.Dot) is not null)
             .Select(static value => value.Field)
             .Where(field => field is { IsOpaque: false, IsWriteOnly: false } && !source.Fields.Shows(field));
-        if (WritePlans.PresentAt([.. refused], source) is [_, ..] present)
+        var drifted = WritePlans.OfDocument(edit.Record, _site, shape, source, keepsActions: true).Values;
+        if (WritePlans.PresentAt([.. refused, .. drifted], source) is [_, ..] present)
             edit.Make(parts.OwnChange(ChangeKind.Insistence, null) with { Values = [.. present] });
     });
 

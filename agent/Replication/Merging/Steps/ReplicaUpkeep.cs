@@ -24,6 +24,10 @@ internal sealed class ReplicaUpkeep(StepParts parts)
         if (slot.LacksReader = isRefused && next is null) return;
 
         var document = isRefused ? null : read?.Final().Document;
+
+        // The record does not know what was changed at all sites past the agents.
+        if (document is not null && _store.Read(Differing).Count > 0 && await parts.IsEqualElsewhereAsync(replicant!)) document = null;
+
         _store.Edit(slot.Key, edit =>
         {
             edit.Unmark(Deviation.Unverified);
@@ -31,13 +35,12 @@ internal sealed class ReplicaUpkeep(StepParts parts)
             if (read is { IsGone: true }) edit.Replica = null;
             if (document is null || edit.Record.LiveReplicaOf(_site) is null) return;
 
-            var shape = parts.Documents.ShapeOf(slot.Key, replicant!.Resource);
-            var differing = WritePlans.OfDocument(edit.Record, _site, shape, document, keepsActions: true).Values;
+            var differing = Differing();
             if (differing.Count == 0) return;
 
             // A new service counts its ids anew, so a resource that has nothing else of the replica is another one.
-            var isAnother = replicant.AddressAt(_site)?.NumberInPath is not null
-                && replicant.Identities.GetValueOrDefault(_site, "") is "" or ResourceIdentity.ByName
+            var isAnother = replicant!.AddressAt(_site)?.NumberInPath is not null
+                && replicant!.Identities.GetValueOrDefault(_site, "") is "" or ResourceIdentity.ByName
                 && new MergedDocument(edit.Record).Fields().Count(value =>
                     !value.IsQuiet && document.Fields.Shows(value)) < differing.Count;
             if (isAnother)
@@ -50,6 +53,9 @@ internal sealed class ReplicaUpkeep(StepParts parts)
             edit.Add(parts.DocumentNote(edit, document, author, $"{_site} has lost data, and its replica differed"));
             edit.Mark(Deviation.Stale);
         });
+
+        List<Field> Differing() => WritePlans.OfDocument(
+            slot.Record, _site, parts.Documents.ShapeOf(slot.Key, replicant!.Resource), document!, keepsActions: true).Values;
     }
 
     /// <summary>Brings the replica to the merged document.</summary>

@@ -15,6 +15,9 @@ internal sealed record StepParts(ProtocolParts Shared, RecordStore Store, Replic
 {
     public ReplicationContext Context => Shared.Context;
 
+    /// <summary>Whether another site's replica equals this site's, as a check finds it.</summary>
+    public required Func<ReplicantRecord, Task<bool>> IsEqualElsewhereAsync { get; init; }
+
     public LocalInstance Instance => Shared.Instance;
 
     public string Site => Store.Site;

@@ -49,7 +49,7 @@ internal sealed class StepRunner(StepParts parts, LocalChanges local, RemoteChan
 
     private NextStep? NextOf(RecordSlot slot) => slot.Begun is { } begun && slot.Record.Find(begun.Dot) is null
         ? new(StepKind.CarryOut, begun)
-        : NextStep.Of(slot.Record, parts.Site, _store.Remaining, _store.HasHeardAll, slot.LacksReader);
+        : NextStep.Of(slot.Record, parts.Site, _store.Remaining, _store.HasHeardAll, slot.LacksReader || _store.HasHeardNone);
 
     private async Task RunAsync(Work work)
     {

@@ -80,7 +80,7 @@ internal sealed class ValueWriter(LocalInstance instance, ReplicaDocuments docum
         List<Field> Lacking(List<Field> values) => values.FindAll(value =>
             value is { Overrides: true, IsOpaque: false, IsWriteOnly: false }
                 && !(value.IsDerived && (value.IsQuiet || !form.Shape.IsDescribed))
-            && !read.Document!.Fields.Shows(value));
+            && !read.Document!.Shows(value));
 
         async Task<ReplicaRead> ReadAsync() => (await documents.ReadAsync(replicant, form.Request)).Final() is { Document: not null } now
             ? now

@@ -64,6 +64,8 @@ internal sealed class RecordStore(string site, ImmutableArray<string> sites, Mer
 
     public bool HasHeardAll => HeardSinceLoss is null || Remaining.All(one => one == site || HeardSinceLoss.ContainsKey(one));
 
+    public bool HasHeardNone => HeardSinceLoss is { Count: 0 } && !HasHeardAll;
+
     public DeltaTail Tail { get; } = new(log.Storage.TailSizeMax);
 
     public IReadOnlyCollection<RecordSlot> Slots => _slots.Values;

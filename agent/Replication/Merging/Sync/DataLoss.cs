@@ -28,12 +28,12 @@ internal static class DataLoss
     });
 
     /// <summary>Notes that this site has all that another one has. That site's later changes are for these data.</summary>
-    /// <returns>Whether it was the last to be heard.</returns>
+    /// <returns>Whether it is heard for the first time since a loss.</returns>
     public static bool NoteHeard(RecordStore store, string site, VersionVector seenThere)
     {
         if (store.HeardSinceLoss is not { } heard || !store.Seen.Covers(seenThere) || !heard.TryAdd(site, seenThere.Highest)) return false;
 
         store.SaveGroup();
-        return store.HasHeardAll;
+        return true;
     }
 }

@@ -15,7 +15,7 @@ namespace Cheops.Agent.Replication.Merging.Sync;
 /// gets that first-hand. The group's lock guards the fields.
 /// </remarks>
 internal sealed class PeerSync(
-    ReplicationContext context, RecordStore store, Partners partners, AgentClient client, string site, Action onAllHeard)
+    ReplicationContext context, RecordStore store, Partners partners, AgentClient client, string site, Action onFirstHeard)
 {
     private bool _isSending;
     private bool _isUrgent;
@@ -38,7 +38,7 @@ internal sealed class PeerSync(
     {
         if (!seen.Covers(Seen)) _isAsked = false;
         Seen = Seen.With(seen);
-        if (DataLoss.NoteHeard(store, site, seen)) onAllHeard();
+        if (DataLoss.NoteHeard(store, site, seen)) onFirstHeard();
     }
 
     /// <summary>Forgets what the site has said, since another machine may have its name.</summary>

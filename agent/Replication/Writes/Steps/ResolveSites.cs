@@ -30,7 +30,8 @@ internal sealed class ResolveSites(
         {
             write.Place(SiteSource.RecentDeletion, deleted.Sites, policies.Of((ReplicationOperator)deleted.Operator), site);
             var name = write.NameAddress is null ? key.MetaId : "what had this name";
-            var formerSites = string.Join(" & ", deleted.Sites);
+            var formerSites =
+                string.Join($" {ScopePrinter.PrintOperator(write.Policy.Needs is null ? default : write.Policy.Operator)} ", deleted.Sites);
             write.Warn(site, $"{name} was at {formerSites} until it was deleted a moment ago, and is made there again");
         }
         else

@@ -1,4 +1,5 @@
 using Cheops.Agent.Api;
+using Cheops.Agent.Replication.Merging.Sync;
 using Cheops.Proto;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
@@ -23,6 +24,7 @@ public sealed class MergeRuleTests : MergingSites
     [InlineData("{'a':1,'password':'x'}", "PATCH {'password':'y'}", "PUT {'a':2,'password':'x'}", "{'a':2,'password':'y'}")]
     [InlineData("{'a':1}", "PATCH {'password':'y'}", "PATCH {'password':'z'}", "{'a':1,'password':'z'}", "password='y'")]
     [InlineData("{'stock':5}", Sell, Sell, "{'stock':3}")]
+    [InlineData("{'a':1}", "PATCH a=x&password=y", "PATCH b=x&password=z", "{'a':'x','b':'x','password':'z'}", "password='y'")]
     [InlineData("{'stock':5}", "PATCH {'add':1}", "PATCH {'add':1}", "{'stock':7}")]
     [InlineData("{'stock':1}", Sell, Sell, "{'stock':0}", "='POST /v1/things/a/sell'", "='POST /v1/things/a/sell'")]
     [InlineData("{'stock':9}", "PATCH {'stock':50}", Sell, "{'stock':49}", "stock=50")]
@@ -160,6 +162,67 @@ public sealed class MergeRuleTests : MergingSites
         await SucceedsAsync(RepairAsync(Item));
         await SendAsync(2, "PATCH", "{'c':1}");
         await ExpectAsync("{'a':1,'b':1,'c':1}");
+    }
+
+    [Fact]
+    public async Task A_patch_spreads_what_was_set_past_the_agent()
+    {
+        await CutWithAsync("{'a':1}");
+        Stores["Site1"].Documents[Item]["a"] = 2;
+        await SendAsync(1, "PATCH", "{'a':2}");
+        await ExpectAsync("{'a':2}");
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_site_that_has_lost_data_keeps_what_all_sites_have(bool isRepaired)
+    {
+        await SendAsync(1, "PUT", "{'a':1}");
+        await LinkAsync();
+        foreach (var name in isRepaired ? ["Site1"] : Names) Stores[name].Documents[Item]["a"] = 2;
+        await SucceedsAsync(RepairAsync(Item));
+        await LinkAsync();
+        if (isRepaired) Stores["Site2"].Documents[Item]["b"] = 1;
+
+        DataLoss.Note(Sites["Site2"].Replication!.Merging.All[0].Store, null);
+        await ExpectAsync("{'a':2}", isRepaired ? ["={'a':2,'b':1}"] : []);
+    }
+
+    [Fact]
+    public async Task Values_that_are_valid_only_together_are_restored_together()
+    {
+        await ApartAsync("{'min':1,'max':2}", "PATCH {'min':7,'max':8}", "PATCH {'min':3,'max':4}");
+        await LinkAsync();
+        var id = (await ConflictsAsync("Site1")).Single(one => one!["field"]!.ToString() == "min")!["id"];
+        await ApiAsync("Site1", HttpMethod.Post, $"conflicts/{id}/restore");
+        await ExpectAsync("{'min':7,'max':8}");
+    }
+
+    [Theory]
+    [InlineData("dismiss", "")]
+    [InlineData("restore", ",{'name':'y','v':1}")]
+    public async Task A_lost_element_ends_with_its_members(string verb, string restored)
+    {
+        const string Twins = "{'name':'x'},{'name':'x'}";
+        await ApartAsync("{'l':[{'name':'x'}]}", "PUT {'l':[{'name':'x'},{'name':'y','v':1}]}", $"PUT {{'l':[{Twins}]}}");
+        await ExpectAsync($"{{'l':[{Twins}]}}", "l[name=y].v=1");
+        await ApiAsync("Site1", HttpMethod.Post, $"conflicts/{verb}");
+        await ExpectAsync($"{{'l':[{Twins}{restored}]}}");
+    }
+
+    [Fact]
+    public async Task A_refused_value_that_a_repair_has_brought_is_replaced_without_a_conflict()
+    {
+        await CutWithAsync("{'a':1}");
+        Stores["Site2"].Refuses = asked => asked.Content.Length > 0 ? 422 : 0;
+        await SendAsync(1, "PATCH", "{'a':2}");
+        await LinkAsync();
+        Stores["Site2"].Refuses = _ => 0;
+        await SucceedsAsync(RepairAsync(Item));
+        await LinkAsync();
+        await SendAsync(2, "PATCH", "{'a':3}");
+        await ExpectAsync("{'a':3}");
     }
 
     private async Task ApartAsync(string? before, params string[] ofSites)

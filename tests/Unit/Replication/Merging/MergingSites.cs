@@ -36,9 +36,10 @@ public abstract class MergingSites : CommandedSites
 
     private protected async Task<Asked> SendAsync(int site, string method, string body = "", string path = Item, string fields = "")
     {
+        var type = body is "" or ['{', ..] ? Json : "Content-Type: application/x-www-form-urlencoded\r\n";
         var scope = "Scope: Site1 &~ Site2 &~ Site3\r\n";
         var answer = await Sites.WithTimeAsync(
-            Sites[$"Site{site}"].AskAsync(Service, method, path, Json + scope + fields, body.Replace('\'', '"')));
+            Sites[$"Site{site}"].AskAsync(Service, method, path, type + scope + fields, body.Replace('\'', '"')));
         Assert.True(answer.FirstLine[9] == '2', $"{answer.FirstLine} {answer.Body}");
         await Sites.PassAsync(5);
         return answer;
@@ -105,6 +106,10 @@ internal sealed class DocumentStore
         return Task.FromResult<string?>(SimulatedSites.Answer(status, shown.ToJsonString(), "Content-Type: application/json\r\n"));
     }
 
+    private static JsonObject PatchIn(string body) => body.StartsWith('{')
+        ? JsonNode.Parse(body)!.AsObject()
+        : new(body.Split('&').Select(pair => pair.Split('=')).Select(pair => KeyValuePair.Create(pair[0], (JsonNode?)pair[1])));
+
     private (int, JsonObject?) Answer(Asked asked)
     {
         var (method, segments) = (asked.FirstLine.Split(' ')[0], asked.FirstLine.Split(' ')[1].Split('/'));
@@ -114,7 +119,7 @@ internal sealed class DocumentStore
         if (method == "GET" || (method == "DELETE" && Documents.Remove(path))) return (200, old);
 
         var now = (method == "PUT" ? JsonNode.Parse(asked.Content)! : old!.DeepClone()).AsObject();
-        foreach (var (name, value) in method == "PATCH" ? JsonNode.Parse(asked.Content)!.AsObject() : [])
+        foreach (var (name, value) in method == "PATCH" ? PatchIn(asked.Content) : [])
         {
             if (name == "add") now["stock"] = (int)now["stock"]! + (int)value!;
             else if (value is null) now.Remove(name);
