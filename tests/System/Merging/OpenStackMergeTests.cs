@@ -5,7 +5,7 @@ using Cheops.Tests.System.Harness;
 
 namespace Cheops.Tests.System.Merging;
 
-/// <summary>Images and flavors of two real clouds are changed apart, with the requests that the openstack command sends.</summary>
+/// <summary>Images and flavors of two real clouds are changed apart.</summary>
 [Collection(WithOpenStack.Name)]
 [Trait("Needs", "openstack")]
 public sealed class OpenStackMergeTests(OpenStackSites sites) : IAsyncLifetime
@@ -30,6 +30,39 @@ public sealed class OpenStackMergeTests(OpenStackSites sites) : IAsyncLifetime
         await SharedCut.RunAsync(
             sites.Mesh, PropertiesAsync, TagsAsync, AnUploadAsync, ANewImageAsync, BothUploadAsync, ExtraSpecsAsync, TheSameExtraSpecAsync);
         await SharedCut.BothShowAsync("", async site => string.Concat(await SharedCut.ListAsync(sites.Mesh[site], "operations")));
+    }
+
+    [Fact]
+    public async Task ChangesWhoseTokenIsNoLongerTakenGoOnAfterOneCommand()
+    {
+        var old = await CreateImageAsync(1, "merged-old");
+        await SharedCut.RestAsync([.. sites.Mesh.Sites]);
+        await SharedCut.ApartAsync(sites.Mesh, async () =>
+        {
+            await SendAsync(2, "PATCH", old, "[{'op':'add','path':'/b','value':'2'}]");
+            await SendAsync(1, "PATCH", old, "[{'op':'add','path':'/a','value':'0'}]");
+            var valid = _token;
+            _token = (await OpenStackTests.SignInAsync("admin")).Token;
+            await SendAsync(1, "PATCH", old, "[{'op':'replace','path':'/a','value':'1'}]");
+            await SendAsync(1, "PUT", $"{old}/file", "late");
+            await SendAsync(1, "POST", "/v2.1/os-keypairs", "{'keypair':{'name':'merged'}}", Both);
+            var keystone = new Uri($"http://{OpenStackSites.AddressOf(2)}:5000");
+            (string, string)[] tokens = [("X-Auth-Token", valid), ("X-Subject-Token", _token)];
+            Assert.Equal(204, (await Client.SendAsync(HttpMethod.Delete, keystone, "/v3/auth/tokens", null, null, tokens)).Status);
+            _token = valid;
+        });
+
+        await Poll.UntilAsync("both resources wait for their user", async () =>
+            (await SharedCut.ListAsync(sites.Mesh[2], "operations")).Count(one => $"{one}".Contains(" 401", StringComparison.Ordinal)) == 3,
+            more: sites.Mesh.Logs);
+        var told = (await sites.Mesh[2].CheopsAsync("operations", "retry", "--all", "--site", "Site2")).Succeeded().Output;
+        Assert.Matches(@"for 2 waiting.*\nleft out: \w+ POST /v2.1/os-keypairs: it belongs to a user", told);
+        await BothHaveAsync(old, "1,2,active", found => $"{found["a"]},{found["b"]},{found["status"]}");
+        Assert.DoesNotContain("merged", await SendAsync(2, "GET", "/v2.1/os-keypairs"), StringComparison.Ordinal);
+
+        await SendAsync(1, "DELETE", old);
+        await SendAsync(1, "DELETE", "/v2.1/os-keypairs/merged");
+        await SharedCut.RestAsync([.. sites.Mesh.Sites]);
     }
 
     private static string IdIn(string path) => path.Split('/')[^1];
@@ -92,7 +125,7 @@ public sealed class OpenStackMergeTests(OpenStackSites sites) : IAsyncLifetime
     {
         var image = await CreateImageAsync(1, "merged-tags");
         await cut.CutAsync();
-        await SendAsync(1, "PUT", $"{image}/tags/a");
+        await sites.TellAsync(1, null, "image", "set", "--tag", "a", IdIn(image));
         await SendAsync(1, "DELETE", $"{image}/tags/old");
         await SendAsync(2, "PUT", $"{image}/tags/b");
         await cut.LinkAsync();

@@ -7,7 +7,7 @@ namespace Cheops.Tests.System.Merging;
 public sealed class WhatUsersSeeTests : ShopSites
 {
     [Fact]
-    public async Task ChangesMadeApartMergeAndNoValueIsStoredInClear()
+    public async Task ChangesMadeApartMergeAndNoValueStaysInClear()
     {
         await StartAsync(2);
         await SharedCut.RunAsync(
@@ -48,14 +48,17 @@ public sealed class WhatUsersSeeTests : ShopSites
 
         // Names are not sealed, which shows that the search finds.
         Assert.NotEmpty(await FilesWithAsync("Site2"));
+        await Wait.UntilAsync("the large bodies are gone", async () => await FilesWithAsync("marker-large") is []);
         Assert.Empty(await FilesWithAsync("marker-"));
         Assert.DoesNotContain("marker-", Mesh.Logs(), StringComparison.Ordinal);
     }
 
     private async Task<string[]> FilesWithAsync(string text)
     {
-        var ran = await Commands.RunAsync(["grep", "-rlaF", text, .. Mesh.Sites.Select(site => Path.Combine(site.Directory, "data"))]);
-        Assert.True(ran.ExitCode is 0 or 1, ran.All);
+        var ran = await Commands.RunAsync(["grep", "-rlaFs", text, .. Mesh.Sites.Select(site => Path.Combine(site.Directory, "data"))]);
+
+        // An agent may remove a file during the search.
+        Assert.Empty(ran.Error);
         return [.. ran.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(file => file.Split("/data/")[^1])];
     }
 
@@ -328,6 +331,7 @@ public sealed class WhatUsersSeeTests : ShopSites
         await cut.LinkAsync();
         await BothHaveAsync("account", "hint=marker-3 password=marker-4");
         await cut.LostAsync("account", "password Site1 .marker-2.");
+        Assert.Empty(await FilesWithAsync("marker-2"));
         Assert.DoesNotContain("marker-", (await SendAsync(1, "GET", "/v1/items/account")).Fields["Warning"], StringComparison.Ordinal);
     }
 
@@ -338,6 +342,9 @@ public sealed class WhatUsersSeeTests : ShopSites
         await cut.CutAsync();
         await PutAsync(1, "large", $"{{'price':3,'text':'{text}!'}}");
         await PutAsync(2, "large", $"{{'price':5,'text':'{text}'}}");
+
+        // The manual's one exception: a body over 256 KiB is not sealed while a site needs it.
+        Assert.All(await FilesWithAsync("marker-large"), file => Assert.StartsWith("contents/", file, StringComparison.Ordinal));
         await cut.LinkAsync();
         await SharedCut.BothShowAsync(
             "price=5 text=!", site => Task.FromResult(ShopOf(site)["/v1/items/large"].Replace(text, "", StringComparison.Ordinal)));
