@@ -3,7 +3,6 @@ using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
 using Cheops.Proto;
-using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Handovers;
 

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Execution;
-using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Merging.Documents;
 using Cheops.Agent.Replication.Merging.Moves;
 using Cheops.Agent.Replication.Merging.Records;
@@ -13,7 +12,6 @@ using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
-using Cheops.Store.Log;
 
 namespace Cheops.Agent.Replication.Merging;
 

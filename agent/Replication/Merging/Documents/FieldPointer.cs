@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json.Nodes;
-using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Resources;
 

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Security.Cryptography;
-using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Merging.Documents;
 using Cheops.Proto.Operations;
 

@@ -1,4 +1,3 @@
-using Cheops.Agent.Replication.Instance;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Merging.Records;

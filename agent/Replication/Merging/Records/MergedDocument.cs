@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Replication.Merging.Documents;
 using Cheops.Agent.Translation.Resources;
-using Cheops.Agent.Translation.Text;
 
 namespace Cheops.Agent.Replication.Merging.Records;
 

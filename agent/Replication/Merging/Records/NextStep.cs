@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Cheops.Agent.Replication.Instance;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Merging.Records;

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Merging.Documents;
 
 namespace Cheops.Agent.Replication.Merging.Records;

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Replication.Index;
-using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Operations;
 

@@ -1,5 +1,4 @@
 using Cheops.Agent.Interception;
-using Cheops.Agent.Planning;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Merging.Records;

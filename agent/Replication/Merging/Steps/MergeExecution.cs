@@ -1,5 +1,4 @@
 using Cheops.Agent.Interception;
-using Cheops.Agent.Planning;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Model;

@@ -1,9 +1,7 @@
 using System.Text;
 using Cheops.Agent.Mesh;
-using Cheops.Agent.Planning;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Index;
-using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Model;

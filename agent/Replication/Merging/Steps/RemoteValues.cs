@@ -1,4 +1,3 @@
-using Cheops.Agent.Planning;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;

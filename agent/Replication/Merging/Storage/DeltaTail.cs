@@ -1,4 +1,3 @@
-using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Merging.Records;
 
 namespace Cheops.Agent.Replication.Merging.Storage;

@@ -1,11 +1,9 @@
 using Cheops.Agent.Calls;
 using Cheops.Agent.Mesh;
-using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto;
-using Cheops.Proto.Problems;
 
 namespace Cheops.Agent.Replication.Merging.Sync;
 
