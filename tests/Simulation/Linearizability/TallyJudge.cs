@@ -34,12 +34,20 @@ public sealed class TallyJudge : ISequentialModel<string, TallyDeed, string>
     public const string No = "no";
 
     private readonly SortedDictionary<string, List<Call<TallyDeed, string>>> _calls = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _seen = new(StringComparer.Ordinal);
 
     /// <inheritdoc/>
     public string Initial => "";
 
     /// <inheritdoc/>
-    public (string Output, string Next) Step(string state, TallyDeed input) => (input.Act, state) switch
+    /// <remarks>All values that lead to nothing a client has seen are one state, or every order of open appends would be tried.</remarks>
+    public (string Output, string Next) Step(string state, TallyDeed input)
+    {
+        var (output, next) = Exact(state, input);
+        return (output, next.Length == 0 || _seen.Contains(next) ? next : "unseen");
+    }
+
+    private static (string Output, string Next) Exact(string state, TallyDeed input) => (input.Act, state) switch
     {
         (TallyAct.Put, _) or (TallyAct.Make, "") => (input.Value, input.Value),
         (TallyAct.Make, _) or (_, "") => (No, state),
@@ -52,6 +60,8 @@ public sealed class TallyJudge : ISequentialModel<string, TallyDeed, string>
     /// <summary>Notes a request that has taken effect, or without an output one that may at any time.</summary>
     public void Add(string tally, TallyDeed deed, long begun, string? output, long ended)
     {
+        var parts = output?.Split('+') ?? [];
+        for (var count = 1; count <= parts.Length; count++) _seen.Add(string.Join('+', parts[..count]));
         _calls.TryAdd(tally, []);
         _calls[tally].Add(new(deed, begun, output ?? "?", output is null ? long.MaxValue : ended));
     }

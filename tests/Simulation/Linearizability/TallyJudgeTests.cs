@@ -14,6 +14,8 @@ public sealed class TallyJudgeTests
     [InlineData("Swap,b,a,no", false)]
     [InlineData("Append,b,,a+b Append,c,,a+b+c", true)]
     [InlineData("Append,b,,a+b Append,c,,a+c", false)]
+    [InlineData("Append,b,,? Append,c,,? Read,,,a+c+b", true)]
+    [InlineData("Append,b,,? Swap,c,a,no Read,,,a", false)]
     [InlineData("Remove,,, Read,,,no Make,b,,b", true)]
     [InlineData("Remove,,, Make,b,,no", false)]
     [InlineData("Make,b,,b", false)]
