@@ -28,6 +28,9 @@ internal sealed class RecordEdit(MergeRecord record, string site, Dot last)
     /// <summary>What the site's users have seen: the document of the changes that its replica holds.</summary>
     public MergedDocument Seen => field ??= new(record, record.ProgressOf(site).Holds);
 
+    /// <summary>What the replica has shown before the change that is made; null when that is not known.</summary>
+    public FieldSet? Before { get; set; }
+
     public Fact Add(Fact fact)
     {
         _added.Add(fact with { Dot = _last = _last with { Number = _last.Number + 1 }, Site = site });
@@ -133,6 +136,15 @@ internal sealed class RecordEdit(MergeRecord record, string site, Dot last)
             for (var path = value.Path; value.Content is not null && (path = FieldPointer.Parent(path)).Length > 0;) above.Add(path);
         }
 
+        // A change that was left out here may be in the replica all the same, by a repair.
+        foreach (var unheld in Progress.Setbacks.Select(setback => record.Find(setback.Change)).OfType<Change>())
+        {
+            foreach (var old in unheld.Values.Where(old => (written.ContainsKey(old.Path) || IsOverridden(old.Path)) && !old.IsOpaque))
+            {
+                if (Before?.Shows(old) == true) Remove(new(unheld.Dot, old.Path));
+            }
+        }
+
         foreach (var earlier in record.Edits.Where(earlier => !earlier.Values.IsEmpty && Progress.Holds(earlier)))
         {
             var ends = change.Kind == ChangeKind.Deletion && earlier.Kind == ChangeKind.Create;
@@ -157,11 +169,13 @@ internal sealed class RecordEdit(MergeRecord record, string site, Dot last)
             && (written.GetValueOrDefault(parent) is { Overrides: true } || IsOverridden(parent));
     }
 
-    // A change that the replica lacks may have taken out the winner, or the create. What it knew and has left had lost.
+    // A change that the replica lacks may have taken out the winner, or the create. What it knew and has left had lost. What has lost to
+    // such a change was passed without being written.
     private bool WasShown(Change earlier, Field old) =>
         (Field.AreSame(old.Content, Seen.At(old.Path)?.Field.Content) || Seen.Base is null)
-        && !record.Edits.Any(later => !Progress.Holds(later) && later.Basis.Covers(earlier.Dot) && (later.Kind == ChangeKind.Deletion
-            || (later.Kind == ChangeKind.Values && later.Values.Any(value => FieldPointer.IsWithin(old.Path, value.Path)))));
+        && !record.Edits.Any(later => !Progress.Holds(later) && (later.Kind == ChangeKind.Deletion
+            ? later.Basis.Covers(earlier.Dot)
+            : later.IsAfter(earlier) && later.Values.Any(value => value.Overrides && FieldPointer.IsWithin(old.Path, value.Path))));
 
     // A site that is a little behind repeats each request. One that is far behind gets only the state that each action has met.
     private void TrimReplaced()
