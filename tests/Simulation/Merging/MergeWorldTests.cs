@@ -19,6 +19,7 @@ public sealed class MergeWorldTests
 
     [Theory]
     [InlineData(158, "the backoff of a refused change began anew with each retry")]
+    [InlineData(340, "a create in doubt was deleted, and left its resource without a word")]
     [InlineData(304, "an insistence took out values that its replica had never shown")]
     public void Merges_that_failed_once_do_not_fail_again(int seed, string once) => Passes(seed, $"once, {once}");
 

@@ -168,7 +168,8 @@ internal sealed class Store(World world, Stores stores, string site)
         var (name, id, at, spec) = resource;
         return JsonNode.Parse(IsCluster
             ? $$"""
-                {"metadata":{"name":"{{name}}","uid":"{{id}}","resourceVersion":"{{resource.Version}}","creationTimestamp":"{{at:s}}Z"},
+                {"metadata":{"name":"{{name}}","uid":"{{id}}","resourceVersion":"{{resource.Version}}","creationTimestamp":"{{at:s}}Z",
+                   "managedFields":[{"manager":"kube-controller","fieldsV1":{"f:spec":{"f:{{Stores.Tuned}}":{} } } }]},
                  "spec":{{spec.ToJsonString()}},"status":{"seen":{{resource.Version}} } }
                 """
             : $$"""{"id":{{id}},"name":"{{name}}","version":{{resource.Version}},"created_at":"{{at:s}}Z","spec":{{spec}} }""")!;

@@ -27,7 +27,8 @@ internal sealed class Stores
             "identity": "frontProxy", "operators": ["system:masters"], "ofSite": "{{MergeHistory.Controller}}",
             "defaults": { "id": "metadata.name", "idChosenBy": "client", "naturalKey": "metadata.name", "sameness": "metadata.uid",
               "guard": "metadata.uid", "createdAt": "metadata.creationTimestamp", "actions": { "/scale": "asItem" }, {{Operations}},
-              "siteSpecific": ["metadata.uid", "metadata.resourceVersion", "metadata.creationTimestamp", "status"] },
+              "siteSpecific": ["metadata.uid", "metadata.resourceVersion", "metadata.creationTimestamp", "metadata.managedFields",
+                "status"] },
             "resources": { "items": { "collection": "/v1/items" }, "rooms": { "collection": "/v1/rooms", "contains": "room" },
               "roomItems": { "collection": "/v1/rooms/{room}/items" } } } } }
         """;

@@ -139,6 +139,9 @@ internal sealed partial class World
             Violations.AddRange(JudgeOf(item).Judge());
             foreach (var site in item.Sites.Where(site => _stores[site].CountOf(item.Name) > 1 && !History.LostAtMs.ContainsKey(site)))
                 _world.Violate("ids one to one", $"{item.Name}: {site} has several replicas");
+            if (_person.Look(item).Any(site => site.IsToldApart) || !_person.Paths.TryGetValue(item.Name, out var path)) return;
+            foreach (var wrong in Leftovers.Of(item.Sites.Select(_world.SiteNamed), path))
+                _world.Violate("only live values and conflicts remain", $"{item.Name}: {wrong}");
         }
 
         // A person restores a value of each item and dismisses the rest. Then all agents start anew, which must change nothing.

@@ -427,12 +427,16 @@ internal sealed partial class World
     {
         var until = NowMs + cut.ForMs;
         Set(true);
-        Later(cut.ForMs, () => Set(false));
+        Later(cut.ForMs, () =>
+        {
+            until = NowMs;
+            Set(false);
+        });
         if (cut.FlapMs > 0) Flap(false);
 
         void Flap(bool isCut) => At(NowMs + cut.FlapMs, () =>
         {
-            if (NowMs >= until || _healing.Count == 0) return;
+            if (NowMs >= until) return;
             Set(isCut);
             Flap(!isCut);
         });

@@ -92,7 +92,7 @@ internal sealed class ChangeAttempt
         _parts.Store.Edit(Slot.Key, edit =>
         {
             _prerequisites.Passed++;
-            if (Slot.Begun?.Dot == Change.Dot) _parts.Store.SaveUnderWay(Slot, Slot.Intent, null);
+            if (Slot.Begun?.Dot == Change.Dot && kind != SetbackKind.InDoubt) _parts.Store.SaveUnderWay(Slot, Slot.Intent, null);
 
             // A replica that has skipped changes lacks what they left to the ones that are still to come.
             if (!edit.Progress.Passed.Covers(Change.Basis)) edit.Mark(Deviation.Partial);

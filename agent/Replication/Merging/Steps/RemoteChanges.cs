@@ -114,7 +114,13 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
             LackingParent = parent?.Key,
             IsParentAwaited = parent is not null && parts.Shared.Index.IsAwaitedHere(parent),
         });
-        return attempt.End(outcome, edit => Tie(edit, change, outcome!.Result.LocalId, outcome.Result.Identity));
+        return attempt.End(outcome, edit =>
+        {
+            Tie(edit, change, outcome!.Result.LocalId, outcome.Result.Identity);
+
+            // It may be a replica from before the loss, with changes that no record has.
+            if (attempt.IsForgotten && outcome.Result.Status != 201) edit.Mark(Deviation.Unverified);
+        });
     }
 
     private bool IsLatest(ChangeAttempt attempt) => _store.Read(() => attempt.Slot.Record.Base?.Dot) == attempt.Change.Dot;
