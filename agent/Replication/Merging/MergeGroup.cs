@@ -93,6 +93,7 @@ internal sealed class MergeGroup : ISiteGroup
 
         Roster.Tick();
         Conflicts.Refresh();
+        Deletions.Tick();
         return _mirror.TickAsync(_backlog);
     }
 

@@ -15,6 +15,10 @@ internal sealed class Deletions(StepParts parts)
     private readonly RecordStore _store = parts.Store;
     private readonly string _site = parts.Site;
 
+    // The meta-ids of what was deleted here since the last look for cascades.
+    private HashSet<string> _deleted = new(StringComparer.Ordinal);
+    private Task _looking = Task.CompletedTask;
+
     /// <summary>Records a deletion that a client has made here.</summary>
     public void Record(RecordSlot slot, Change deletion, bool isTerminating) => _store.Transact(() =>
     {
@@ -78,6 +82,7 @@ internal sealed class Deletions(StepParts parts)
     {
         if (edit.Replica is not { } replica) return;
 
+        if (request is not null && request.Origin != _site) _deleted.Add(edit.Record.Key.MetaId);
         edit.Replica = isTerminating ? replica with { Replicant = replica.Replicant with { IsTerminating = true } } : null;
         parts.Context.Events.Publish(new ReplicaDeleted(replica.Replicant with { Group = _store.Id }, request, isTerminating));
     }
@@ -92,12 +97,40 @@ internal sealed class Deletions(StepParts parts)
     {
         if (edit.Replica?.Replicant.CreatedBy != gone.CreatedBy) return;
 
-        var unshared = edit.Record.Changes.LastOrDefault(change =>
-            change.Site == _site && _store.Remaining.Any(site => !edit.Record.ProgressOf(site).Holds(change)));
+        var unshared = UnsharedIn(edit.Record).LastOrDefault();
         if (unshared is not null && edit.Record.LiveReplicaOf(_site) is not null)
-            edit.Add(parts.DocumentNote(edit, null, unshared.Author, $"it has gone at {_site} with its container, or by a controller"));
+            edit.Add(parts.DocumentNote(edit, null, unshared.Author, $"it has gone at {_site} with another resource, or by a controller"));
         edit.Replica = null;
     });
+
+    /// <summary>Looks whether other sites' deletions have taken along what this site's users had made refer to them.</summary>
+    public void Tick()
+    {
+        if (_looking.IsCompleted && _deleted.Count > 0) _looking = FindCascadesAsync();
+    }
+
+    private async Task FindCascadesAsync()
+    {
+        HashSet<string> deleted;
+        lock (_store.Gate) (deleted, _deleted) = (_deleted, new(StringComparer.Ordinal));
+        foreach (var slot in _store.Read(() => _store.Slots.Where(slot => ReferrerIn(slot) is not null).ToList()))
+        {
+            using var turn = await _store.TakeTurnAsync(slot.Key, parts.Context.Closing);
+            if (_store.Read(() => ReferrerIn(slot)) is not { } request || _store.ReplicantOf(slot) is not { } replicant) continue;
+
+            var read = await parts.Documents.ReadAnyhowAsync(replicant, parts.Documents.Admit(request, slot.Key));
+            if (read.IsGone) NoteGone(replicant);
+            else if (read.IsTransient && read.Reply.Response?.Status != 401) _store.Transact(() => _deleted.UnionWith(deleted));
+        }
+
+        Operation? ReferrerIn(RecordSlot slot) => slot.Record.LiveReplicaOf(_site) is null ? null : UnsharedIn(slot.Record)
+            .LastOrDefault(change => change.Values.Any(Refers) || slot.Key.Collection.Split('/').Any(deleted.Contains))?.Request;
+
+        bool Refers(Field value) => value.Content?.Split('"', '/', ',', '[', ']').Any(deleted.Contains) == true;
+    }
+
+    private IEnumerable<Change> UnsharedIn(MergeRecord record) =>
+        record.Changes.Where(change => change.Site == _site && _store.Remaining.Any(site => !record.ProgressOf(site).Holds(change)));
 
     private static bool IsInDocument(Field value) => value is { IsQuiet: false, IsOpaque: false, IsWriteOnly: false };
 

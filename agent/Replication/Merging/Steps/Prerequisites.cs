@@ -32,18 +32,22 @@ internal sealed class Prerequisites(StepParts parts)
         if (_working[slot.Key.MetaId] is var slots && slots.Remove(slot) && slots.Count == 0) _working.Remove(slot.Key.MetaId);
     }
 
-    /// <summary>The container, the resource that is referred to, or for a container's deletion the content that comes first.</summary>
+    /// <summary>The container, the resource that is referred to, or for a deletion what might go with it.</summary>
     public RecordSlot? Before(RecordSlot slot, Change change)
     {
         if (change.Request is not { } request || (_working.Count == 1 && _working[slot.Key.MetaId].Count == 1)) return null;
 
         var own = DependenciesOf(request);
         var named = own.NamedIds.SelectMany(id => _working.GetValueOrDefault(id) ?? []);
-        var mayEndOthers = change.Kind == ChangeKind.Deletion
-            && parts.Context.ResourceOf(request) is { Contains.Length: > 0 } or { Collection.IsConvention: true };
-        return named.FirstOrDefault(IsNeeded) ?? (mayEndOthers ? All.FirstOrDefault(IsContent) : null);
+        return named.FirstOrDefault(IsNeeded)
+            ?? (change.Kind == ChangeKind.Deletion ? All.FirstOrDefault(other => MayLetGo(other) || IsContent(other)) : null);
 
         bool IsNeeded(RecordSlot other) => EarlierIn(other, slot, change) is { } earlier && own.Needs(other.Key, earlier.Request!.Resource);
+
+        // A service may delete what refers to the resource, and no request says that it ends such a reference.
+        bool MayLetGo(RecordSlot other) => other.Key.Service == slot.Key.Service && other.Record.Base is not null
+            && EarlierIn(other, slot, change) is { Request: { } earlier }
+            && (other.Waiting is null || parts.Context.ResourceOf(earlier) is not { Guard: not null });
 
         bool IsContent(RecordSlot other) =>
             other.Key.Collection != slot.Key.Collection && own.Holds(other.Key) && EarlierIn(other, slot, change) is not null;

@@ -140,7 +140,8 @@ internal sealed class StepRunner(StepParts parts, LocalChanges local, RemoteChan
             switch (work.Step)
             {
                 case { Kind: StepKind.CarryOut, Change: { } change } when _prerequisites.Before(slot, change) is { } other:
-                    (slot.Waiting, work.Prerequisite) = ($"an earlier change of {other.Key.DisplayPath()} comes first", other.Changed);
+                    (slot.Waiting, work.Prerequisite) =
+                        ($"an earlier change of {other.Key.DisplayPath()} comes first", WaitAsync(other.Changed, change));
                     work.Step = null;
                     return false;
                 case { Kind: StepKind.CarryOut, Change: { } change }:
@@ -174,6 +175,14 @@ internal sealed class StepRunner(StepParts parts, LocalChanges local, RemoteChan
             _ => Task.CompletedTask,
         });
         return true;
+    }
+
+    // Very many deletions may wait for very many changes, and must not look again after each.
+    private async Task WaitAsync(Task changed, Change waiting)
+    {
+        if (waiting.Kind == ChangeKind.Deletion)
+            await Task.Delay(TimeSpan.FromMilliseconds(Bounds.FollowPauseMinMs), parts.Context.Time, parts.Context.Closing);
+        await changed;
     }
 
     private void Choose(Work work)

@@ -225,6 +225,33 @@ public sealed class MergeRuleTests : MergingSites
         await ExpectAsync("{'a':3}");
     }
 
+    [Fact]
+    public async Task A_deletion_does_not_overtake_the_change_that_ends_a_reference()
+    {
+        await SendAsync(1, "PUT", "{'n':1}", "/v1/things/old");
+        await LinkAsync();
+        await CutWithAsync("{'n':1,'owner':'old'}");
+        Stores["Site2"].Refuses = asked => asked.Content.Length > 0 ? 503 : 0;
+        await SendAsync(1, "PATCH", "{'owner':null}");
+        await SendAsync(1, "DELETE", path: "/v1/things/old");
+        await LinkAsync();
+        Stores["Site2"].Refuses = _ => 0;
+        await Sites.PassAsync(5_000);
+        await ExpectAsync("{'n':1}");
+    }
+
+    [Fact]
+    public async Task What_a_deletion_takes_along_unseen_is_a_conflict()
+    {
+        await SendAsync(1, "PUT", "{'n':1}", "/v1/things/old");
+        await LinkAsync();
+        Cut();
+        await SendAsync(1, "DELETE", path: "/v1/things/old");
+        await LinkAsync((one, other) => one == other || (one != "Site2" && other != "Site2"));
+        await SendAsync(2, "PUT", "{'owner':'old'}");
+        await ExpectAsync(null, "={'owner':'old'}");
+    }
+
     private async Task ApartAsync(string? before, params string[] ofSites)
     {
         if (before is not null) await CutWithAsync(before);

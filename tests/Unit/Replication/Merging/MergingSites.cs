@@ -91,6 +91,7 @@ public abstract class MergingSites : CommandedSites
 }
 
 /// <summary>Stores documents, hides their passwords, and refuses a <c>min</c> above <c>max</c> and a negative <c>stock</c>.</summary>
+/// <remarks>A document needs its <c>owner</c>, and goes with it.</remarks>
 internal sealed class DocumentStore
 {
     public Dictionary<string, JsonObject> Documents { get; } = [];
@@ -116,6 +117,8 @@ internal sealed class DocumentStore
         var (path, action) = (string.Join('/', segments.Take(4)), string.Join('/', segments.Skip(4)));
         var old = Documents.GetValueOrDefault(path);
         if ((old is null && method != "PUT") || (action != "" && method != "POST")) return (404, null);
+        foreach (var owned in Documents.Where(one => method == "DELETE" && one.Value["owner"]?.ToString() == segments[^1]).ToList())
+            Documents.Remove(owned.Key);
         if (method == "GET" || (method == "DELETE" && Documents.Remove(path))) return (200, old);
 
         var now = (method == "PUT" ? JsonNode.Parse(asked.Content)! : old!.DeepClone()).AsObject();
@@ -125,6 +128,8 @@ internal sealed class DocumentStore
             else if (value is null) now.Remove(name);
             else now[name] = value.DeepClone();
         }
+
+        if (now["owner"] is { } owner && !Documents.ContainsKey($"/v1/things/{owner}")) return (400, null);
 
         if (action == "sell") now["stock"] = (int)now["stock"]! - 1;
         else if (action != "") now["power"] = action;
