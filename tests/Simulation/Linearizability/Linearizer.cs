@@ -58,6 +58,9 @@ public static class Linearizer
             if (taken.Has(at) || calls[at].Begun > firstEnd) continue;
             var (output, next) = model.Step(state, calls[at].Input);
             if (!calls[at].IsOpen && !EqualityComparer<TOutput>.Default.Equals(output, calls[at].Output)) continue;
+
+            // An open call that changes nothing may as well stay open.
+            if (calls[at].IsOpen && EqualityComparer<TState>.Default.Equals(next, state)) continue;
             if (!tried.Add(new Tried<TState>(taken.With(at), next))) continue;
             after = next;
             return at;
