@@ -1234,4 +1234,7 @@ public static class Bounds
 
     /// <summary>Bytes by which the log of records grows at least before it is compacted.</summary>
     public const int MergeLogSlack = 1024 * 1024;
+
+    /// <summary>Creates in one collection that a site which catches up keeps in their order. More run side by side.</summary>
+    public const int MergeOrderedCreatesMax = 1_000;
 }

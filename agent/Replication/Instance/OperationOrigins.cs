@@ -46,7 +46,9 @@ internal sealed class OperationOrigins(ReplicationContext context, ISiteSigner s
     {
         if (operation is not { User.Length: > 0, IsOriginProven: true } || operation.Origin != context.Site) return operation;
         var signed = operation.WithHeader(Signature, signer.Sign(Statement(operation)));
-        return signed.ExceededLimit() is null ? signed : operation;
+        return (signed.Operator == Operation.Mergeable ? signed with { Body = default } : signed).ExceededLimit() is null
+            ? signed
+            : operation;
     }
 
     // An agent of an earlier release cannot sign.

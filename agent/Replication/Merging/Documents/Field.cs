@@ -56,7 +56,8 @@ internal sealed record Field(string Path, string? Content, FieldKind Kind = Fiel
     public bool Overrides => Kind is FieldKind.Leaf or FieldKind.Element;
 
     /// <summary>Whether nothing can be below its path, however new.</summary>
-    public bool IsTerminal => Content is null ? Kind == FieldKind.Element : Kind == FieldKind.Leaf && Content is not ("[]" or "{}");
+    public bool IsTerminal =>
+        Content is null ? Kind == FieldKind.Element : Kind == FieldKind.Leaf && Content is not ("[]" or "{}") && !IsOpaque;
 
     public Field Marked(FieldMarks marks) => this with { Marks = Marks | marks };
 

@@ -23,7 +23,10 @@ internal static class FieldPointer
 
     public static string ElementSegment(string key, JsonNode value) => $"~k{Escape(key)}={Escape(value.ToJsonString())}";
 
-    public static string Opaque(string name) => $"/~p{Escape(name)}";
+    /// <summary>The path for a name, or for a path below the item. That keeps its levels, since a PUT replaces what is below it.</summary>
+    public static string Opaque(string name) => "/~p" + (name.StartsWith('/')
+        ? "~1" + string.Join('/', name[1..].Split('/').Select(Escape))
+        : Escape(name));
 
     public static bool IsOpaque(string path) => path.StartsWith("/~p", StringComparison.Ordinal);
 

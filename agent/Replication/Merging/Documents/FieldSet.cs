@@ -33,7 +33,8 @@ internal sealed class FieldSet
     /// <summary>Whether the document is as a field says.</summary>
     public bool Shows(Field field) => field.Kind == FieldKind.Element
         ? Has(field.Path) == field.Content is not null
-        : Field.AreAlike(this[field.Path]?.Content, field.Content);
+        : Field.AreAlike(this[field.Path]?.Content, field.Content)
+            && (field.Content is null || !Has(field.Path) || ContentAt(field.Path) is not null);
 
     /// <summary>The fields that turn an earlier document into this one.</summary>
     public List<Field> Since(FieldSet before)

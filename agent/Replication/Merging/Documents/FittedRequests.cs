@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Cheops.Agent.Identity;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Translation.Changes;
@@ -99,13 +100,15 @@ internal sealed class FittedRequests
 
     private JsonObject Wrapped(JsonObject members) => _wrapper is null ? members : new JsonObject { [_wrapper] = members };
 
+    private JsonObject WithUnread() => DocumentEditor.With(
+        _target, _write.Held.Where(held => held.IsWriteOnly && !_write.Values.Exists(value => value.Path == held.Path)));
+
     // A service may refuse members that it has only shown, so the body has those that some user has written.
     private JsonObject Whole(bool isComplete)
     {
         if (_form.Shape.IsDescribed) return _target;
 
-        var unread = _write.Held.Where(held => held.IsWriteOnly && !_write.Values.Exists(value => value.Path == held.Path));
-        var (whole, members) = (Inner(DocumentEditor.With(_target, unread)), new JsonObject());
+        var (whole, members) = (Inner(WithUnread()), new JsonObject());
         foreach (var (name, value) in whole)
         {
             var path = FieldPointer.Member(_wrapper is null ? "" : FieldPointer.Member("", _wrapper), name);
@@ -125,13 +128,22 @@ internal sealed class FittedRequests
     private JsonObject Patch(bool isDeep)
     {
         var patch = Difference(Inner(_replica), Inner(_target), isDeep);
-        foreach (var (name, _) in _form.Shape.IsDescribed ? [] : Inner(Sent))
+
+        // A service may require members that the user has only repeated.
+        var whole = Inner(WithUnread());
+        foreach (var (name, sent) in _form.Shape.IsDescribed ? [] : Inner(Sent))
         {
-            if (!patch.ContainsKey(name) && (name is "id" or "name" || DocumentShape.IsVersion(name)) && Inner(_target)[name] is { } value)
+            // A mask must not take the place of what it hides.
+            if (!patch.ContainsKey(name) && whole[name] is { } value && (JsonNode.DeepEquals(value, sent) || !IsHidden(name)))
                 patch[name] = value.DeepClone();
+
+            // A service may show as null what only an empty list clears.
+            if (patch.ContainsKey(name) && patch[name] is null && sent is JsonArray { Count: 0 }) patch[name] = new JsonArray();
         }
 
         return Guarded(Wrapped(patch));
+
+        bool IsHidden(string name) => CredentialNames.Has(name) || !Inner(_replica).ContainsKey(name);
     }
 
     private static JsonObject Difference(JsonObject from, JsonObject to, bool isDeep)

@@ -58,10 +58,10 @@ internal sealed record RequestEffect(List<Field> Values, List<string> Touched, b
             if (method is not ("PUT" or "PATCH" or "DELETE")) return action;
             if (ofUser.Count == 0) return shape.IsDescribed ? null : Unseen(form);
 
-            // Such a request adds or removes one element, and does not set the list.
-            return ofUser.Exists(field => IsList(field) || IsList(before.Fields[field.Path]))
-                ? action
-                : new(ofUser.ConvertAll(field => Marked(form, field)), []);
+            // No difference says whether such a request sets a whole list or one element. Its path does.
+            return !ofUser.Exists(field => IsList(field) || IsList(before.Fields[field.Path]))
+                ? new(ofUser.ConvertAll(field => Marked(form, field)), [])
+                : Unseen(form) with { Touched = action.Touched };
         }
 
         var unread = WriteOnly(form, before.Fields, after.Fields, isDeferred);
@@ -93,7 +93,8 @@ internal sealed record RequestEffect(List<Field> Values, List<string> Touched, b
     private static RequestEffect Unseen(RequestForm form) =>
         form.Request.Method is "PUT" or "DELETE" ? new([form.AsOpaque()], []) : new([], [], IsAction: true);
 
-    private static bool IsList(Field? field) => field is { Kind: FieldKind.Leaf, Content: ['[', ..] };
+    private static bool IsList(Field? field) =>
+        field is { Kind: FieldKind.Leaf, Content: ['[', ..] } or { Kind: FieldKind.Element or FieldKind.Order };
 
     private static bool IsAsked(RequestForm form, Field field, FieldSet before, Func<string, Field?> recorded)
     {
@@ -117,6 +118,9 @@ internal sealed record RequestEffect(List<Field> Values, List<string> Touched, b
 
         if (form.Sent is null || shape.IsDescribed || FieldPointer.IsPart(path))
             return !shape.LooksSiteOwn(field) || form.Form?.Values.ContainsKey(top[1..]) == true;
+
+        // Some services clear what a PATCH leaves out.
+        if ((field.Content is "\"\"" || Field.IsUnset(field.Content)) && recorded(path) is { IsDerived: false }) return true;
 
         // What a body leaves out is removed, or gets its default.
         return (form.Request.Method == "PUT" || form.Sent.Fields.Has(top))

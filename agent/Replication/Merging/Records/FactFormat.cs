@@ -47,8 +47,10 @@ internal static class FactFormat
     public static ReplicantKey ReadKey(ref EntryReader reader) =>
         new(reader.Text(Bounds.ServiceNameLengthMax), reader.Text(Bounds.TargetSizeMax), reader.Text(Bounds.LocalIdSizeMax));
 
-    public static EntryWriter Put(this EntryWriter writer, Operation? request) =>
-        writer.Bytes(request is null ? default : new ProposedEntry(request).Encode().Span);
+    /// <remarks>The body follows by itself, since it may be larger than an entry's.</remarks>
+    public static EntryWriter Put(this EntryWriter writer, Operation? request) => request is null
+        ? writer.Bytes(default)
+        : writer.Bytes(new ProposedEntry(request with { Body = default }).Encode().Span).Bytes(request.Body.Span);
 
     /// <remarks>The bytes are copied, so that a request that stays does not hold its whole message in memory.</remarks>
     public static Operation? ReadRequest(ref EntryReader reader)
@@ -57,7 +59,7 @@ internal static class FactFormat
 
         var request = (GroupEntry.Decode(bytes.ToArray()) as ProposedEntry)?.Operation;
         reader.Require(request is not null);
-        return request;
+        return request is null ? null : request with { Body = reader.Bytes(Bounds.OperationResponseSizeMax).ToArray() };
     }
 
     /// <summary>A whole record is written like a delta that adds all its facts.</summary>

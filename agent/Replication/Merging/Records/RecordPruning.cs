@@ -44,9 +44,11 @@ internal static class RecordPruning
     // A removal stays while it hides a value. Data stay while they may be a conflict, since only their request can restore them.
     private static void Settle(MergeRecord record, Change change)
     {
-        var values = change.Values.RemoveAll(value => IsRemoval(value) && !HasRival(value, static other => !IsRemoval(other)));
+        var values = change.Values.RemoveAll(value =>
+            IsRemoval(value) && !IsBelowOpen(value) && !HasRival(value, static other => !IsRemoval(other)));
         var isOrphan = change.Kind != ChangeKind.Create && !change.Creates.Any(record.IsLive);
-        var keepsRequest = values.Any(value => value.IsOpaque && (isOrphan || HasRival(value, other => other.Content != value.Content)));
+        var keepsRequest = values.Any(value => value.IsOpaque
+            && (isOrphan || IsBelowOpen(value) || HasRival(value, other => other.Content != value.Content)));
         var settled = change with
         {
             Values = isOrphan ? values.RemoveAll(static value => value.IsQuiet) : values,
@@ -55,6 +57,10 @@ internal static class RecordPruning
         };
         if (!IsNeeded(settled)) record.Remove(change.Dot);
         else if (settled.Values.Length < change.Values.Length || !ReferenceEquals(settled.Request, change.Request)) record.Shrink(settled);
+
+        // It has lost to the request above it, or is sent again after that.
+        bool IsBelowOpen(Field value) => value.IsOpaque && record.Edits.Any(other =>
+            other.Request is not null && other.Values.Any(above => FieldPointer.IsBelow(value.Path, above.Path)));
 
         bool HasRival(Field value, Func<Field, bool> counts) => record.Edits.Any(other =>
             other.Dot != change.Dot && other.Values.Any(rival => counts(rival) && (FieldPointer.IsWithin(rival.Path, value.Path)

@@ -119,7 +119,7 @@ internal sealed class Deletions(StepParts parts)
             if (_store.Read(() => ReferrerIn(slot)) is not { } request || _store.ReplicantOf(slot) is not { } replicant) continue;
 
             var read = await parts.Documents.ReadAnyhowAsync(replicant, parts.Documents.Admit(request, slot.Key));
-            if (read.IsGone) NoteGone(replicant);
+            if (read.IsGone) EndCascaded(slot, replicant);
             else if (read.IsTransient && read.Reply.Response?.Status != 401) _store.Transact(() => _deleted.UnionWith(deleted));
         }
 
@@ -128,6 +128,13 @@ internal sealed class Deletions(StepParts parts)
 
         bool Refers(Field value) => value.Content?.Split('"', '/', ',', '[', ']').Any(deleted.Contains) == true;
     }
+
+    // No site can create it any more, since what it needs is deleted.
+    private void EndCascaded(RecordSlot slot, ReplicantRecord gone) => _store.Transact(() =>
+    {
+        NoteGone(gone);
+        if (!slot.Record.Replicas.Any()) new ReplicaUpkeep(parts).Forget(slot.Key);
+    });
 
     private IEnumerable<Change> UnsharedIn(MergeRecord record) =>
         record.Changes.Where(change => change.Site == _site && _store.Remaining.Any(site => !record.ProgressOf(site).Holds(change)));

@@ -42,6 +42,7 @@ internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder)
         {
             if (slot.Intent is not null) await SettleAsync(slot, request);
 
+            request = await parts.Documents.WithBodyInMemoryAsync(request);
             var replicant = _store.ReplicantOf(slot);
             var hasReplica = replicant?.LocalIds.ContainsKey(_site) == true;
             if (!hasReplica && request is not { Kind: OperationKind.Create, Method: "POST" } && IsAwaited(slot))

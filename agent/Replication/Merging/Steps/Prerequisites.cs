@@ -13,8 +13,9 @@ namespace Cheops.Agent.Replication.Merging.Steps;
 /// <remarks>Only the first change that each replicant has left counts, and dots are in one order. So no two wait for each other.</remarks>
 internal sealed class Prerequisites(StepParts parts)
 {
-    // The slots with a worker, by their meta-ids.
+    // The slots with a worker, by their meta-ids and by their collections.
     private readonly Dictionary<string, List<RecordSlot>> _working = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, HashSet<RecordSlot>> _byCollection = new(StringComparer.Ordinal);
 
     /// <summary>Counts the steps that have passed a change.</summary>
     public long Passed { get; set; }
@@ -23,12 +24,16 @@ internal sealed class Prerequisites(StepParts parts)
 
     public void Add(RecordSlot slot)
     {
+        if (!_byCollection.TryGetValue(slot.Key.Collection, out var siblings)) _byCollection[slot.Key.Collection] = siblings = [];
+        siblings.Add(slot);
         if (!_working.TryGetValue(slot.Key.MetaId, out var slots)) _working[slot.Key.MetaId] = slots = [];
         slots.Add(slot);
     }
 
     public void Remove(RecordSlot slot)
     {
+        if (_byCollection[slot.Key.Collection] is var siblings && siblings.Remove(slot) && siblings.Count == 0)
+            _byCollection.Remove(slot.Key.Collection);
         if (_working[slot.Key.MetaId] is var slots && slots.Remove(slot) && slots.Count == 0) _working.Remove(slot.Key.MetaId);
     }
 
@@ -39,7 +44,7 @@ internal sealed class Prerequisites(StepParts parts)
 
         var own = DependenciesOf(request);
         var named = own.NamedIds.SelectMany(id => _working.GetValueOrDefault(id) ?? []);
-        return named.FirstOrDefault(IsNeeded)
+        return named.FirstOrDefault(IsNeeded) ?? PreviousCreate(slot, change)
             ?? (change.Kind == ChangeKind.Deletion ? All.FirstOrDefault(other => MayLetGo(other) || IsContent(other)) : null);
 
         bool IsNeeded(RecordSlot other) => EarlierIn(other, slot, change) is { } earlier && own.Needs(other.Key, earlier.Request!.Resource);
@@ -59,6 +64,21 @@ internal sealed class Prerequisites(StepParts parts)
         var own = DependenciesOf(change.Request!);
         return All.Take(Bounds.NestedEarlierMax).Any(other => EarlierIn(other, slot, change) is { } earlier
             && (own.MayBeCausedBy(refusal, parts.Store.ViewOf(other, earlier)) || own.IsRelatedTo(DependenciesOf(earlier.Request!))));
+    }
+
+    // A service that chooses ids lists resources in the order of their creates, as with comments.
+    private RecordSlot? PreviousCreate(RecordSlot slot, Change change)
+    {
+        if (change is not { Kind: ChangeKind.Create, Request.Replicant.MetaId: "" }) return null;
+
+        var (previous, latest, siblings) = ((RecordSlot?)null, Dot.None, _byCollection[slot.Key.Collection]);
+        foreach (var other in siblings.Count > Bounds.MergeOrderedCreatesMax ? [] : siblings)
+        {
+            if (EarlierIn(other, slot, change) is { Kind: ChangeKind.Create } earlier && latest.IsBefore(earlier.Dot))
+                (previous, latest) = (other, earlier.Dot);
+        }
+
+        return previous;
     }
 
     private Change? EarlierIn(RecordSlot other, RecordSlot slot, Change change) =>

@@ -41,9 +41,18 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
     public async Task<bool> FindBegunAsync(ChangeAttempt attempt)
     {
         var change = attempt.Change;
-        var outcome = attempt.Replica is not null || !attempt.Retry.MayBeExecuted ? null
-            : await parts.Shared.Executor.FindOutcomeAsync(
+        ExecutionOutcome? outcome;
+        try
+        {
+            outcome = attempt.Replica is not null || !attempt.Retry.MayBeExecuted ? null : await parts.Shared.Executor.FindOutcomeAsync(
                 attempt.ExecutionOf(change.Request!, static job => job with { Replicant = null }));
+        }
+        catch (IOException e) when (attempt.Age.TotalMilliseconds > 2 * Bounds.FollowRefusedMs)
+        {
+            // A service may fail for good to list what is below a deleted parent.
+            outcome = ExecutionOutcome.InDoubt(e.Message);
+        }
+
         outcome = attempt.Retry.Accepted ?? outcome;
         if (outcome is { Kind: OutcomeKind.InDoubt } && parts.Instance.Limiters.Of(attempt.Slot.Key.Service).WhyUnreachable is { } reason)
             throw new IOException(reason);

@@ -43,6 +43,7 @@ internal sealed class RemoteValues(StepParts parts)
         {
             var outcome = await attempt.SendAsync(request, job => job with { IsVerifiedByRead = !isOpaque });
             isSent = outcome is { Kind: OutcomeKind.Done };
+            if (isOpaque && isSent && !attempt.IsInStep) return attempt.End(outcome, edit => RepeatNewer(Merged(attempt, edit), change));
             if (outcome is null or { Kind: OutcomeKind.Absent } || isOpaque || (isSent && attempt.IsInStep)) return attempt.End(outcome);
 
             retry.MayBeExecuted = true;
@@ -55,7 +56,8 @@ internal sealed class RemoteValues(StepParts parts)
             .Where(other => attempt.Setback is not null && other.Kind == SetbackKind.Deferred && other.Change != change.Dot)
             .Select(other => slot.Record.Find(other.Change)).OfType<Change>()
             .Where(other =>
-                other is { Kind: ChangeKind.Values, Request: not null } && parts.Instance.Client.IsSameUser(request, other.Request))
+                other is { Kind: ChangeKind.Values, Request: not null, Values: not [{ IsOpaque: true }] }
+                && parts.Instance.Client.IsSameUser(request, other.Request))
             .Prepend(change).ToList());
         if (batch.Count > 1 && await FitAsync(attempt, request, _ => Plan(batch)) is { IsDone: true })
             return attempt.Pass(edit => batch.ForEach(one => Merged(attempt, edit).Pass(one)));
@@ -96,6 +98,16 @@ internal sealed class RemoteValues(StepParts parts)
             return write;
         });
         return await JudgeAsync(attempt, result, written);
+    }
+
+    // A request has replaced all that is below its path, and so has undone the newer ones there.
+    private static void RepeatNewer(RecordEdit edit, Change sent)
+    {
+        foreach (var newer in edit.Record.Edits.Where(newer => newer.IsAfter(sent) && newer.Request is not null))
+        {
+            if (edit.Progress.Holds(newer) && newer.Values.Any(value => FieldPointer.IsBelow(value.Path, sent.Values[0].Path)))
+                edit.Pass(newer, new(newer.Dot, SetbackKind.Deferred, new(0, "", "")));
+        }
     }
 
     private static RecordEdit Merged(ChangeAttempt attempt, RecordEdit edit)

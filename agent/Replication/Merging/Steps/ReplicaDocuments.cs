@@ -52,6 +52,13 @@ internal sealed class ReplicaDocuments(ReplicationContext context, LocalInstance
     /// <summary>A recorded request, as the template of what this site sends for its user.</summary>
     public Operation Admit(Operation request, ReplicantKey key) => instance.Origins.Admit(request) with { Replicant = key };
 
+    /// <summary>A request whose large document is in the record, and so is sealed with it. Data stay among the large bodies.</summary>
+    public async Task<Operation> WithBodyInMemoryAsync(Operation request) =>
+        request is { BodyHash.IsEmpty: false, BodySize: <= Bounds.OperationResponseSizeMax } && request.MediaType() is { Length: > 0 } type
+        && (request.IsJson() || type == context.RulesOf(request).BinaryFormat?.MediaType)
+            ? request.WithBody(await requests.LoadBodyAsync(ExecutionJob.Direct(request, context.Site, null), context.Closing))
+            : request;
+
     /// <exception cref="IOException">A large body cannot be had now.</exception>
     public async Task<RequestForm> FormOfAsync(Operation request, ImmutableArray<string> holders)
     {

@@ -33,7 +33,7 @@ internal sealed class ValueWriter(LocalInstance instance, ReplicaDocuments docum
     public async Task<WriteResult> WriteAsync(
         RequestForm form, ReplicantRecord replicant, ReplicaRead read, ValueWrite write, Func<Operation, Task<ServiceReply>>? submit = null)
     {
-        var (path, isAccepted, conflicts) = (replicant.Key.ItemPath(), false, 0);
+        var (path, isAccepted, hasRestored, conflicts) = (replicant.Key.ItemPath(), false, false, 0);
         var ofItem = write.Values.FindAll(static value => !FieldPointer.IsPart(value.Path));
         BufferedResponse? refusal = null;
         for (var next = 0; !isAccepted || Lacking(ofItem).Count > 0; next++)
@@ -49,6 +49,14 @@ internal sealed class ValueWriter(LocalInstance instance, ReplicaDocuments docum
             read = documents.DocumentIn(response, form, before.Document) is { } shown && ofItem.TrueForAll(shown.Fields.Shows)
                 ? read with { Document = shown }
                 : await ReadAsync();
+
+            // A service may clear what a request leaves out. The same form then brings those values back, once.
+            if (isAccepted && !hasRestored && ClearedSince(before.Document!) is [_, ..] cleared)
+            {
+                (write, hasRestored, next) = (write with { Values = [.. write.Values, .. cleared] }, true, next - 1);
+                ofItem.AddRange(cleared);
+            }
+
             if (ServiceStatus.IsSuccess(response.Status)) continue;
 
             // A controller has written since the read, and a stale version is no verdict.
@@ -75,6 +83,11 @@ internal sealed class ValueWriter(LocalInstance instance, ReplicaDocuments docum
         return Lacking(write.Values) is not [_, ..] lacking ? new()
             : refusal is not null && !IsUnknownForm(refusal) ? new(refusal)
             : new(null, string.Join(", ", lacking.Take(ResourceDiff.ReportedMax).Select(static value => FieldPointer.Display(value.Path))));
+
+        List<Field> ClearedSince(Document before) => write.Held.FindAll(held =>
+            held is { Kind: FieldKind.Leaf, IsQuiet: false, IsWriteOnly: false, Content: not null } && !FieldPointer.IsPart(held.Path)
+            && before.Shows(held) && !read.Document!.Shows(held) && read.Document.Fields[held.Path]?.Content is null or "null" or "\"\""
+            && !write.Values.Exists(value => FieldPointer.IsWithin(held.Path, value.Path)));
 
         // What a service derives may come out otherwise here.
         List<Field> Lacking(List<Field> values) => values.FindAll(value =>

@@ -9,6 +9,7 @@ namespace Cheops.Tests.Unit.Replication.Merging;
 public sealed class MergeRuleTests : MergingSites
 {
     private const string Sell = "POST /sell";
+    private const string Tags = "PUT /tags {'tags':[{'sku':2}]}";
 
     [Theory]
     [InlineData("{'a':1,'b':1}", "PUT {'a':2,'b':1}", "PUT {'a':1,'b':2}", "{'a':2,'b':2}")]
@@ -47,6 +48,9 @@ public sealed class MergeRuleTests : MergingSites
     [InlineData("{'l':[]}", "PUT {'l':[{'sku':1}]}", "PUT {'l':[{'sku':2}]}", "{'l':[{'sku':2},{'sku':1}]}")]
     [InlineData("{'a':1}", "POST /start", "POST /stop", "{'a':1,'power':'stop'}", "power='start'")]
     [InlineData("{'stock':5}", Sell, Sell, "{'stock':3}")]
+    [InlineData("{'tags':[]}", "PUT /tags {'tags':[{'sku':1}]}", Tags, "{'tags':[{'sku':2}]}", @"/tags='{\'tags\':[{\'sku\':1}]}'")]
+    [InlineData("{'tags':[]}", "PUT /tags/x", Tags, "{'tags':[{'sku':2}]}", "/tags/x=''")]
+    [InlineData("{'tags':[]}", Tags, "PUT /tags/x", "{'tags':[{'sku':2},{'sku':'x'}]}")]
     public Task A_profile_refines_the_merge(string before, string first, string second, string after, params string[] conflicts)
     {
         Service = "shop";
@@ -252,6 +256,35 @@ public sealed class MergeRuleTests : MergingSites
         await ExpectAsync(null, "={'owner':'old'}");
     }
 
+    [Fact]
+    public async Task A_patch_keeps_the_members_that_its_service_requires()
+    {
+        await ApartAsync("{'login':'x'}", "PATCH {'login':'x','a':1}", "PATCH {'login':'x','b':1}");
+        foreach (var store in Stores.Values)
+            store.Refuses = asked => asked.Content.Length > 0 && !asked.Content.Contains("login", StringComparison.Ordinal) ? 422 : 0;
+        await ExpectAsync("{'login':'x','a':1,'b':1}");
+    }
+
+    [Theory]
+    [InlineData("{'a':'x','b':'x'}", "PATCH {'a':'y','b':'x'}", "PATCH {'a':'x','b':'y'}", "{'a':'y','b':'y'}")]
+    [InlineData("{'a':'','b':''}", "PATCH {'a':'y'}", "PATCH {'b':'y'}", "{'a':'y','b':'y'}")]
+    [InlineData("{'a':'x','b':'x'}", "PATCH {'a':'y'}", "PATCH {'a':'x','b':'x','c':1}", "{'a':'y','b':'','c':1}")]
+    [InlineData("{'a':'','b':'','l':[{'id':1}]}", "PATCH {'l':[]}", "PATCH {'c':1}", "{'a':'','b':'','c':1,'l':null}")]
+    public Task A_service_may_clear_what_a_patch_omits_and_show_an_empty_list_as_null(string before, string one, string two, string after)
+    {
+        foreach (var store in Stores.Values)
+        {
+            store.Refuses = asked => asked.Content.Contains("null", StringComparison.Ordinal) ? 422 : 0;
+            store.AfterPatch = (document, sent) =>
+            {
+                foreach (var name in "a b".Split(' ').Where(name => !sent.ContainsKey(name))) document[name] = "";
+                if (document["l"]?.AsArray().Count == 0) document["l"] = null;
+            };
+        }
+
+        return Changes_merge(before, one, two, after);
+    }
+
     private async Task ApartAsync(string? before, params string[] ofSites)
     {
         if (before is not null) await CutWithAsync(before);
@@ -259,7 +292,7 @@ public sealed class MergeRuleTests : MergingSites
         foreach (var (at, requests) in ofSites.Index())
         {
             foreach (var words in requests.Split('|').Select(request => $"{request} ".Split(' ')))
-                await (words[0] == "POST" ? SendAsync(at + 1, "POST", path: Item + words[1]) : SendAsync(at + 1, words[0], words[1]));
+                await SendAsync(at + 1, words[0], words[words[1] is ['/', ..] ? 2 : 1], words[1] is ['/', ..] ? Item + words[1] : Item);
         }
     }
 }

@@ -99,6 +99,9 @@ internal sealed class DocumentStore
     /// <summary>The status with which a request is refused; 0 for none.</summary>
     public Func<Asked, int> Refuses { get; set; } = static _ => 0;
 
+    /// <summary>What it makes of a document after a PATCH, given that body.</summary>
+    public Action<JsonObject, JsonObject>? AfterPatch { get; set; }
+
     public Task<string?> AnswerAsync(Asked asked)
     {
         var (status, document) = Refuses(asked) is > 0 and var refusal ? (refusal, null) : Answer(asked);
@@ -116,6 +119,13 @@ internal sealed class DocumentStore
         var (method, segments) = (asked.FirstLine.Split(' ')[0], asked.FirstLine.Split(' ')[1].Split('/'));
         var (path, action) = (string.Join('/', segments.Take(4)), string.Join('/', segments.Skip(4)));
         var old = Documents.GetValueOrDefault(path);
+        if (old is not null && method == "PUT" && action.Split('/') is ["tags", .. var tag])
+        {
+            if (tag is []) old["tags"] = JsonNode.Parse(asked.Content)!["tags"]!.DeepClone();
+            else old["tags"]!.AsArray().Add(new JsonObject { ["sku"] = tag[0] });
+            return (200, old);
+        }
+
         if ((old is null && method != "PUT") || (action != "" && method != "POST")) return (404, null);
         foreach (var owned in Documents.Where(one => method == "DELETE" && one.Value["owner"]?.ToString() == segments[^1]).ToList())
             Documents.Remove(owned.Key);
@@ -129,6 +139,7 @@ internal sealed class DocumentStore
             else now[name] = value.DeepClone();
         }
 
+        if (method == "PATCH") AfterPatch?.Invoke(now, PatchIn(asked.Content));
         if (now["owner"] is { } owner && !Documents.ContainsKey($"/v1/things/{owner}")) return (400, null);
 
         if (action == "sell") now["stock"] = (int)now["stock"]! - 1;
