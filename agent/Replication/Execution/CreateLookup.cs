@@ -52,8 +52,8 @@ internal sealed class CreateLookup(
         var (operation, resource) = (job.Operation, context.ResourceOf(job.Operation));
         if (ReplicaIds.IsUnique(resource, job.View.Key.MetaId)) return true;
         var createdAt = ResourceIdentity.CreatedAt(resource, item.Body.Span);
-        if (createdAt + TimeSpan.FromMilliseconds(Bounds.CreationSlackMs) < DateTimeOffset.FromUnixTimeMilliseconds(operation.AtUnixMs))
-            return false;
+        var begunAt = DateTimeOffset.FromUnixTimeMilliseconds(job.BegunAtUnixMs ?? operation.AtUnixMs);
+        if (createdAt + TimeSpan.FromMilliseconds(Bounds.CreationSlackMs) < begunAt) return false;
 
         var desired = variants.Align(operation, requests.Desired(operation), item.Body);
         return Representation.Agrees(context.RulesOf(operation).Fields, item.Body, desired) switch

@@ -22,6 +22,9 @@ internal sealed record ExecutionJob(
     /// <summary>Whether this site has lost its journal since the operation was ordered, so that a missing note proves nothing.</summary>
     public bool IsForgotten { get; init; }
 
+    /// <summary>A time before this site first sent a create; null where the origin's clock is trusted for that.</summary>
+    public long? BegunAtUnixMs { get; init; }
+
     /// <summary>Whether the protocol finds the request's effect by a read and never repeats it, so that it needs no note.</summary>
     public bool IsVerifiedByRead { get; init; }
 

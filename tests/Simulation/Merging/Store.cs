@@ -96,7 +96,7 @@ internal sealed class Store(World world, Stores stores, string site)
     private (int, string) Create(Call call)
     {
         if (Stores.NameIn(call.Body) is not { } name || call.Body!["spec"] is not { } spec) return Refusal(400, "no name or spec");
-        var resource = new Resource(name, ++_issued, world.Clock.GetUtcNow(), spec);
+        var resource = new Resource(name, ++_issued, world.Clock.GetUtcNow() + world.SiteNamed(site).ClockOff, spec);
         var path = $"{call.Path}/{(IsCluster ? name : resource.Id)}";
         return _resources.ContainsKey(path) ? Refusal(409, "it already exists") : Put(call with { Path = path }, Effect.Create, resource);
     }

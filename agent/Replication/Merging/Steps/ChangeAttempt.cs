@@ -67,6 +67,7 @@ internal sealed class ChangeAttempt
         var job = new ExecutionJob(store.Id, request, store.ViewOf(Slot, Change), Replicant, Decides: false, Retry.MayBeExecuted)
         {
             IsForgotten = IsForgotten,
+            BegunAtUnixMs = Slot.Begun?.Author.AtUnixMs,
             IsConfirmed = Setback is { Kind: SetbackKind.Retried },
             MayUseSiteCredential = _mayUseSiteCredential,
             BodyHolders = [Change.Site, .. store.Remaining.Remove(Change.Site)],

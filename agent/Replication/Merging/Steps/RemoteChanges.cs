@@ -106,7 +106,9 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
         if (tied is not null) return attempt.Pass(edit => Tie(edit, change, tied, made.Identities.GetValueOrDefault(_site, "")));
         if (change.Request is not { } request) return attempt.Skip(ServiceResult.NoReplica, $"{_site} has got no copy of it");
 
-        if (slot.Begun?.Dot != change.Dot) _store.SaveUnderWay(slot, slot.Intent, change);
+        // By a clock that is ahead of this site's, the replica would seem older than its create, and a lookup would not take it.
+        var author = change.Author with { AtUnixMs = Math.Min(change.Author.AtUnixMs, parts.Instance.Operations.NowUnixMs) };
+        if (slot.Begun?.Dot != change.Dot) _store.SaveUnderWay(slot, slot.Intent, change with { Author = author });
         await _store.SyncAsync();
         var parent = parts.Shared.Index.FindLackingAbove(slot.Key.Service, Encoding.ASCII.GetBytes(slot.Key.ItemPath()));
         var outcome = await attempt.SendAsync(request, job => job with
