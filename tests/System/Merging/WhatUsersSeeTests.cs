@@ -343,8 +343,8 @@ public sealed class WhatUsersSeeTests : ShopSites
         await PutAsync(1, "large", $"{{'price':3,'text':'{text}!'}}");
         await PutAsync(2, "large", $"{{'price':5,'text':'{text}'}}");
 
-        // The manual's one exception: a body over 256 KiB is not sealed while a site needs it.
-        Assert.All(await FilesWithAsync("marker-large"), file => Assert.StartsWith("contents/", file, StringComparison.Ordinal));
+        // A large body leaves the disk just after its response.
+        await SharedCut.BothShowAsync("", async _ => string.Join(' ', await FilesWithAsync("marker-large")));
         await cut.LinkAsync();
         await SharedCut.BothShowAsync(
             "price=5 text=!", site => Task.FromResult(ShopOf(site)["/v1/items/large"].Replace(text, "", StringComparison.Ordinal)));
