@@ -34,7 +34,7 @@ internal sealed class DocumentShape
         Parts = kind.Copy.Parts.RemoveAll(static part => part.Resource.Length > 0 || part.Add.IsEmpty || part.Remove.IsEmpty);
         _ignored = new BodyChanges(
             [
-                .. kind.SiteSpecific.RemoveRange(kind.Choosable), .. kind.Sameness, .. kind.Fixed, .. kind.Rules.Fields.Timestamps,
+                .. kind.SiteSpecific.RemoveRange(kind.Choosable), .. kind.Sameness, .. kind.Fixed, .. kind.Rules.Fields.Identities,
                 .. kind.Revision?.Fields ?? [], .. Parts.Where(static part => part.Read is null).Select(static part => part.Elements!),
             ],
             keep: kind.SiteSpecificExcept.AsSpan());
@@ -82,7 +82,7 @@ internal sealed class DocumentShape
     /// <summary>Whether a field is taken for its site's own where no request has asked for it: an id, a version, a time, a link.</summary>
     public bool LooksSiteOwn(Field field)
     {
-        if (FieldPointer.IsAmong(field.Path, Kind.Choosable)) return true;
+        if (FieldPointer.IsAmong(field.Path, Kind.Choosable) || IsTimestamp(field)) return true;
         if (IsDescribed || field.Kind != FieldKind.Leaf || FieldPointer.IsPart(field.Path)) return false;
 
         var name = FieldPointer.LastName(field.Path);
@@ -97,6 +97,9 @@ internal sealed class DocumentShape
         var others = Read(JsonTree.TryParse(Kind.Rules.Resources.WithoutControllerFields(whole, whole).Span)) ?? replica;
         return path => replica.Fields.Has(path) && !others.Fields.Has(path);
     }
+
+    /// <summary>Whether a field has a time of creation or change. It merges only where a client has written it.</summary>
+    public bool IsTimestamp(Field field) => FieldPointer.IsAmong(field.Path, Kind.Rules.Fields.Timestamps);
 
     public static bool IsVersion(string name) => EndsInAny(name, Versions);
 

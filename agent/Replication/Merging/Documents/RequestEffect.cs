@@ -25,7 +25,7 @@ internal sealed record RequestEffect(List<Field> Values, List<string> Touched, b
         var unread = new HashSet<string>(values.Select(static value => value.Path), StringComparer.Ordinal);
         foreach (var field in created.Fields.All.Where(field => !unread.Contains(field.Path)))
         {
-            var isAsked = sent?[field.Path] is not null;
+            var isAsked = sent?[field.Path] is not null && (!shape.IsTimestamp(field) || sent.Shows(field));
             if (!isAsked && shape.LooksSiteOwn(field)) continue;
 
             values.Add(Marked(form, isAsked || sent is null || shape.IsDescribed ? field : field.Marked(FieldMarks.Quiet)));
@@ -43,7 +43,7 @@ internal sealed record RequestEffect(List<Field> Values, List<string> Touched, b
     public static RequestEffect? Of(RequestForm form, Document? before, Document? after, Func<string, Field?> recorded, bool isDeferred)
     {
         var (shape, method) = (form.Shape, form.Request.Method);
-        var isSetter = form.Rule is { Sets.Length: > 0 };
+        var isSetter = form.Rule is { Sets.Length: > 0 } || form.ReplacesByPost;
         if (!isSetter && form is { Rule: { Method: "PUT", Action.Length: > 0 }, Body: null }) return new([form.AsOpaque()], []);
         if (before is null || after is null) return isSetter ? new([form.AsOpaque()], []) : Unseen(form);
 
@@ -87,7 +87,8 @@ internal sealed record RequestEffect(List<Field> Values, List<string> Touched, b
         if (form is { Body: null, Form: null, Request.BodySize: > 0 }) return method == "PUT" ? new([], []) : action;
 
         // What was asked for and is not seen may still happen, so sites with the same state get the request.
-        return form.Sent?.Fields.All.Any(field => after.Fields.Has(field.Path) && !after.Fields.Shows(field)) == true ? new([], []) : null;
+        var unseen = form.Sent?.Fields.All.Where(field => after.Fields.Has(field.Path) && !after.Fields.Shows(field)) ?? [];
+        return unseen.All(shape.LooksSiteOwn) ? null : new([], []);
     }
 
     private static RequestEffect Unseen(RequestForm form) =>
@@ -99,6 +100,8 @@ internal sealed record RequestEffect(List<Field> Values, List<string> Touched, b
     private static bool IsAsked(RequestForm form, Field field, FieldSet before, Func<string, Field?> recorded)
     {
         var (shape, path) = (form.Shape, field.Path);
+        if (shape.IsTimestamp(field)) return form.Sent?.Fields.Shows(field) == true;
+
         if (form.Sent?.Fields[path] is { } asked)
         {
             return Field.AreSame(asked.Content, field.Content) || shape.IsDescribed
@@ -158,6 +161,6 @@ internal sealed record RequestEffect(List<Field> Values, List<string> Touched, b
         long.TryParse(field?.Content, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) ? number : null;
 
     private static Field Marked(RequestForm form, Field field) => field.Marked(
-        (FieldPointer.IsAmong(field.Path, form.Shape.Kind.Bookkeeping) ? FieldMarks.Quiet : FieldMarks.None)
+        (FieldPointer.IsAmong(field.Path, form.Shape.Kind.Bookkeeping) || form.Shape.IsTimestamp(field) ? FieldMarks.Quiet : default)
         | (field.Content is not null && form.Sent?.Fields.Has(field.Path) == false ? FieldMarks.Derived : FieldMarks.None));
 }

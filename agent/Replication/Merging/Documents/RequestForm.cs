@@ -54,6 +54,11 @@ internal sealed class RequestForm
     /// <summary>Whether it is a PUT or PATCH of the item itself.</summary>
     public bool EditsItem => Below.Length == 0 && Request.Method is "PUT" or "PATCH";
 
+    /// <summary>Whether it posts the whole item to its collection (<see cref="ResourceProfile.About"/>).</summary>
+    public bool ReplacesByPost =>
+        this is { Request: { Method: "POST", Kind: OperationKind.Update }, Shape.Kind.About: not null, Sent: not null, Rule: null }
+        && Request.Target.Split('?')[0].TrimEnd('/') != Request.Replicant.ItemPath();
+
     /// <summary>Whether its body is a manifest, so that the service removes what an earlier manifest had and this one lacks.</summary>
     public bool IsApply => Rule is { Creates: true, Method: "PATCH" };
 

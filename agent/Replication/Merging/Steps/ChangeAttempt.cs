@@ -53,6 +53,11 @@ internal sealed class ChangeAttempt
 
     public bool IsOfReplica => Replica is not null && Change.Creates.Any(Replica.Creates.Contains);
 
+    public bool IsTerminating => Replica is { Replicant.IsTerminating: true };
+
+    /// <summary>Whether its request might bring a deleted replica back, of which it did not know. A guard rules that out.</summary>
+    public bool MayRevive => IsTerminating && IsConcurrent && _parts.Context.ResourceOf(Replica!.Replicant)?.Guard is null;
+
     public TimeSpan Age => _parts.Context.Time.GetElapsedTime(Retry.StartedAt);
 
     /// <summary>Whether a refusal may only mean that another replicant's change comes first, or has come since the request.</summary>

@@ -148,7 +148,8 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
     private async Task<bool> ActAsync(ChangeAttempt attempt)
     {
         var (change, request) = (attempt.Change, attempt.Change.Request!);
-        if (!change.Creates.IsEmpty && !attempt.IsOfReplica) return attempt.Skip(0, "it was deleted before this could be carried out");
+        if ((!change.Creates.IsEmpty && !attempt.IsOfReplica) || attempt.MayRevive)
+            return attempt.Skip(0, "it was deleted before this could be carried out");
         if (request.IsRepair() && request.RepairsAt(_site) && attempt.IsConcurrent)
             return attempt.Fail(409, $"{_site} has changes that the repair did not know; repeat it");
         if (attempt.IsForgotten && parts.Shared.Journal.Find(request.Id) is null && !request.IsRepair())

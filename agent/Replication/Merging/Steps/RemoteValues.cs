@@ -25,8 +25,12 @@ internal sealed class RemoteValues(StepParts parts)
         var (slot, change, retry, request) = (attempt.Slot, attempt.Change, attempt.Retry, attempt.Change.Request!);
 
         // As at its own site, a change of a replica that is being deleted runs once: it may be the one that lets the deletion end.
-        if (attempt is { Replica.Replicant.IsTerminating: true, IsOfReplica: true, Change.Kind: ChangeKind.Values } && !retry.MayBeExecuted)
+        if (attempt is { IsTerminating: true, IsOfReplica: true, MayRevive: false, Retry.MayBeExecuted: false }
+            && change.Kind == ChangeKind.Values)
+        {
             await attempt.SendAsync(request, static job => job with { IsVerifiedByRead = true });
+        }
+
         if (attempt.Replica is not { Replicant.IsTerminating: false } replica) return attempt.Pass();
         if (!attempt.IsOfReplica && !_store.Read(() => change.Creates.Any(slot.Record.IsLive))) return attempt.Pass();
         if (replica.Replicant.IsProvisionalAt(_site)) return attempt.End(await attempt.SendAsync(request));

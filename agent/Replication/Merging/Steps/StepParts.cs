@@ -57,7 +57,13 @@ internal sealed record StepParts(ProtocolParts Shared, RecordStore Store, Replic
         // A time or a link may be the user's. An id or a version would stand in the way of a new resource.
         var fields = read is null ? new MergedDocument(edit.Record).Fields() : read.Fields.All.Where(field =>
             written.Contains(field.Path) || !shape.LooksSiteOwn(field)
-            || (!shape.IsDescribed && FieldPointer.LastName(field.Path) is not ("id" or "_id" or "uuid" or "_rev")));
+            || (!shape.IsDescribed && !shape.IsTimestamp(field)
+                && FieldPointer.LastName(field.Path) is not ("id" or "_id" or "uuid" or "_rev")));
+
+        // Only its request has a resource that is no document.
+        if (read is null && new MergedDocument(edit.Record).At(FieldPointer.Opaque("")) is { Change.Request: { } request } data)
+            return new(ConflictKind.Document, data.Field with { Path = "" }, author, reason) { Request = request };
+
         var text = DocumentEditor.With([], fields).ToJsonString();
         return new(ConflictKind.Document, new("", text), author, reason) { Replicant = replicant };
     }

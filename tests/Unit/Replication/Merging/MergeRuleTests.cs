@@ -26,6 +26,7 @@ public sealed class MergeRuleTests : MergingSites
     [InlineData("{'a':1}", "PATCH {'password':'y'}", "PATCH {'password':'z'}", "{'a':1,'password':'z'}", "password='y'")]
     [InlineData("{'stock':5}", Sell, Sell, "{'stock':3}")]
     [InlineData("{'a':1}", "PATCH a=x&password=y", "PATCH b=x&password=z", "{'a':'x','b':'x','password':'z'}", "password='y'")]
+    [InlineData("{'a':1}", "PUT {'a':1,'created':1,'updated':1}", "PUT {'a':2,'updated':2}", "{'a':2,'created':1,'updated':2}")]
     [InlineData("{'stock':5}", "PATCH {'add':1}", "PATCH {'add':1}", "{'stock':7}")]
     [InlineData("{'stock':1}", Sell, Sell, "{'stock':0}", "='POST /v1/things/a/sell'", "='POST /v1/things/a/sell'")]
     [InlineData("{'stock':9}", "PATCH {'stock':50}", Sell, "{'stock':49}", "stock=50")]
