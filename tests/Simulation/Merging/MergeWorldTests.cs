@@ -24,30 +24,8 @@ public sealed class MergeWorldTests
     public void Merges_that_failed_once_do_not_fail_again(int seed, string once) => Passes(seed, $"once, {once}");
 
     [Fact]
-    public void A_create_from_a_clock_that_is_ahead_is_found_again_after_a_crash() => Passes(
-        Dialect.Cloud,
-        Usage.OwnFields,
-        new ClockJump(0, "Site1", 7_200_000),
-        new CrashAtWrite(0, "Site2", 0, 500),
-        Ask(1, 1, Verb.Create),
-        Ask(5, 1, Verb.Set, "a"));
-
-    [Fact]
     public void The_same_seed_is_the_same_merge() =>
         Assert.Equal(World.Run(Scenario.Of(6, Merges)).Trace, World.Run(Scenario.Of(6, Merges)).Trace);
-
-    private static AskOfItem Ask(int second, int site, Verb verb, string what = "") =>
-        new(second * 1_000, second, "item1", $"Site{site}", "ann", verb, what) { Form = Form.MergePatch };
-
-    // A world of three sites and one item, for what seeds seldom draw.
-    private static void Passes(Dialect dialect, Usage usage, params Step[] steps)
-    {
-        var drawn = Scenario.Of(2, Merges with { Sites = 3 });
-        var plan = new MergeScenario(dialect, [new Item("item1", usage, drawn.Sites)], HasDetour: false);
-        var scenario = drawn with { Merges = plan, Steps = [.. steps], Loss = 0 };
-        var outcome = World.Run(scenario);
-        if (!outcome.Violations.IsEmpty) Assert.Fail(Report.Whole(scenario, outcome));
-    }
 
     private static void AllPass(int first, int count) =>
         Parallel.For(first, first + count, new() { MaxDegreeOfParallelism = Environment.ProcessorCount }, seed => Passes(seed, ""));

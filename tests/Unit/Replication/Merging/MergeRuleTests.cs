@@ -137,6 +137,22 @@ public sealed class MergeRuleTests : MergingSites
     }
 
     [Fact]
+    public async Task A_change_waits_for_what_it_refers_to()
+    {
+        Service = "shop";
+        await CutWithAsync("{'a':1}");
+        Stores["Site2"].Refuses = asked => asked.Field("Authorization") == "old" ? 401 : 0;
+        await SendAsync(1, "PUT", "{'a':1}", "/v1/things/b", "Authorization: old\r\n");
+        await SendAsync(1, "PATCH", "{'needs':'b'}");
+        await LinkAsync();
+        Assert.Null(Stores["Site2"].Documents[Item]["needs"]);
+
+        Stores["Site2"].Refuses = _ => 0;
+        await Sites.PassAsync(5_000);
+        await ExpectAsync("{'a':1,'needs':'b'}");
+    }
+
+    [Fact]
     public async Task A_full_disk_refuses_a_change_before_the_service_gets_it()
     {
         await CutWithAsync("{'a':1}");

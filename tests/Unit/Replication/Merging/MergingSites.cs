@@ -19,6 +19,7 @@ public abstract class MergingSites : CommandedSites
           "items": { "resources": { "resources": { "collection": "/{path+}", "item": "/{path+}/{id}" } } },
           "shop": { "resources": { "things": {
             "collection": "/v1/things", "keys": ["sku"], "bookkeeping": ["seenBy"],
+            "references": { "needs": { "resource": "things", "dependency": "reliance" } },
             "operations": {
               "start": { "method": "POST", "action": "/start", "sets": "power" },
               "stop": { "method": "POST", "action": "/stop", "sets": "power" } } } } } } }

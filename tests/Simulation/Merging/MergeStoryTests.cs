@@ -1,0 +1,95 @@
+using Cheops.Tests.Simulation.Worlds;
+
+namespace Cheops.Tests.Simulation.Merging;
+
+/// <summary>Written worlds of three sites, for what seeds seldom draw. Times are in seconds, and all heals after the last step.</summary>
+public sealed class MergeStoryTests
+{
+    private static readonly string[] Sites = ["Site1", "Site2", "Site3"];
+    private static readonly AskOfItem Create = Ask(1, 1, Verb.Create);
+
+    private Item _item = new("item1", Usage.SameFields, Sites);
+    private Dialect _dialect = Dialect.Cluster;
+
+    [Fact]
+    public void The_later_change_wins_over_more_changes() =>
+        Passes([Create, .. Alone(4, 1), Ask(5, 1, Verb.Set), Ask(6, 1, Verb.Set), Ask(7, 2, Verb.Set)]);
+
+    [Fact]
+    public void A_create_from_a_clock_that_is_ahead_is_found_again_after_a_crash()
+    {
+        _dialect = Dialect.Cloud;
+        Passes([new ClockJump(0, "Site1", 7_200_000), new CrashAtWrite(0, "Site2", 0, 500), Create, Ask(5, 1, Verb.Set)]);
+    }
+
+    [Fact]
+    public void A_replica_of_two_creates_outlives_the_deletion_of_one()
+    {
+        _item = _item with { Usage = Usage.Lives };
+        Passes([Cut(0, 1, 2), Cut(0, 2, 3, seconds: 5), Create, Ask(2, 2, Verb.Create), Cut(4, 1, 3), Ask(12, 1, Verb.Delete)]);
+    }
+
+    [Fact]
+    public void A_create_in_a_container_that_is_deleted_elsewhere_is_a_conflict()
+    {
+        _item = _item with { Usage = Usage.Lives, Container = "room1" };
+        Passes([Create with { Item = "room1" }, .. Alone(3, 2), Ask(4, 1, Verb.Delete) with { Item = "room1" }, Ask(5, 2, Verb.Create)]);
+    }
+
+    [Fact]
+    public void A_create_that_meets_the_deletion_of_its_container_is_refused_or_recorded()
+    {
+        _item = _item with { Usage = Usage.Lives, Container = "room1" };
+        Step[] room = [Create with { Item = "room1" }, Ask(4, 1, Verb.Delete) with { Item = "room1" }];
+        for (var at = 4_040; at < 4_120; at += 10) Passes([.. room, Ask(5, 2, Verb.Create) with { AtMs = at }]);
+    }
+
+    [Fact]
+    public void An_edit_at_a_site_that_has_refused_a_change_does_not_take_it_back()
+    {
+        _item = _item with { Usage = Usage.Unwanted, IsSequential = true };
+        Passes([Create, Ask(3, 1, Verb.Set, Stores.Unwanted), Ask(5, 3, Verb.Set)]);
+    }
+
+    [Fact]
+    public void A_site_that_has_lost_its_disk_keeps_what_only_its_replica_has() =>
+        Assert.Contains("its replica differed", Passes([Create, .. Alone(4, 1), Ask(5, 1, Verb.Set), Lose(6)]), StringComparison.Ordinal);
+
+    [Fact]
+    public void A_site_that_has_lost_its_disk_does_not_go_back_to_the_first_state_that_it_hears_of()
+    {
+        var story = Passes([Create, Cut(4, 3, 2), Cut(4, 3, 1, seconds: 4), Ask(5, 2, Verb.Set), Cut(6, 1, 2), Lose(7), Cut(15, 1, 2)]);
+        Assert.DoesNotContain($"to {MergeHistory.Agent}", story, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_site_that_has_lost_its_disk_neither_repeats_nor_undoes_an_action()
+    {
+        for (var at = 5_040; at < 5_180; at += 20) Passes([Create, Ask(5, 2, Verb.Act, "increment"), Lose(5) with { AtMs = at }]);
+    }
+
+    private static AskOfItem Ask(int at, int site, Verb verb, string what = "a") =>
+        new(at * 1_000, at, "item1", Sites[site - 1], "ann", verb, what) { Form = Form.MergePatch };
+
+    private static Cut Cut(int at, int site, int other, int seconds = 99) =>
+        new(at * 1_000, Sites[site - 1], Sites[other - 1], BothWays: true, seconds * 1_000, 0);
+
+    private static Step[] Alone(int at, int site) => [Cut(at, site, (site % 3) + 1), Cut(at, site, ((site + 1) % 3) + 1)];
+
+    private static LoseData Lose(int at) => new(at * 1_000, "Site1", DataLoss.Everything, 500);
+
+    // Returns the story.
+    private string Passes(Step[] steps)
+    {
+        var scenario = Scenario.Of(2, new Wishes { Merges = true, Sites = Sites.Length }) with
+        {
+            Merges = new(_dialect, [_item, new("room1", Usage.Container, Sites)], HasDetour: false),
+            Steps = [.. steps],
+            Loss = 0,
+            JitterMs = 0,
+        };
+        var outcome = World.Run(scenario);
+        if (!outcome.Violations.IsEmpty) Assert.Fail(Report.Whole(scenario, outcome));
+        return string.Join('\n', outcome.Story.About(outcome.Concerned));
+    }
+}
