@@ -8,9 +8,11 @@ internal static class HeaderLines
     /// <summary>The value of a header; empty when it is absent.</summary>
     public static string ValueOf(ReadOnlySpan<byte> lines, string name)
     {
-        foreach (var line in Split(lines))
+        foreach (var range in lines.Split("\r\n"u8))
         {
-            if (IsOf(line, name)) return line[(name.Length + 1)..].Trim();
+            var line = lines[range];
+            if (line.Length > name.Length && line[name.Length] == ':' && Ascii.EqualsIgnoreCase(line[..name.Length], name))
+                return Encoding.Latin1.GetString(line[(name.Length + 1)..]).Trim();
         }
 
         return "";
@@ -21,8 +23,23 @@ internal static class HeaderLines
         Join([.. Split(lines).Where(line => !IsOf(line, name)), $"{name}: {value}"]);
 
     /// <summary>The lines whose header names pass a filter, in their order.</summary>
-    public static byte[] Where(ReadOnlySpan<byte> lines, Func<string, bool> keepsName) =>
-        Join(Split(lines).Where(line => keepsName(NameOf(line))));
+    public static byte[] Where(ReadOnlySpan<byte> lines, Func<string, bool> keepsName)
+    {
+        var kept = lines.Length <= 1024 ? stackalloc byte[lines.Length + 2] : new byte[lines.Length + 2];
+        var size = 0;
+        foreach (var range in lines.Split("\r\n"u8))
+        {
+            var line = lines[range];
+            var colon = line.IndexOf((byte)':');
+            if (line.IsEmpty || !keepsName(Encoding.Latin1.GetString(colon < 0 ? line : line[..colon]))) continue;
+
+            line.CopyTo(kept[size..]);
+            "\r\n"u8.CopyTo(kept[(size + line.Length)..]);
+            size += line.Length + 2;
+        }
+
+        return kept[..size].ToArray();
+    }
 
     /// <summary>The first header of each of the names, in the order of the names. Empty values are left out.</summary>
     public static byte[] Pick(ReadOnlyMemory<byte> lines, IEnumerable<string> names) =>

@@ -6,9 +6,10 @@ using System.Text.Unicode;
 namespace Cheops.Proto.Operations;
 
 /// <summary>Writes the fields of entries and table records: little-endian numbers, and text and bytes after their length.</summary>
-public sealed class EntryWriter
+/// <param name="capacity">The bytes that it has room for at first.</param>
+public sealed class EntryWriter(int capacity = 512)
 {
-    private readonly ArrayBufferWriter<byte> _buffer = new(512);
+    private readonly ArrayBufferWriter<byte> _buffer = new(Math.Max(capacity, 1));
 
     /// <summary>The version in which it is written (<see cref="GroupEntry.Newest"/>).</summary>
     public byte Version { get; init; } = 1;

@@ -14,6 +14,16 @@ internal static class ActingHeaders
         "organization", "project-id", "account-id", "workspace",
     ];
 
-    public static bool Has(string name) =>
-        !OperationHeaders.IsForAgents(name) && Array.Exists(Words, word => name.Contains(word, StringComparison.OrdinalIgnoreCase));
+    public static bool Has(string name)
+    {
+        if (OperationHeaders.IsForAgents(name)) return false;
+
+        var lower = name.ToLowerInvariant();
+        foreach (var word in Words)
+        {
+            if (lower.Contains(word, StringComparison.Ordinal)) return true;
+        }
+
+        return false;
+    }
 }

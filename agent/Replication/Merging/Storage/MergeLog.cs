@@ -120,7 +120,7 @@ internal sealed class MergeLog(MergeStorage storage, CredentialSeal seal, Random
     private async Task<long> WriteAsync(List<ReadOnlyMemory<byte>> frames)
     {
         _log ??= storage.Open(static (_, in _, _) => { });
-        var batch = new EntryWriter();
+        var batch = new EntryWriter(frames.Sum(static frame => sizeof(int) + frame.Length));
         foreach (var frame in frames) batch.Bytes(frame.Span);
 
         var (first, last, size) = (0L, 0L, batch.Written.Length);

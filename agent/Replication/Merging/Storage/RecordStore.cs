@@ -189,7 +189,7 @@ internal sealed class RecordStore(string site, ImmutableArray<string> sites, Mer
     {
         var frame = StoreFrames.OfDelta(Id, delta);
         _frames.Add(frame);
-        _changed.Add(Replay(delta, frame[StoreFrames.HeadSize..]));
+        _changed.Add(Replay(delta, frame[StoreFrames.HeadSize..].ToArray()));
     }
 
     /// <summary>Applies a delta that the log has already.</summary>
