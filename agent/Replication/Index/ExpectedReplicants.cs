@@ -45,6 +45,10 @@ internal sealed class ExpectedReplicants(ProfileSet profiles)
     public void Forget(GroupId group) => ImmutableInterlocked.Update(
         ref _expected, expected => expected.RemoveRange(expected.Where(pair => pair.Value.Group == group).Select(pair => pair.Key)));
 
+    /// <summary>Ends the expectation of one replicant.</summary>
+    public void Forget(ReplicantKey key, string localId) =>
+        ImmutableInterlocked.Update(ref _expected, expected => expected.Remove(NameOf(key, key.MetaId)).Remove(NameOf(key, localId)));
+
     /// <summary>The replicant that is expected at an item's path; null for none.</summary>
     public Expectation? At(string service, ReadOnlySpan<byte> item) =>
         Volatile.Read(ref _expected).GetValueOrDefault(NameOf(service, item));

@@ -58,6 +58,9 @@ internal sealed class MergeGroup : ISiteGroup
 
     public ImmutableArray<string> RemainingSites => Roster.Remaining;
 
+    /// <inheritdoc cref="RecordMirror.IsBehind"/>
+    public bool IsIndexBehind => _mirror.IsBehind;
+
     public bool IsReady => true;
 
     public bool Merges => true;

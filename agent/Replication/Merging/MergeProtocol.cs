@@ -112,7 +112,18 @@ internal sealed class MergeProtocol : IReplicationProtocol
 
     public Task CheckpointAsync() => _log.SyncAsync();
 
-    public Task<string?> WaitForRecoveryAsync(string service, ReadOnlyMemory<byte> path, bool isRead) => Task.FromResult<string?>(null);
+    /// <remarks>After the bound, a create without a response holds nothing up: only a new request's credential may settle it.</remarks>
+    public async Task<string?> WaitForRecoveryAsync(string service, ReadOnlyMemory<byte> path, bool isRead)
+    {
+        var index = _parts.Index;
+        for (var waitedMs = 0; ; waitedMs += Bounds.FollowPauseMinMs)
+        {
+            if (index.ExpectedAt(service, path.Span) is not { } expected || FindGroup(expected.Group) is not { } group) return null;
+            if ((isRead && !expected.HasAnotherId) || index.Find(service, path.Span) is not null) return null;
+            if (waitedMs >= Bounds.RecoveryTimeMaxMs) return group.IsIndexBehind ? "the table of replicants cannot be written" : null;
+            await Task.Delay(TimeSpan.FromMilliseconds(Bounds.FollowPauseMinMs), _parts.Context.Time);
+        }
+    }
 
     public async ValueTask DisposeAsync()
     {

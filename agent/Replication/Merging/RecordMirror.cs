@@ -14,6 +14,9 @@ internal sealed class RecordMirror
     private readonly HashSet<ReplicantKey> _stale = [];
     private List<Operation> _released = [];
 
+    // The replicants that the index may lack, with their ids here.
+    private readonly Dictionary<ReplicantKey, string> _expected = [];
+
     public RecordMirror(ProtocolParts parts, RecordStore store)
     {
         (_parts, _store) = (parts, store);
@@ -28,6 +31,9 @@ internal sealed class RecordMirror
         };
     }
 
+    /// <summary>Whether the table has refused a replicant.</summary>
+    public bool IsBehind => _store.Read(() => _stale.Count > 0);
+
     /// <summary>Lets go of a request's large body at the next tick. The caller holds the group's lock.</summary>
     public void Release(Operation request)
     {
@@ -39,6 +45,24 @@ internal sealed class RecordMirror
 
     /// <summary>Gives the index a replicant as it is now. The caller holds the group's lock.</summary>
     public void Update(ReplicantKey key)
+    {
+        Write(key);
+
+        // A request for a replicant that the index lacks would change this site's replica alone.
+        var (slot, isExpected) = (_store.Find(key), _expected.TryGetValue(key, out var localId));
+        var isUnsettled = slot is { Intent.Request.Kind: OperationKind.Create } && (isExpected || slot.LastTurn.IsCompleted);
+        if (isUnsettled || _stale.Contains(key))
+        {
+            if (localId is null or "") localId = slot?.Record.ReplicaOf(_store.Site)?.Replicant.LocalIds.GetValueOrDefault(_store.Site);
+            _parts.Index.Expected.Expect(_store.Id, key, _expected[key] = localId ?? "");
+        }
+        else if (_expected.Remove(key))
+        {
+            _parts.Index.Expected.Forget(key, localId!);
+        }
+    }
+
+    private void Write(ReplicantKey key)
     {
         if (!_stale.Contains(key)) return;
 

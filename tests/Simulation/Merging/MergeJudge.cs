@@ -44,6 +44,10 @@ internal sealed class MergeJudge
 
     private IEnumerable<ItemAtRest> InStep => _sites.Where(site => !site.IsToldApart);
 
+    // A resource of which only a lost disk knew is its site's own. So is one whose create is told as in doubt.
+    private IEnumerable<ItemAtRest> Replicas => InStep.Where(site =>
+        site.IsListed || site.Replica.Count == 0 || !(_history.LostAtMs.ContainsKey(site.Site) || Conflicts.Any(IsDoubt)));
+
     private IReadOnlyList<ToldConflict> Conflicts => _sites[0].Conflicts;
 
     private bool HasLostData => _item.Sites.Any(_history.LostAtMs.ContainsKey);
@@ -55,7 +59,10 @@ internal sealed class MergeJudge
     private bool IsDeletedFromOutside => _history.Writes.Exists(write => write.Effect == Effect.Delete && write.Item == _item.Container
         && _requests.TryGetValue(write.Request, out var request) && !_item.Sites.Contains(request.Site));
 
-    // A PUT from a stale read does that.
+    // Clients change one field at a time, so any more were changed by a request from a stale read.
+    private bool HasStaleWrite =>
+        _originals.Exists(write => write.Effect == Effect.Change && write.Changed.Count(name => name != MergeHistory.Order) > 1);
+
     private bool IsCountSet => _originals.Exists(write => write.Effect == Effect.Change && write.Changed.Contains(MergeHistory.Count));
 
     // No site has a reason to insist, and there is one create.
@@ -80,9 +87,7 @@ internal sealed class MergeJudge
         foreach (var site in _sites.Where(site => !site.Conflicts.ToHashSet().SetEquals(Conflicts)))
             yield return $"{site.Site} lists [{string.Join(", ", site.Conflicts)}], {_sites[0].Site} [{string.Join(", ", Conflicts)}]";
 
-        // A resource of which only a lost disk knew is its site's own. So is one whose create is told as in doubt.
-        var replicas = InStep.Where(site => site.IsListed || site.Replica.Count == 0
-            || !(_history.LostAtMs.ContainsKey(site.Site) || Conflicts.Any(IsDoubt))).ToList();
+        var replicas = Replicas.ToList();
         if (replicas.DistinctBy(site => Show(site.Replica)).Count() > 1)
             yield return string.Join("; ", replicas.Select(site => $"{site.Site} has {Show(site.Replica)}"));
         foreach (var site in replicas.Where(site => site.IsListed != site.Replica.Count > 0))
@@ -98,7 +103,7 @@ internal sealed class MergeJudge
 
         // What a controller writes between the two reads around an action is taken for that action's.
         private bool HasCause(ToldConflict conflict) => IsDoubt(conflict)
-            || (conflict.Field == "spec.count" && IsCountSet && !_item.IsSequential)
+            || (conflict.Kind == "field" && HasStaleWrite && !_item.IsSequential)
             || (conflict.Field == "spec.tuned" && _writes.Exists(write => write.Effect == Effect.Action));
 
     private bool MayStayApart(string site) => _history.LostAtMs.ContainsKey(site)
@@ -137,7 +142,7 @@ internal sealed class MergeJudge
         if (!_item.IsSequential && _item.Usage != Usage.OwnFields) yield break;
         foreach (var conflict in Conflicts.Where(one => !HasCause(one))) yield return $"no changes have met, and there is {conflict}";
         if (!_item.IsSequential || !Acknowledged.Any() || _item.Usage == Usage.Unwanted || _originals is not [.., var last]) yield break;
-        foreach (var site in InStep.Where(site => Show(site.Replica) != Show(last.After)))
+        foreach (var site in Replicas.Where(site => Show(site.Replica) != Show(last.After)))
             yield return $"the last change left {Show(last.After)}, and {site.Site} has {Show(site.Replica)}";
     }
 
@@ -188,6 +193,7 @@ internal sealed class MergeJudge
         foreach (var (copy, name, value) in CopiedValues())
         {
             var held = _writes.Take(_writes.IndexOf(copy)).Where(write => write.Site == copy.Site);
+            if (name == "power" && HasStaleWrite) continue;
             if (!name.Contains('[') && AuthorsOf(name, value).Count() == 1 && held.Any(one => one.Before.GetValueOrDefault(name) == value))
                 yield return $"{name} went back to {value} at {copy.Site}";
         }
@@ -231,6 +237,10 @@ internal sealed class MergeJudge
         if (!MergesFreely) yield break;
         foreach (var (copy, name, value) in CopiedValues())
         {
+            // An element that a user adds anew gets back the newer values within it.
+            var isAdded = name.Contains('[') && _originals.Exists(write => write.Request == copy.Request && write.Changed.Contains(name)
+                && !write.Before.ContainsKey(name));
+            if (isAdded && AuthorsOf(name, value).Any()) continue;
             if (AuthorsOf(name, value).All(author => author.User != copy.User))
                 yield return $"{name} = {value} was written at {copy.Site} as {copy.User}, who never set it";
         }

@@ -16,10 +16,11 @@ public sealed class MergeStoryTests
         Passes([Create, .. Alone(4, 1), Ask(5, 1, Verb.Set), Ask(6, 1, Verb.Set), Ask(7, 2, Verb.Set)]);
 
     [Fact]
-    public void A_create_from_a_clock_that_is_ahead_is_found_again_after_a_crash()
+    public void A_create_from_a_clock_that_is_ahead_is_found_again_without_its_response()
     {
         _dialect = Dialect.Cloud;
-        Passes([new ClockJump(0, "Site1", 7_200_000), new CrashAtWrite(0, "Site2", 0, 500), Create, Ask(5, 1, Verb.Set)]);
+        Step[] steps = [new ClockJump(0, "Site1", 7_200_000), Create, Ask(5, 1, Verb.Set)];
+        for (var at = 1_000; at < 1_120; at += 20) Passes([.. steps, new Trouble(at, "Site2", Mishap.DropsAfterwards, 500)]);
     }
 
     [Fact]
@@ -33,7 +34,9 @@ public sealed class MergeStoryTests
     public void A_create_in_a_container_that_is_deleted_elsewhere_is_a_conflict()
     {
         _item = _item with { Usage = Usage.Lives, Container = "room1" };
-        Passes([Create with { Item = "room1" }, .. Alone(3, 2), Ask(4, 1, Verb.Delete) with { Item = "room1" }, Ask(5, 2, Verb.Create)]);
+        Step[] room = [Create with { Item = "room1" }, Ask(4, 1, Verb.Delete) with { Item = "room1" }];
+        var story = Passes([.. room, .. Alone(3, 2), Ask(5, 2, Verb.Create)]);
+        Assert.Contains("has lost: Site1 has deleted /v1/rooms/room1", story, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -41,7 +44,7 @@ public sealed class MergeStoryTests
     {
         _item = _item with { Usage = Usage.Lives, Container = "room1" };
         Step[] room = [Create with { Item = "room1" }, Ask(4, 1, Verb.Delete) with { Item = "room1" }];
-        for (var at = 4_040; at < 4_120; at += 10) Passes([.. room, Ask(5, 2, Verb.Create) with { AtMs = at }]);
+        for (var at = 3_990; at < 4_110; at += 5) Passes([.. room, Ask(5, at < 4_040 ? 1 : 2, Verb.Create) with { AtMs = at }]);
     }
 
     [Fact]

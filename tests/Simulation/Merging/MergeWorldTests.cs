@@ -19,8 +19,11 @@ public sealed class MergeWorldTests
 
     [Theory]
     [InlineData(158, "the backoff of a refused change began anew with each retry")]
-    [InlineData(340, "a create in doubt was deleted, and left its resource without a word")]
     [InlineData(304, "an insistence took out values that its replica had never shown")]
+    [InlineData(340, "a create in doubt was deleted, and left its resource without a word")]
+    [InlineData(1517, "a full table lacked a replicant after a start, and changes stayed at their site")]
+    [InlineData(1581, "a change came before a create without a response was settled, and stayed at its site")]
+    [InlineData(1733, "a deletion took a create for seen, since the one that hid it was deleted elsewhere")]
     public void Merges_that_failed_once_do_not_fail_again(int seed, string once) => Passes(seed, $"once, {once}");
 
     [Fact]

@@ -173,7 +173,7 @@ internal sealed class RecordEdit(MergeRecord record, string site, Dot last)
     private bool WasShown(Change earlier, Field old) =>
         (Field.AreSame(old.Content, Seen.At(old.Path)?.Field.Content) || Seen.Base is null)
         && !record.Edits.Any(later => !Progress.Holds(later) && (later.Kind == ChangeKind.Deletion
-            ? later.Basis.Covers(earlier.Dot)
+            ? later.Basis.Covers(earlier.Dot) || (Replica is { Creates.Length: > 1 } && later.Creates.Any(Replica.Creates.Contains))
             : later.IsAfter(earlier) && later.Values.Any(value => value.Overrides && FieldPointer.IsWithin(old.Path, value.Path))));
 
     // A site that is a little behind repeats each request. One that is far behind gets only the state that each action has met.
