@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Merging.Documents;
 using Cheops.Proto.Operations;
 

@@ -72,7 +72,8 @@ internal static class StoreFrames
     public static ImmutableArray<string> ReadSites(ref EntryReader reader) =>
         [.. reader.Texts(Bounds.GroupSitesMax, Bounds.SiteNameLengthMax)];
 
-    private static EntryWriter Head(byte kind, GroupId group) => new EntryWriter(kind == RecordKind ? 2048 : 1024).Byte(kind).Id(new OperationId(group.Value));
+    private static EntryWriter Head(byte kind, GroupId group) =>
+        new EntryWriter(kind == RecordKind ? 2048 : 1024).Byte(kind).Id(new OperationId(group.Value));
 
     private static void ReadGroup(ref EntryReader reader, RecordStore store)
     {
