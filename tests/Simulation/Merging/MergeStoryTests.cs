@@ -7,6 +7,7 @@ public sealed class MergeStoryTests
 {
     private static readonly string[] Sites = ["Site1", "Site2", "Site3"];
     private static readonly AskOfItem Create = Ask(1, 1, Verb.Create);
+    private static readonly Trouble LosesResponses = new(900, "Site2", Mishap.DropsAfterwards, 600);
 
     private Item _item = new("item1", Usage.SameFields, Sites);
     private Dialect _dialect = Dialect.Cluster;
@@ -20,7 +21,14 @@ public sealed class MergeStoryTests
     {
         _dialect = Dialect.Cloud;
         Step[] steps = [new ClockJump(0, "Site1", 7_200_000), Create, Ask(5, 1, Verb.Set)];
-        for (var at = 1_000; at < 1_120; at += 20) Passes([.. steps, new Trouble(at, "Site2", Mishap.DropsAfterwards, 500)]);
+        for (var seed = 0; seed < 4; seed++) Passes([.. steps, LosesResponses], seed);
+    }
+
+    [Fact]
+    public void A_create_in_doubt_is_still_told_when_it_is_deleted()
+    {
+        (_dialect, _item) = (Dialect.Plain, _item with { Usage = Usage.Lives });
+        for (var seed = 0; seed < 4; seed++) Passes([LosesResponses, Create, Ask(12, 1, Verb.Delete)], seed);
     }
 
     [Fact]
@@ -44,7 +52,7 @@ public sealed class MergeStoryTests
     {
         _item = _item with { Usage = Usage.Lives, Container = "room1" };
         Step[] room = [Create with { Item = "room1" }, Ask(4, 1, Verb.Delete) with { Item = "room1" }];
-        for (var at = 3_990; at < 4_110; at += 5) Passes([.. room, Ask(5, at < 4_040 ? 1 : 2, Verb.Create) with { AtMs = at }]);
+        for (var seed = 0; seed < 30; seed++) Passes([.. room, Ask(5, 2, Verb.Create) with { AtMs = 4_035 + seed }], seed);
     }
 
     [Fact]
@@ -82,9 +90,9 @@ public sealed class MergeStoryTests
     private static LoseData Lose(int at) => new(at * 1_000, "Site1", DataLoss.Everything, 500);
 
     // Returns the story.
-    private string Passes(Step[] steps)
+    private string Passes(Step[] steps, int seed = 2)
     {
-        var scenario = Scenario.Of(2, new Wishes { Merges = true, Sites = Sites.Length }) with
+        var scenario = Scenario.Of(seed, new Wishes { Merges = true, Sites = Sites.Length }) with
         {
             Merges = new(_dialect, [_item, new("room1", Usage.Container, Sites)], HasDetour: false),
             Steps = [.. steps],
