@@ -3,6 +3,7 @@ using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Merging.Documents;
 using Cheops.Agent.Replication.Merging.Records;
@@ -64,6 +65,13 @@ internal sealed class ConflictRestorer(ProtocolParts parts, ReplicaDocuments doc
         var values = form.Shape.Read(document)?.Fields.Since(replica.Fields) ?? conflicts.ConvertAll(static one => one.Note.Lost);
         if (isNew) values.RemoveAll(static value => !FieldPointer.IsPart(value.Path));
         else if (document is not null) values.RemoveAll(value => form.Shape.LooksSiteOwn(replica.Fields[value.Path] ?? value));
+
+        // No request would be sent, and the other sites would stay without it.
+        if (!isNew && JsonNode.DeepEquals(DocumentEditor.With(replica.Json, values), replica.Json))
+        {
+            throw new CommandException(
+                409, $"the replica at {_site} has this already: dismiss it, after {key.Advice("repair")} here if other sites differ");
+        }
 
         var result = await writer.WriteAsync(form, replicant, read, new(values, [], []), SubmitAsync);
         if (result.Refusal is not null) Require(new(ReplyKind.Responded, result.Refusal, ""));

@@ -124,7 +124,8 @@ internal sealed class Deletions(StepParts parts)
         }
 
         Operation? ReferrerIn(RecordSlot slot) => slot.Record.LiveReplicaOf(_site) is null ? null : UnsharedIn(slot.Record)
-            .LastOrDefault(change => change.Values.Any(Refers) || slot.Key.Collection.Split('/').Any(deleted.Contains))?.Request;
+            .LastOrDefault(change => change.Values.Any(Refers) || change.Request?.Target.Split('/', '?').Any(deleted.Contains) == true)
+            ?.Request;
 
         bool Refers(Field value) => value.Content?.Split('"', '/', ',', '[', ']').Any(deleted.Contains) == true;
     }

@@ -45,14 +45,19 @@ internal sealed class Prerequisites(StepParts parts)
         var own = DependenciesOf(request);
         var named = own.NamedIds.SelectMany(id => _working.GetValueOrDefault(id) ?? []);
         return named.FirstOrDefault(IsNeeded) ?? PreviousCreate(slot, change)
-            ?? (change.Kind == ChangeKind.Deletion ? All.FirstOrDefault(other => MayLetGo(other) || IsContent(other)) : null);
+            ?? (change.Kind == ChangeKind.Deletion ? All.FirstOrDefault(other => MayLetGo(other) || IsContent(other))
+                : Below().FirstOrDefault(other => !other.IsStalled && IsContent(other)));
+
+        // A change of a container may close it, as archiving does. It may as well be what a stalled content needs.
+        IEnumerable<RecordSlot> Below() => _byCollection.Keys.Where(path => path.Contains(slot.Key.MetaId, StringComparison.Ordinal))
+            .Where(path => path != slot.Key.Collection).SelectMany(path => _byCollection[path]);
 
         bool IsNeeded(RecordSlot other) => EarlierIn(other, slot, change) is { } earlier && own.Needs(other.Key, earlier.Request!.Resource);
 
         // A service may delete what refers to the resource, and no request says that it ends such a reference.
         bool MayLetGo(RecordSlot other) => other.Key.Service == slot.Key.Service && other.Record.Base is not null
             && EarlierIn(other, slot, change) is { Request: { } earlier }
-            && (other.Waiting is null || parts.Context.ResourceOf(earlier) is not { Guard: not null });
+            && (!other.IsStalled || parts.Context.ResourceOf(earlier) is not { Guard: not null });
 
         bool IsContent(RecordSlot other) =>
             other.Key.Collection != slot.Key.Collection && own.Holds(other.Key) && EarlierIn(other, slot, change) is not null;

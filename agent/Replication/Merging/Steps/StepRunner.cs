@@ -92,7 +92,7 @@ internal sealed class StepRunner(StepParts parts, LocalChanges local, RemoteChan
         {
             if (HasWork(slot) && !parts.Context.Closing.IsCancellationRequested) return false;
 
-            (slot.IsWorking, slot.Waiting) = (false, null);
+            (slot.IsWorking, slot.IsStalled, slot.Waiting) = (false, false, null);
             _prerequisites.Remove(slot);
             slot.Wake();
             _store.DropIfUnused(slot);
@@ -112,12 +112,13 @@ internal sealed class StepRunner(StepParts parts, LocalChanges local, RemoteChan
 
             var isOver = await StepAsync(work);
             slot.Waiting = isOver ? null : slot.Waiting ?? "its service has not finished it";
+            slot.IsStalled = !isOver && work.Prerequisite is null;
             if (isOver) work.Step = null;
             return isOver;
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
-            slot.Waiting = e.Message;
+            (slot.Waiting, slot.IsStalled) = (e.Message, true);
             if (!work.Retry.ShouldReport()) return false;
 
             var reason = e is IOException ? e.Message : e.ToString();

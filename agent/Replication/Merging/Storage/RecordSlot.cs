@@ -35,6 +35,9 @@ internal sealed class RecordSlot
     /// <summary>Why the worker's step waits; null while nothing is wrong.</summary>
     public string? Waiting { get; set; }
 
+    /// <summary>Whether that step has failed, and does not just wait for another replicant's.</summary>
+    public bool IsStalled { get; set; }
+
     /// <summary>Whether the service has refused the site's own read.</summary>
     public bool LacksReader { get; set; }
 

@@ -302,6 +302,17 @@ public sealed class MergeRuleTests : MergingSites
         return Changes_merge(before, one, two, after);
     }
 
+    [Fact]
+    public async Task A_value_that_only_this_replica_has_is_not_called_restored()
+    {
+        await ApartAsync("{'a':1}", "PATCH {'a':2}", "PATCH {'a':3}");
+        await LinkAsync();
+        Stores["Site1"].Documents[Item]["a"] = 2;
+        var told = await ApiAsync("Site1", HttpMethod.Post, "conflicts/restore");
+        Assert.Contains("has this already", told["failed"]![0]!["reason"]!.ToString(), StringComparison.Ordinal);
+        Assert.Single(await ConflictsAsync("Site1"));
+    }
+
     private async Task ApartAsync(string? before, params string[] ofSites)
     {
         if (before is not null) await CutWithAsync(before);
