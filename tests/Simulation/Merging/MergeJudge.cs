@@ -101,10 +101,10 @@ internal sealed class MergeJudge
             && (conflict.Lost.Contains("items?", StringComparison.Ordinal)
             || _history.Requests.Exists(request => request.Item == _item.Name && request.Status is 0 or >= 500));
 
-        // What a controller writes between the two reads around an action is taken for that action's.
-        private bool HasCause(ToldConflict conflict) => IsDoubt(conflict)
-            || (conflict.Kind == "field" && HasStaleWrite && !_item.IsSequential)
-            || (conflict.Field == "spec.tuned" && _writes.Exists(write => write.Effect == Effect.Action));
+    // What a controller writes between the two reads around an action is taken for that action's.
+    private bool HasCause(ToldConflict conflict) => IsDoubt(conflict)
+        || (conflict.Kind == "field" && HasStaleWrite && !_item.IsSequential)
+        || (conflict.Field == "spec.tuned" && _writes.Exists(write => write.Effect == Effect.Action));
 
     private bool MayStayApart(string site) => _history.LostAtMs.ContainsKey(site)
         || (_item.Usage is Usage.Unwanted or Usage.Taken && site == _item.Sites[^1]);

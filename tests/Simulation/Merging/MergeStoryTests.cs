@@ -52,7 +52,7 @@ public sealed class MergeStoryTests
     {
         _item = _item with { Usage = Usage.Lives, Container = "room1" };
         Step[] room = [Create with { Item = "room1" }, Ask(4, 1, Verb.Delete) with { Item = "room1" }];
-        for (var seed = 0; seed < 30; seed++) Passes([.. room, Ask(5, 2, Verb.Create) with { AtMs = 4_035 + seed }], seed);
+        for (var seed = 0; seed < 30; seed++) Passes([.. room, Ask(5, 1, Verb.Create) with { AtMs = 4_005 + seed }], seed);
     }
 
     [Fact]
