@@ -58,6 +58,9 @@ internal sealed class MergedDocument
 
             // A create's null is a field that nobody has set yet.
             var isTerminal = above.Field.IsTerminal && !(above.Change.Kind == ChangeKind.Create && above.Field.Content == "null");
+
+            // What a request gives as one value, such as a list of ids, a read may show with fields of its own.
+            isTerminal &= !(above.Field.IsWriteOnly && value.Change.IsAfter(above.Change));
             if (above.Change.IsAfter(value.Change) || (isTerminal && Above(above) is null)) return above;
         }
 
