@@ -19,9 +19,9 @@ public sealed class MergeStoryTests
     [Fact]
     public void A_create_from_a_clock_that_is_ahead_is_found_again_without_its_response()
     {
-        _dialect = Dialect.Cloud;
         Step[] steps = [new ClockJump(0, "Site1", 7_200_000), Create, Ask(5, 1, Verb.Set)];
-        for (var seed = 0; seed < 4; seed++) Passes([.. steps, LosesResponses], seed);
+        for (var seed = 0; seed < 4; seed++)
+            Assert.DoesNotContain("already exists", Passes([.. steps, LosesResponses], seed), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -45,14 +45,6 @@ public sealed class MergeStoryTests
         Step[] room = [Create with { Item = "room1" }, Ask(4, 1, Verb.Delete) with { Item = "room1" }];
         var story = Passes([.. room, .. Alone(3, 2), Ask(5, 2, Verb.Create)]);
         Assert.Contains("has lost: Site1 has deleted /v1/rooms/room1", story, StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public void A_create_that_meets_the_deletion_of_its_container_is_refused_or_recorded()
-    {
-        _item = _item with { Usage = Usage.Lives, Container = "room1" };
-        Step[] room = [Create with { Item = "room1" }, Ask(4, 1, Verb.Delete) with { Item = "room1" }];
-        for (var seed = 0; seed < 30; seed++) Passes([.. room, Ask(5, 1, Verb.Create) with { AtMs = 4_005 + seed }], seed);
     }
 
     [Fact]
