@@ -174,6 +174,7 @@ internal sealed class LinkSession
                         : _liveness.Reason,
                     HeardAt = InstantOf(_liveness.HeardUs),
                     RoundTrip = _liveness.RoundTripUs < 0 ? null : TimeSpan.FromMicroseconds(_liveness.RoundTripUs),
+                    Delay = TimeSpan.FromMicroseconds(Math.Max(0, _liveness.RoundTripUs)),
                     RoundTripAt = _liveness.RoundTripUs < 0 ? null : InstantOf(_liveness.RoundTripAtUs),
                     RoundTripsFromThere = _roundTripsFromThere,
                     Services = PeerStatus.Services,
