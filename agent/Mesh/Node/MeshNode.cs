@@ -261,7 +261,7 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
     // Where there are few sites all links beat as often as they can, and nobody has to know which are needed.
     private void LookAround()
     {
-        if (_occasional.Statuses.IsEmpty && !Sessions.Any(link => link.MayRest)) return;
+        if (_occasional.Statuses.IsEmpty && !Sessions.Any(link => link.Beats.MayRest)) return;
         _partners = Partners().ToHashSet(StringComparer.Ordinal);
         if (HoldsReplicants() == _toldReplicants) return;
         _toldReplicants = !_toldReplicants;
@@ -270,12 +270,12 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
 
     private void Ask(Func<LinkSession, bool> whom)
     {
-        foreach (var link in Sessions.Where(whom)) _ = link.Ask(isWanted: true);
+        foreach (var link in Sessions.Where(whom)) _ = link.Beats.Ask(isWanted: true);
     }
 
     private void Beat()
     {
-        foreach (var link in Sessions) link.Beat();
+        foreach (var link in Sessions) link.Beats.Beat();
         _relayed.Beat();
     }
 
@@ -286,7 +286,7 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
     public ValueTask ReachAsync(string site) => ReachAsync(site, TimeSpan.FromMilliseconds(Bounds.RelayAnswerTimeMaxMs));
 
     private ValueTask ReachAsync(string site, TimeSpan atMost) =>
-        _links.TryGetValue(site, out var link) ? _relayed.Best(link).ReachAsync() : _occasional.ReachAsync(site, atMost);
+        _links.TryGetValue(site, out var link) ? _relayed.Best(link).Beats.ReachAsync() : _occasional.ReachAsync(site, atMost);
 
     /// <inheritdoc/>
     public Channel OpenStream(string site, StreamOpening opening)
@@ -359,7 +359,7 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
     public async ValueTask SendMessageAsync(string site, ulong channel, ReadOnlyMemory<byte> message, TimeSpan timeToLive)
     {
         // What may be lost need not wait until the site is heard.
-        if (_links.TryGetValue(site, out var link)) _ = link.Ask();
+        if (_links.TryGetValue(site, out var link)) _ = link.Beats.Ask();
         else await _occasional.ReachAsync(site, timeToLive);
         await LinkTo(site).SendMessageAsync(channel, message, (uint)Math.Clamp(timeToLive.TotalMilliseconds, 1, uint.MaxValue));
     }
@@ -415,7 +415,7 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
             Name = _options.Site,
             IsSelf = true,
             State = _draining ? SiteState.Draining : SiteState.Up,
-            Reason = Sessions.Select(link => link.Twin).FirstOrDefault(twin => twin is not null) ?? "",
+            Reason = Sessions.Select(link => link.Beats.Twin).FirstOrDefault(twin => twin is not null) ?? "",
             HeardAt = _time.GetUtcNow(),
             RoundTrip = TimeSpan.Zero,
             RoundTripAt = _time.GetUtcNow(),

@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Buffers.Binary;
-using System.Collections.Immutable;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
 using Cheops.Proto.Links;
@@ -27,7 +26,6 @@ internal sealed class LinkSession
     private readonly TimeProvider _time;
     private readonly long _startedAt;
     private readonly uint _session;
-    private readonly string _self;
     private readonly LinkStreams _streams;
     private readonly Liveness _liveness;
     private readonly SemaphoreSlim[] _sending = [new(1), new(1)];
@@ -41,20 +39,13 @@ internal sealed class LinkSession
     private ulong _acknowledgeUpTo;
     private bool _acknowledging;
     private bool _warnedVersion;
-    private bool _warnedTwin;
-    private ulong _traffic;
-    private bool _hadTraffic;
-    private TaskCompletionSource? _heard;
-    private ImmutableDictionary<string, TimeSpan> _roundTripsFromThere = ImmutableDictionary<string, TimeSpan>.Empty;
     private volatile bool _ended;
-    private string _heardRules = "";
-    private SitePolicy _heardPolicy = SitePolicy.Open;
 
     public LinkSession(
         string self, string peer, uint session, ILinkTransport transport, ILinkOwner owner, WindowBudget budget, TimeProvider time,
         BeatSchedule beats)
     {
-        (_self, Peer) = (self, peer);
+        Peer = peer;
         _session = session;
         _liveness = new Liveness(session, beats);
         _transport = transport;
@@ -63,6 +54,7 @@ internal sealed class LinkSession
         _startedAt = time.GetTimestamp();
         _streams = new LinkStreams(opensOdd: string.CompareOrdinal(self, peer) < 0);
         Budget = budget;
+        Beats = new Heartbeats(self, this, _liveness, transport, owner, time);
     }
 
     /// <summary>Guards the link and all its streams.</summary>
@@ -92,44 +84,14 @@ internal sealed class LinkSession
         }
     }
 
-    /// <summary>Whether heartbeats are rarer while nothing needs the link.</summary>
-    public bool MayRest
-    {
-        get
-        {
-            lock (Gate) return _liveness.MayRest;
-        }
-    }
-
-    /// <summary>What a person should know of two agents that have this site's name; null for nothing.</summary>
-    public string? Twin
-    {
-        get
-        {
-            lock (Gate)
-            {
-                var isSecond = _liveness.IsTwin(NowUs);
-                return !isSecond && !(PeerStatus.HearsTwo && _liveness.IsUp) ? null
-                    : $"two machines run as {_self}, and {Peer} "
-                        + (isSecond ? "keeps its link with the other one, which was there first" : "keeps its link with this one")
-                        + ": end one of them and remove its data (CHEOPS_DATA), or give it a name of its own (CHEOPS_SITE)";
-            }
-        }
-    }
-
     /// <summary>Shared by all links.</summary>
     public WindowBudget Budget { get; }
 
-    /// <summary>What the peer's last heartbeat said.</summary>
-    public HeartbeatStatus PeerStatus
-    {
-        get;
-        private set
-        {
-            field = value;
-            _roundTripsFromThere = value.RoundTrips.ToImmutableDictionary(pair => pair.Key, pair => TimeSpan.FromMicroseconds(pair.Value));
-        }
-    } = new();
+    /// <summary>The heartbeats of both ends.</summary>
+    public Heartbeats Beats { get; }
+
+    /// <inheritdoc cref="Heartbeats.PeerStatus"/>
+    public HeartbeatStatus PeerStatus => Beats.PeerStatus;
 
     /// <summary>Streams open.</summary>
     public int StreamCount
@@ -159,50 +121,19 @@ internal sealed class LinkSession
     }
 
     /// <summary>What is known of the peer.</summary>
-    public SiteStatus Status
-    {
-        get
-        {
-            lock (Gate)
-            {
-                return new SiteStatus
-                {
-                    Name = Peer,
-                    State = _liveness.State,
-                    Reason = _liveness.HasTwin(NowUs)
-                        ? $"two machines run as {Peer}, and the link stays with the one that was there first: end one of them"
-                        : _liveness.Reason,
-                    HeardAt = InstantOf(_liveness.HeardUs),
-                    RoundTrip = _liveness.RoundTripUs < 0 ? null : TimeSpan.FromMicroseconds(_liveness.RoundTripUs),
-                    Delay = TimeSpan.FromMicroseconds(Math.Max(0, _liveness.RoundTripUs)),
-                    RoundTripAt = _liveness.RoundTripUs < 0 ? null : InstantOf(_liveness.RoundTripAtUs),
-                    RoundTripsFromThere = _roundTripsFromThere,
-                    Services = PeerStatus.Services,
-                    AgentVersion = PeerStatus.AgentVersion,
-                    Incarnation = PeerStatus.Incarnation,
-                    SealingKey = PeerStatus.SealingKey,
-                    HoldsReplicants = PeerStatus.HoldsReplicants,
-                    EntryVersion = _liveness.HeardUs < 0 ? (byte)0 : PeerStatus.EntriesRead,
-                    Troubles = PeerStatus.Troubles,
-                    Grant = PeerStatus.Allows.IsEmpty ? Grant.All : new Grant(PeerStatus.Allows),
-                    Policy = PolicyOf(PeerStatus.Rules),
-                    Relays = PeerStatus.Relays,
-                    Through = Through,
-                    Rest = TimeSpan.FromMicroseconds(_liveness.RestUs),
-                };
-            }
-        }
-    }
+    public SiteStatus Status => Beats.Status;
 
-    private long NowUs => (long)_time.GetElapsedTime(_startedAt).TotalMicroseconds;
+    /// <summary>Whether <see cref="End"/> was called.</summary>
+    public bool HasEnded => _ended;
 
-    private DateTimeOffset? InstantOf(long us) => us < 0 ? null : _time.GetUtcNow() - TimeSpan.FromMicroseconds(NowUs - us);
+    /// <summary>Microseconds since the link was made.</summary>
+    internal long NowUs => (long)_time.GetElapsedTime(_startedAt).TotalMicroseconds;
 
     /// <summary>Begins to receive, and says hello.</summary>
     public void Start()
     {
         _transport.Start(Receive, OnUndeliverable);
-        Beat();
+        Beats.Beat();
     }
 
     /// <summary>Ends the link: what is open fails, and nothing that still arrives is looked at.</summary>
@@ -211,7 +142,7 @@ internal sealed class LinkSession
     {
         _ended = true;
         lock (Gate) Lose(why);
-        _heard?.TrySetResult();
+        Beats.End();
     }
 
     /// <summary>
@@ -220,94 +151,15 @@ internal sealed class LinkSession
     /// <param name="isNeeded">Whether something needs the link, beside what is under way on it.</param>
     public void Tick(bool isNeeded)
     {
-        var isLost = true;
-        bool isDue;
+        bool isLost;
         lock (Gate)
         {
-            // One short question does not count: messages that go on and on do.
-            var (traffic, hadTraffic, now) = (_traffic, _hadTraffic, NowUs);
-            _traffic = Traffic;
-            _hadTraffic = traffic != _traffic;
-            var change = _liveness.Judge(isNeeded || _streams.Count > 0 || (hadTraffic && _hadTraffic), now);
-            if (change == LivenessChange.WentDown) Lose(_liveness.Reason);
-            else if (_turns.Window.OldestSentAtUs is { } since && now - since > Bounds.BulkSilenceMaxMs * 1000L)
-                Lose("the bulk lane stands still");
-            else isLost = false;
-            isDue = _liveness.IsDue(now);
+            isLost = _turns.Window.OldestSentAtUs is { } since && NowUs - since > Bounds.BulkSilenceMaxMs * 1000L;
+            if (isLost) Lose("the bulk lane stands still");
         }
 
-        if (isLost) Changed();
-        if (isDue) Beat();
-    }
-
-    /// <summary>
-    /// Before something is sent: where the peer was heard longer ago, since nothing needed the link, it is asked whether it is there. Waits
-    /// until that is known: so what is sent to a site that has died meanwhile surely did not reach it.
-    /// </summary>
-    public async ValueTask ReachAsync()
-    {
-        while (!_ended && Ask() is { } heard) await heard;
-    }
-
-    /// <summary>Asks the peer whether it is there, where that is in doubt.</summary>
-    /// <param name="isWanted">Whether it is to tell its news in any case.</param>
-    /// <returns>Ends when more is known; null when it is known.</returns>
-    public Task? Ask(bool isWanted = false)
-    {
-        bool asks;
-        Task? heard = null;
-        lock (Gate)
-        {
-            var now = NowUs;
-            if (_liveness.IsInDoubt(now))
-                heard = (_heard ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
-            else if (_liveness.IsUp && !isWanted) return null;
-            asks = _liveness.Ask(now);
-        }
-
-        if (asks) SendBeat();
-        return heard;
-    }
-
-    /// <summary>Sends a heartbeat out of turn, for news of this site.</summary>
-    public void Beat()
-    {
-        lock (Gate) _liveness.BeginTurn();
-        SendBeat();
-    }
-
-    // The status is made anew at every heartbeat of any link, and the rules rarely change.
-    private SitePolicy PolicyOf(string rules)
-    {
-        if (rules != _heardRules) (_heardRules, _heardPolicy) = (rules, SitePolicy.ReadRules(rules));
-        return _heardPolicy;
-    }
-
-    private void SendBeat()
-    {
-        var (allows, rules) = (_owner.GrantTo(Peer).Levels, _owner.RulesFor(Peer));
-        var status = _owner.Status with { SharesBulk = _transport.SharesBulk, Allows = allows, Rules = rules };
-        Frame frame;
-        ReadOnlyMemory<byte> payload;
-        lock (Gate) (frame, payload) = _liveness.Next(status, NowUs);
-        var message = new byte[Frame.HeaderSize + payload.Length];
-        payload.Span.CopyTo(message.AsSpan(Frame.HeaderSize));
-        Forget(SendFrameAsync(LinkLane.Control, frame, message, payload.Length));
-    }
-
-    // Whoever is told that a link has changed may ask it anything, so the lock is not held; and the peer hears of it at once.
-    private void Changed()
-    {
-        SendBeat();
-        Tell();
-    }
-
-    private void Tell()
-    {
-        TaskCompletionSource? heard;
-        lock (Gate) (heard, _heard) = (_heard, null);
-        heard?.TrySetResult();
-        _owner.OnChanged(this);
+        if (isLost) Beats.Changed();
+        Beats.Tick(isNeeded);
     }
 
     /// <summary>Opens a stream; nothing is sent before its first bytes.</summary>
@@ -338,10 +190,11 @@ internal sealed class LinkSession
     internal void Forget(LinkStream stream) => _streams.Remove(stream);
 
     // Frames were lost, or must be taken for lost: what is open fails at both ends, and counting begins anew.
-    private void Lose(string why) => BeginEpoch((ushort)(_epoch + 1), why);
+    internal void Lose(string why) => BeginEpoch((ushort)(_epoch + 1), why);
 
     private void BeginEpoch(ushort epoch, string why)
     {
+        Beats.OnEpoch();
         _epoch = epoch;
         Array.Clear(_sent);
         Array.Clear(_received);
@@ -449,7 +302,7 @@ internal sealed class LinkSession
         }
     }
 
-    private static async void Forget(ValueTask sending)
+    internal static async void Forget(ValueTask sending)
     {
         try
         {
@@ -499,6 +352,7 @@ internal sealed class LinkSession
             }
 
             await _transport.SendAsync(lane, message.AsMemory(0, Frame.HeaderSize + payloadSize), token, CancellationToken.None);
+            Beats.Counts.AddSent(Frame.HeaderSize + payloadSize);
         }
         catch (IOException e) when (e is not LinkException)
         {
@@ -512,7 +366,7 @@ internal sealed class LinkSession
                 if (lost) Lose(e.Message);
             }
 
-            if (lost) Changed();
+            if (lost) Beats.Changed();
             throw new LinkException(Peer, error, e.Message);
         }
         finally
@@ -560,6 +414,7 @@ internal sealed class LinkSession
     private void Receive(LinkLane lane, ReadOnlyMemory<byte> message)
     {
         if (_ended) return;
+        Beats.Counts.AddReceived(message.Length);
         var status = Frame.Read(message.Span, out var frame, out var payload);
         if (status == FrameStatus.NewerMajor)
         {
@@ -570,7 +425,7 @@ internal sealed class LinkSession
         if (status is FrameStatus.Malformed || frame.FromSession == 0) return;
         if (frame.Kind == FrameKind.Heartbeat)
         {
-            if (lane == LinkLane.Control) OnHeartbeat(frame, payload);
+            if (lane == LinkLane.Control) Beats.Receive(frame, payload);
             return;
         }
 
@@ -588,7 +443,7 @@ internal sealed class LinkSession
 
         if (!_warnedVersion) _owner.Warn($"{Peer} is refused: {_liveness.Reason}");
         _warnedVersion = true;
-        Tell();
+        Beats.Tell();
     }
 
     private void OnUndeliverable(ulong token)
@@ -611,58 +466,29 @@ internal sealed class LinkSession
             if (wasUp) Lose("its agent, or the link to it, is not there");
         }
 
-        if (beat) SendBeat();
-        Tell();
+        if (beat) Beats.SendBeat();
+        Beats.Tell();
     }
 
-    private void OnHeartbeat(in Frame frame, ReadOnlySpan<byte> payload)
+    /// <summary>Follows the epoch and the count that a heartbeat tells. Called with the lock held.</summary>
+    /// <returns>Whether an epoch has begun that the peer does not know of.</returns>
+    internal bool Follow(in Frame heartbeat, LivenessChange change)
     {
-        if (HeartbeatStatus.Decode(payload) is not { } status) return;
-        LivenessChange change;
-        bool answer;
-        WarnOfTwins();
-        lock (Gate)
+        var epochBefore = _epoch;
+        if (change == LivenessChange.Renewed)
         {
-            var now = NowUs;
-            change = _liveness.OnHeartbeat(frame, status, now);
-            if (change == LivenessChange.Ignored) return;
-            PeerStatus = status;
-            _transport.PeerSharesBulk = status.SharesBulk;
-            var epochBefore = _epoch;
-            if (change == LivenessChange.Renewed)
-            {
-                _streams.RenewPeer();
-                BeginEpoch((ushort)(frame.Epoch + 1), "the peer's agent was started anew");
-            }
-            else if (change == LivenessChange.WentDown)
-            {
-                Lose(_liveness.Reason);
-            }
-
-            if (frame.ToSession == _session) FollowEpoch(frame);
-            if (frame.ToSession == _session && frame.Epoch == _epoch && frame.Sequence > _received[(int)LinkLane.Control])
-                Lose("messages were lost");
-            answer = _liveness.ShouldAnswer(change, status.Asks, now) || (_epoch != epochBefore && _epoch != frame.Epoch);
+            _streams.RenewPeer();
+            BeginEpoch((ushort)(heartbeat.Epoch + 1), "the peer's agent was started anew");
+        }
+        else if (change == LivenessChange.WentDown)
+        {
+            Lose(_liveness.Reason);
         }
 
-        if (answer) SendBeat();
-        Tell();
-    }
-
-    // Once, until they are no more.
-    private void WarnOfTwins()
-    {
-        var here = Twin;
-        lock (Gate)
-        {
-            var there = _liveness.HasTwin(NowUs);
-            if (_warnedTwin == (there || here is not null)) return;
-            _warnedTwin = !_warnedTwin;
-            if (there)
-                here ??= $"two machines run as {Peer}, and its link with {_self} stays with the one that was there first: end one of them";
-        }
-
-        if (here is not null) _owner.Warn(here);
+        if (heartbeat.ToSession == _session) FollowEpoch(heartbeat);
+        if (heartbeat.ToSession == _session && heartbeat.Epoch == _epoch && heartbeat.Sequence > _received[(int)LinkLane.Control])
+            Lose("messages were lost");
+        return _epoch != epochBefore && _epoch != heartbeat.Epoch;
     }
 
     // Both ends take the later of their epochs.
@@ -693,6 +519,7 @@ internal sealed class LinkSession
             else
             {
                 received = frame.Sequence;
+                _liveness.OnFrame(frame.SentAtMs, NowUs);
                 if (lane == LinkLane.Bulk) acknowledge = OnBulk(frame.Sequence, payload.Length);
                 var lateMs = _liveness.LatenessMs(frame.SentAtMs, NowUs);
                 if (frame.Kind == FrameKind.Message) message = lateMs <= frame.TimeToLiveMs;
@@ -701,7 +528,7 @@ internal sealed class LinkSession
             }
         }
 
-        if (lost) Changed();
+        if (lost) Beats.Changed();
         if (acknowledge) Forget(AcknowledgeAsync());
         if (refusal is { } no) SendReset(frame.Stream, frame.Epoch, no.Error, no.Detail);
         if (message) _owner.OnMessage(this, frame.Stream, payload);

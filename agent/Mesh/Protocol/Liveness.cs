@@ -57,6 +57,7 @@ internal sealed class Liveness(uint session, BeatSchedule beats)
     private ulong _peerBeat;
     private uint _formerSession;
     private long _echoedUs = -1;
+    private long _frameUs = -1;
     private long _renewedUs = -1;
     private long _twinUs = -1;
     private long _rivalUs = -1;
@@ -90,6 +91,9 @@ internal sealed class Liveness(uint session, BeatSchedule beats)
 
     /// <inheritdoc cref="RoundTripFilter.MedianUs"/>
     public long RoundTripUs => _roundTrip.MedianUs;
+
+    /// <summary>How long a round trip may take now, with the line's queue; 0 before it is measured.</summary>
+    public long DelayUs => Math.Max(0, RoundTripUs);
 
     /// <summary>When it was measured.</summary>
     public long RoundTripAtUs { get; private set; }
@@ -128,7 +132,7 @@ internal sealed class Liveness(uint session, BeatSchedule beats)
             Kind = FrameKind.Heartbeat,
             Offset = _beat,
             TimeToLiveMs = (uint)(Bounds.HeartbeatMs * Bounds.HeartbeatsMissedMax * Patience),
-            ToSession = IsSilent(HeardUs, now, _peerRest) ? 0 : PeerSession,
+            ToSession = IsSilent(Math.Max(HeardUs, _frameUs), now, _peerRest) ? 0 : PeerSession,
         };
         return (frame, (status with
         {
@@ -167,6 +171,18 @@ internal sealed class Liveness(uint session, BeatSchedule beats)
 
     /// <summary>How late a frame arrives that was sent at <paramref name="sentMs"/>.</summary>
     public long LatenessMs(uint sentMs, long now) => _clock.LatenessMs(sentMs, now);
+
+    /// <summary>The next frame of a lane has arrived: the peer is heard, though its heartbeats may wait behind other frames.</summary>
+    public void OnFrame(uint sentMs, long now)
+    {
+        if (IsUp) _frameUs = now;
+    }
+
+    /// <summary>The peer has acknowledged bytes that it had not acknowledged before: it hears this site.</summary>
+    public void OnProgress(long now)
+    {
+        if (IsUp) _echoedUs = now;
+    }
 
     /// <summary>Takes a heartbeat.</summary>
     public LivenessChange OnHeartbeat(in Frame frame, HeartbeatStatus status, long now)
@@ -235,7 +251,7 @@ internal sealed class Liveness(uint session, BeatSchedule beats)
         Quicken(isNeeded, now);
         if (!IsUp) return LivenessChange.Heard;
         _upUs = now;
-        if (IsSilent(HeardUs, now, _peerRest)) return Down($"nothing heard for {(now - HeardUs) / 1_000_000.0:0.0} s");
+        if (IsSilent(Math.Max(HeardUs, _frameUs), now, _peerRest)) return Down($"nothing heard for {(now - HeardUs) / 1_000_000.0:0.0} s");
         return IsSilent(_echoedUs, now - (EveryMs(Math.Min(_peerRest, beats.Longest)) * 1000L), Math.Max(_peerRest, beats.Longest))
             ? Down("it does not hear this site: the link is cut in one direction")
             : LivenessChange.Heard;
@@ -292,7 +308,7 @@ internal sealed class Liveness(uint session, BeatSchedule beats)
     private void Renew(uint peerSession, long now)
     {
         // One that was late only, and not dead, gets the link back.
-        _isHasty = IsUp && !IsSilent(HeardUs, now, _peerRest) && !(_isHasty && peerSession == _formerSession);
+        _isHasty = IsUp && !IsSilent(Math.Max(HeardUs, _frameUs), now, _peerRest) && !(_isHasty && peerSession == _formerSession);
         _renewedUs = now;
         _rivalUs = -1;
         _formerSession = PeerSession;

@@ -139,7 +139,7 @@ internal sealed class RelayedLinks(RelayedParts parts)
     /// <summary>Sends heartbeats out of turn.</summary>
     public void Beat()
     {
-        foreach (var link in All) link.Session.Beat();
+        foreach (var link in All) link.Session.Beats.Beat();
     }
 
     /// <summary>Looks which links are needed, and which are not any more. Called every <see cref="Bounds.LinkTickMs"/>.</summary>

@@ -83,7 +83,7 @@ public sealed class MessagesAtRestTests(Xunit.Abstractions.ITestOutputHelper out
                     await node.ReachAsync(NameOf(end));
                     await AskAsync(node.OpenStream(NameOf(end), new StreamOpening { Service = "news" }));
                     end = ends[chance.Next(ends.Length)];
-                    await end.ReachAsync();
+                    await end.Beats.ReachAsync();
                     await AskAsync(end.OpenStream(new StreamHead { Service = "news" }));
                 }
 
