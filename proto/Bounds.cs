@@ -318,6 +318,12 @@ public static class Bounds
     /// <summary>Largest piece of a stream in one frame.</summary>
     public const int StreamChunkSizeMax = 64 * 1024;
 
+    /// <summary>The same on the slowest lines: an eighth of a second at 128 kbit/s.</summary>
+    public const int StreamChunkSizeMin = 2 * 1024;
+
+    /// <summary>Largest message, or burst of a stream's writes, that overtakes bodies.</summary>
+    public const int SmallWriteSizeMax = 4 * 1024;
+
     /// <summary>Bytes of each direction of a stream that go over the control link: heads and small answers never wait behind bulk.</summary>
     public const int StreamControlSizeMax = 64 * 1024;
 
@@ -325,7 +331,16 @@ public static class Bounds
     public const int StreamWindowStartSize = 64 * 1024;
 
     /// <summary>Largest window of one stream.</summary>
-    public const int StreamWindowSizeMax = 4 * 1024 * 1024;
+    public const int StreamWindowSizeMax = 8 * 1024 * 1024;
+
+    /// <summary>Most credit that an opening gives for its response, beyond the first window.</summary>
+    public const int StreamAdvanceSizeMax = 1024 * 1024;
+
+    /// <summary>What such credit may add up to at a site.</summary>
+    public const long StreamAdvanceBudget = 12L * 1024 * 1024;
+
+    /// <summary>The round trip from which openings give it.</summary>
+    public const int StreamAdvanceFromMs = 5;
 
     /// <summary>What the windows of all streams of a site may add up to, beyond what each starts with.</summary>
     public const long StreamWindowBudget = 24L * 1024 * 1024;
@@ -336,11 +351,23 @@ public static class Bounds
     /// <summary>Buffer into which small pieces of a stream are gathered, so that a stream of single bytes costs no more than its window.</summary>
     public const int StreamGatherSize = 4 * 1024;
 
-    /// <summary>Most resets that wait to be sent on one link; a peer that provokes more loses its streams.</summary>
-    public const int LinkResetsQueuedMax = 1024;
+    /// <summary>Bytes of a lane's frames that wait for the transport before streams and messages have to wait.</summary>
+    public const int LaneBufferSize = 256 * 1024;
 
-    /// <summary>How long a bulk lane may owe an acknowledgement before its frames count as lost.</summary>
-    public const int BulkSilenceMaxMs = 30_000;
+    /// <summary>Most such bytes; a peer that provokes more loses its streams.</summary>
+    public const int LaneBufferSizeMax = 2 * 1024 * 1024;
+
+    /// <summary>Most bytes of messages that wait for a link's window; further ones are refused.</summary>
+    public const int LinkMessagesQueuedSizeMax = 16 * 1024 * 1024;
+
+    /// <summary>Longest wait in a peer's queues that is believed.</summary>
+    public const int LinkBacklogMaxMs = 300_000;
+
+    /// <summary>Open streams from which a link gathers frames before it sends them.</summary>
+    public const int LinkGatherStreamsMin = 4;
+
+    /// <summary>How long a lane may go without an acknowledgement that it is owed before its frames count as lost, at least.</summary>
+    public const int LaneSilenceMaxMs = 30_000;
 
     /// <summary>Heartbeats that are sent out of turn between two in turn, so that a link comes up at once.</summary>
     public const int HeartbeatAnswersMax = 4;
@@ -351,17 +378,32 @@ public static class Bounds
     /// <summary>Most streams open on one link.</summary>
     public const int LinkStreamsMax = 4096;
 
-    /// <summary>Bytes in flight on a bulk link before its speed is known: four chunks.</summary>
-    public const int BulkWindowStartSize = 4 * StreamChunkSizeMax;
+    /// <summary>Bytes in flight on a link before its speed is known: less than a second at 128 kbit/s.</summary>
+    public const int LinkWindowStartSize = 12 * 1024;
 
-    /// <summary>What a message on a bulk link costs beside its bytes, counted as bytes: thousands of tiny ones keep a peer busy for longer than one large one.</summary>
-    public const int BulkMessageCost = 1024;
+    /// <summary>What a frame takes on the line beside its payload: its header, and those of NATS, TLS and TCP.</summary>
+    public const int FrameCost = 192;
 
-    /// <summary>Fewest bytes in flight on a bulk link.</summary>
-    public const int BulkWindowSizeMin = 2 * StreamChunkSizeMax;
+    /// <summary>Smallest window of a link.</summary>
+    public const int LinkWindowSizeMin = 2 * StreamChunkSizeMin;
 
-    /// <summary>Most bytes in flight on a bulk link.</summary>
-    public const int BulkWindowSizeMax = 8 * 1024 * 1024;
+    /// <summary>A window up to this size shrinks only for a queue of <see cref="LineQueueMaxMs"/>.</summary>
+    public const int LinkWindowSmallSize = 2 * StreamChunkSizeMax;
+
+    /// <summary>Largest window of a link.</summary>
+    public const int LinkWindowSizeMax = 8 * 1024 * 1024;
+
+    /// <summary>A link may fill the queue of its line for one round trip, and at least for this long.</summary>
+    public const int LineQueueMinMs = 50;
+
+    /// <summary>And at most for this long.</summary>
+    public const int LineQueueMaxMs = 300;
+
+    /// <summary>How long a line's rate and distance are believed without being measured again.</summary>
+    public const int LineMeasureKeptMs = 30_000;
+
+    /// <summary>Bytes a second that any line is taken to carry.</summary>
+    public const int LineRateMin = 8_000;
 
     /// <summary>How long an opening is worth carrying out.</summary>
     public const int OpenTimeMaxMs = 5_000;
@@ -1141,8 +1183,11 @@ public static class Bounds
     /// <summary>Longest pause between two tries.</summary>
     public const int RelayPauseMaxMs = 32_000;
 
-    /// <summary>How long it may take until both ends of a link have proven who they are.</summary>
+    /// <summary>How long it may take on fast lines until both ends of a link have proven who they are.</summary>
     public const int RelayAnswerTimeMaxMs = 5_000;
+
+    /// <summary>Round trips that are allowed for making a link or a lane: connection, certificates, TLS, greetings.</summary>
+    public const int LinkSetupRoundTrips = 10;
 
     /// <summary>How many sites are asked in one try.</summary>
     public const int RelaysAskedMax = 3;
@@ -1199,7 +1244,7 @@ public static class Bounds
     /// <summary>Bytes of one call of such a transfer.</summary>
     public const int MergePartSize = 1024 * 1024;
 
-    /// <summary>How long such a call may take: enough for 128 kbit/s.</summary>
+    /// <summary>How long such a call, or a transfer between two calls, may make no progress.</summary>
     public const int MergeCallTimeMaxMs = 120_000;
 
     /// <summary>Bytes of deltas that a group keeps for sites that lag. Beyond that they get whole records.</summary>

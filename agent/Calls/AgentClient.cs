@@ -8,7 +8,10 @@ using Cheops.Proto.Http;
 namespace Cheops.Agent.Calls;
 
 /// <summary>Calls one <see cref="IAgentService"/> at other sites. Each call is one HTTP exchange on a stream of the site's link.</summary>
-/// <remarks>A service's name begins with <c>cheops.</c>, which no application's name can.</remarks>
+/// <remarks>
+/// A service's name begins with <c>cheops.</c>, which no application's name can. Time bounds count from the call's last progress, and
+/// grow with the link's delay and queues (<see cref="ILine"/>).
+/// </remarks>
 internal sealed class AgentClient(string service, CallLimits limits, IMesh mesh, Deadlines deadlines)
 {
     /// <summary>Sends a GET and buffers the response.</summary>
@@ -20,14 +23,16 @@ internal sealed class AgentClient(string service, CallLimits limits, IMesh mesh,
     public Task<BufferedResponse> PostAsync(string site, string path, ReadOnlyMemory<byte> body, CallLimits? ownLimits = null) =>
         SendAsync(site, new OwnRequest("POST", path, Headers()) { Content = body }, ownLimits ?? limits);
 
-    /// <summary>Sends a POST whose time bound also covers the wait for a link that is made on demand.</summary>
+    /// <summary>Sends a POST whose time bound also applies to the wait for a link that is made on demand.</summary>
     /// <exception cref="IOException">The site is unreachable, or its response is lost, late or too large.</exception>
-    /// <exception cref="TimeoutException">The bound has passed.</exception>
+    /// <exception cref="TimeoutException">There was no link within the bound.</exception>
     public async Task<BufferedResponse> PostInTimeAsync(
         string site, string path, ReadOnlyMemory<byte> body, TimeProvider time, CancellationToken cancellation)
     {
+        var most = TimeSpan.FromMilliseconds(limits.TimeMaxMs) + mesh.Sites.ReachTime(site);
+        await mesh.ReachAsync(site).AsTask().OrCancelled(most, time, cancellation);
         var call = PostAsync(site, path, body);
-        await call.OrCancelled(TimeSpan.FromMilliseconds(limits.TimeMaxMs), time, cancellation);
+        await call.OrCancelled(cancellation);
         return await call;
     }
 

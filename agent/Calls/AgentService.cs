@@ -27,7 +27,7 @@ internal abstract class AgentService(string name, int requestSizeMax) : IAgentSe
     public string Name => name;
 
     /// <inheritdoc/>
-    public async ValueTask ServeAsync(Exchange exchange)
+    public virtual async ValueTask ServeAsync(Exchange exchange)
     {
         await Scheduling.Yield();
         var target = Encoding.ASCII.GetString(exchange.Target);

@@ -67,6 +67,7 @@ internal sealed class Call : IForClient, ITimed
     {
         _connection = connection;
         _deadline = deadlines.Register(this);
+        _deadline.Line = connection.Line;
         _exchange = null!;
     }
 
@@ -269,7 +270,7 @@ internal sealed class Call : IForClient, ITimed
         var (exchange, connection) = (_exchange, _connection!);
         exchange.Attach(this);
         _isForClient = true;
-        _question?.Patience?.Attach(this);
+        _question?.Patience?.Attach(this, connection.Line);
         _hasHead = _isDiscarding = false;
         if (_question is null)
         {

@@ -1,4 +1,5 @@
 using Cheops.Agent.Interception;
+using Cheops.Agent.Transport;
 
 namespace Cheops.Agent.Calls;
 
@@ -10,12 +11,15 @@ internal sealed class Patience
     private bool _isAnswered;
     private bool _isEnded;
 
+    /// <summary>The way on which the answer is awaited; null for none.</summary>
+    public ILine? Line { get; private set; }
+
     /// <summary>The question is sent.</summary>
-    public void Attach(IForClient call)
+    public void Attach(IForClient call, ILine? line)
     {
         lock (_gate)
         {
-            _call = call;
+            (_call, Line) = (call, line);
             if (!_isEnded) return;
         }
 
@@ -28,7 +32,7 @@ internal sealed class Patience
     {
         lock (_gate)
         {
-            _isAnswered = true;
+            (_isAnswered, Line) = (true, null);
             return !_isEnded;
         }
     }

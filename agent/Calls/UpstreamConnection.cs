@@ -59,6 +59,8 @@ public sealed class UpstreamConnection : IAsyncDisposable, IInputOwner
 
     internal PipeWriter Output => _channel.Output;
 
+    internal ILine? Line => _channel.Line;
+
     /// <summary>Where large bodies come from without being read here; null where they must be.</summary>
     internal ReactorSocket? Socket => _channel.BareSocket;
 
@@ -92,6 +94,8 @@ public sealed class UpstreamConnection : IAsyncDisposable, IInputOwner
     /// and would take it for the next one.
     /// </remarks>
     private bool IsReusable => Answer.KeepAlive && Body.IsComplete && _sent && !_offeredUpgradeWithBody && (!_signedIn || _own is not null);
+
+    private bool IsExchanged => _sent && Body.IsComplete && Answer is { KeepAlive: true, Status: >= 200 };
 
     /// <summary>Until when it may carry another request.</summary>
     internal ConnectionLife Life
@@ -249,7 +253,7 @@ public sealed class UpstreamConnection : IAsyncDisposable, IInputOwner
     {
         Keeper = null;
         Call.End();
-        _channel.Abort();
+        if (!IsExchanged || !_channel.TryConclude()) _channel.Abort();
         EndOwnTurn()?.Leave();
 
         // What the body holds is the channel's: it lets go before the channel gives its buffer back.

@@ -259,6 +259,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
     {
         _mesh.Node.Drain();
         await _listeners.DrainAsync();
+        await _mesh.Node.SettleAsync();
     }
 
     /// <inheritdoc/>

@@ -53,6 +53,7 @@ public sealed class Exchange : ITimed, IInputOwner
         Deadlines = context.Deadlines;
         _errors = context.ErrorsOf(origin.Service);
         _deadline = context.Deadlines.Register(this);
+        _deadline.Line = channel.Line;
         IsDraining = context.IsDraining;
         Origin = origin;
         SignedIn = origin.SignedIn;

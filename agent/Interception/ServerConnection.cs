@@ -143,6 +143,7 @@ public sealed class ServerConnection
                 _exchange.Request.Reset();
                 _exchange.Disarm();
                 if (ends) break;
+                if (_channel.TryConclude()) return;
             }
 
             await LingerAsync();

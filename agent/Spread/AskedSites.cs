@@ -4,6 +4,7 @@ using Cheops.Agent.Calls;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Spread.Fetching;
+using Cheops.Agent.Transport;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Spread;
@@ -46,7 +47,8 @@ internal sealed class AskedSites(ImmutableArray<AskedSite> sites, ImmutableArray
             Volatile.Write(ref isTime, 1);
             if (Volatile.Read(ref isAnswered) != 0) EndOthers();
         });
-        time.Arm(Bounds.ListHeadsTimeMaxMs);
+        time.Line = new AnyLine(waits);
+        time.Arm(Bounds.ListHeadsTimeMaxMs + (int)known.ReachTime(names).TotalMilliseconds);
         return new AskedSites([.. await Task.WhenAll(names.Select(AskOneAsync))], known);
 
         async Task<AskedSite> AskOneAsync(string site, int index)
@@ -145,4 +147,9 @@ internal sealed class AskedSites(ImmutableArray<AskedSite> sites, ImmutableArray
     }
 
     private SiteStatus? StatusOf(string name) => known.FirstOrDefault(site => site.Name == name);
+
+    private sealed class AnyLine(Patience[] waits) : ILine
+    {
+        public bool NeedsTime(long boundMs, long waitedMs) => waits.Any(wait => wait.Line?.NeedsTime(boundMs, waitedMs) == true);
+    }
 }

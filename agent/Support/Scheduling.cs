@@ -12,4 +12,7 @@ internal static class Scheduling
     /// <summary>Waits until a task has ended, and ignores its error or cancellation.</summary>
     public static ConfiguredTaskAwaitable IgnoringErrors(this Task task) =>
         task.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+
+    /// <summary>Like <see cref="Yield"/>, but goes on after the work that is queued already, where that goes on before it.</summary>
+    public static YieldAwaitable YieldToAll() => Task.Yield();
 }

@@ -41,6 +41,8 @@ public sealed class BufferedChannel : Channel
     /// <inheritdoc/>
     public override UserIdentity? PeerUser => _transport.PeerUser;
 
+    internal override ILine? Line => _transport as ILine;
+
     /// <inheritdoc/>
     public override async ValueTask CompleteOutputAsync()
     {
@@ -55,6 +57,9 @@ public sealed class BufferedChannel : Channel
         _writer.DropUnsent();
         return true;
     }
+
+    /// <inheritdoc/>
+    public override bool TryConclude() => _writer.UnflushedBytes == 0 && _transport.TryConclude();
 
     /// <inheritdoc/>
     public override void Abort() => _transport.Abort();

@@ -33,6 +33,9 @@ public abstract class ByteTransport : IDisposable
     /// <exception cref="IOException">The transport was reset or aborted.</exception>
     public abstract ValueTask EndSendAsync();
 
+    /// <inheritdoc cref="Channel.TryConclude"/>
+    public virtual bool TryConclude() => false;
+
     /// <summary>Resets both directions; a call under way fails. Safe from any thread, more than once.</summary>
     public abstract void Abort();
 

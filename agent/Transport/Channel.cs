@@ -32,6 +32,9 @@ public abstract class Channel : IDuplexPipe, IAsyncDisposable
     /// <summary>The socket under it, where all that was read is consumed and all that was written is sent: bytes may then pass without being read. Null for any other channel.</summary>
     internal virtual ReactorSocket? BareSocket => null;
 
+    /// <summary>The way to another site that it takes; null for none.</summary>
+    internal virtual ILine? Line => null;
+
     /// <summary>The user that the peer's verified TLS certificate names; null without one.</summary>
     public virtual UserIdentity? PeerUser => null;
 
@@ -41,6 +44,13 @@ public abstract class Channel : IDuplexPipe, IAsyncDisposable
 
     /// <summary>Drops what was written to <see cref="Output"/> and not flushed; false where that cannot be told.</summary>
     public virtual bool TryDropUnsent() => false;
+
+    /// <summary>
+    /// Ends a channel that carries a single exchange, after a whole request and a whole response. The peer knows that as well, so nothing
+    /// is sent. A pending read never completes.
+    /// </summary>
+    /// <returns>False for a channel that has to be ended as usual.</returns>
+    public virtual bool TryConclude() => false;
 
     /// <summary>Tears both directions down at once. The peer sees a reset. Safe from any thread, more than once.</summary>
     public abstract void Abort();

@@ -91,7 +91,7 @@ internal interface ITimed
     void OnDeadline();
 }
 
-/// <summary>One owner's time-out. Moving it is one write.</summary>
+/// <summary>One owner's time-out. Moving it takes no lock.</summary>
 public sealed class Deadline : IDisposable
 {
     private readonly Deadlines _deadlines;
@@ -99,6 +99,7 @@ public sealed class Deadline : IDisposable
     // An ITimed, or an Action.
     private readonly object _owner;
     private long _dueMs = long.MaxValue;
+    private int _boundMs;
 
     internal Deadline(Deadlines deadlines, object owner)
     {
@@ -107,6 +108,9 @@ public sealed class Deadline : IDisposable
     }
 
     internal int Index { get; set; }
+
+    /// <summary>Puts the deadline off for as long as it needs time; null where no other site is waited for.</summary>
+    internal ILine? Line { get; set; }
 
     internal void Passed()
     {
@@ -118,7 +122,11 @@ public sealed class Deadline : IDisposable
     /// Sets the deadline to <paramref name="ms"/> from now, instead of what it was. It passes not before, and at most
     /// two sweeps after.
     /// </summary>
-    public void Arm(int ms) => Volatile.Write(ref _dueMs, _deadlines.NowMs + Bounds.DeadlineSweepMs + ms);
+    public void Arm(int ms)
+    {
+        _boundMs = ms;
+        Volatile.Write(ref _dueMs, _deadlines.NowMs + Bounds.DeadlineSweepMs + ms);
+    }
 
     /// <summary>Takes the deadline away.</summary>
     public void Disarm() => Volatile.Write(ref _dueMs, long.MaxValue);
@@ -126,9 +134,10 @@ public sealed class Deadline : IDisposable
     internal bool TakeIfPassed(long nowMs)
     {
         var due = Volatile.Read(ref _dueMs);
+        if (due > nowMs || Line?.NeedsTime(_boundMs, nowMs - due + _boundMs) == true) return false;
 
         // Only the deadline that was seen is taken: the owner may have moved it meanwhile.
-        return due <= nowMs && Interlocked.CompareExchange(ref _dueMs, long.MaxValue, due) == due;
+        return Interlocked.CompareExchange(ref _dueMs, long.MaxValue, due) == due;
     }
 
     /// <summary>Ends it.</summary>

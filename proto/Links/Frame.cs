@@ -19,6 +19,12 @@ public enum FrameKind : byte
     BulkAcknowledgement = 6,
     /// <summary>One message to a channel of the other agent (Raft), without a stream.</summary>
     Message = 7,
+    /// <summary>Says how much of the control lane has arrived.</summary>
+    ControlAcknowledgement = 16,
+    /// <summary>A piece of the payload of a large message or opening.</summary>
+    Part = 17,
+    /// <summary>Says how long streams wait for their turns at the sender.</summary>
+    Backlog = 18,
 }
 
 /// <summary>Marks on a frame.</summary>
@@ -29,6 +35,10 @@ public enum FrameFlags : byte
     None = 0,
     /// <summary>After this piece the sender's direction of the stream ends in an orderly way.</summary>
     End = 1,
+    /// <summary>The sender wants this frame of the control lane acknowledged.</summary>
+    Acknowledge = 16,
+    /// <summary>The payload continues the parts before it.</summary>
+    LastPart = 32,
 }
 
 /// <summary>What reading a frame's header gave.</summary>
@@ -53,14 +63,17 @@ public readonly record struct Frame
     /// <summary>Major version: changes when an older agent could misunderstand.</summary>
     public const byte Major = 1;
 
-    /// <summary>Minor version: grows when kinds or trailing header bytes are added, which older agents pass over.</summary>
-    public const byte Minor = 0;
+    /// <summary>The minor version that has added bundles, parts, and acknowledgements on the control lane.</summary>
+    public const byte PacingMinor = 1;
 
     /// <summary>Bytes of this version's header.</summary>
     public const int HeaderSize = 48;
 
     /// <summary>What the frame is for.</summary>
     public required FrameKind Kind { get; init; }
+
+    /// <summary>The sender's minor version: grows when kinds or trailing header bytes are added, which older agents pass over.</summary>
+    public byte Minor { get; init; }
 
     /// <summary>Marks.</summary>
     public FrameFlags Flags { get; init; }
@@ -128,6 +141,7 @@ public readonly record struct Frame
         if (payload.Length > sizeMax) return FrameStatus.Malformed;
         frame = new Frame
         {
+            Minor = message[2],
             Kind = (FrameKind)message[3],
             Flags = (FrameFlags)message[4],
             Epoch = BinaryPrimitives.ReadUInt16LittleEndian(message[6..]),
@@ -139,6 +153,9 @@ public readonly record struct Frame
             Offset = BinaryPrimitives.ReadUInt64LittleEndian(message[32..]),
             Sequence = BinaryPrimitives.ReadUInt64LittleEndian(message[40..]),
         };
-        return frame.Kind is >= FrameKind.Heartbeat and <= FrameKind.Message ? FrameStatus.Understood : FrameStatus.UnknownKind;
+        return frame.Kind
+            is (>= FrameKind.Heartbeat and <= FrameKind.Message) or (>= FrameKind.ControlAcknowledgement and <= FrameKind.Backlog)
+            ? FrameStatus.Understood
+            : FrameStatus.UnknownKind;
     }
 }

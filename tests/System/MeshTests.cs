@@ -99,7 +99,7 @@ public sealed class MeshTests(ITestOutputHelper output) : IAsyncLifetime
         var inside = words.Length == 2 && double.TryParse(words[1], global::System.Globalization.CultureInfo.InvariantCulture, out var seconds)
             ? TimeSpan.FromSeconds(seconds)
             : Stopwatch.GetElapsedTime(started);
-        return (int.TryParse(words[0], out var status) ? status : 0, inside);
+        return (ran.ExitCode == 0 && int.TryParse(words[0], out var status) ? status : 0, inside);
     }
 
     [Fact]
@@ -137,6 +137,18 @@ public sealed class MeshTests(ITestOutputHelper output) : IAsyncLifetime
         output.WriteLine($"the bulk went at {50_000_000 * 8 / time.TotalSeconds / 1e6:0.0} Mbit/s");
 
         static string Text(List<double> times) => $"p50 {times[times.Count / 2]:0} ms, p95 {times[times.Count * 95 / 100]:0} ms, worst {times[^1]:0} ms";
+    }
+
+    [Fact]
+    public async Task A_line_of_128_kbit_with_a_queue_of_a_second_carries_large_medium_and_small_responses_at_once()
+    {
+        for (var host = 1; host <= 2; host++)
+            (await _network.RunAsync(host, "tc qdisc add dev eth0 root tbf rate 128kbit burst 2kb latency 1s".Split(' '))).Succeeded();
+        var load = Task.WhenAll(Enumerable.Repeat(20_000, 5).Append(120_000).Select(size => GetAsync(size)));
+        var small = await MeasureAsync(10);
+        var all = await load;
+        output.WriteLine($"220 kB took {all[^1].Time.TotalSeconds:0.0} s; small requests {small[5]:0} ms, at worst {small[^1]:0} ms");
+        Assert.True(all.All(one => one.Status == 200), $"{_agents[0].Log}{_agents[1].Log}");
     }
 
     private async Task<List<double>> MeasureAsync(int count)

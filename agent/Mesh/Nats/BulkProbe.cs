@@ -21,6 +21,9 @@ internal sealed class BulkProbe(string inbox, string replyTo, TimeProvider time)
     private volatile bool _isMissed = true;
     private long _usedAt;
 
+    /// <summary>How much longer than on a fast line it may take to connect a lane.</summary>
+    public TimeSpan SetupTime { get; set; }
+
     /// <summary>Nobody has got something that was sent over the link.</summary>
     public void Missed() => _isMissed = true;
 
@@ -32,8 +35,8 @@ internal sealed class BulkProbe(string inbox, string replyTo, TimeProvider time)
         {
             try
             {
-                using var bound = new CancellationTokenSource(WaitMax, time);
-                await ProbeAsync(connection, bound.Token).WaitAsync(WaitMax, time, cancellation);
+                using var bound = new CancellationTokenSource(WaitMax + SetupTime, time);
+                await ProbeAsync(connection, bound.Token).WaitAsync(WaitMax + SetupTime, time, cancellation);
             }
             catch (Exception e) when (e is NatsException or TimeoutException or OperationCanceledException or ObjectDisposedException or IOException)
             {

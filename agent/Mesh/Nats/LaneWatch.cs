@@ -25,13 +25,16 @@ internal sealed class LaneWatch(Func<Task<bool?>> probe, Action dead, TimeProvid
     private long? _reportedAt;
     private int _lost;
 
+    /// <summary>How much longer than on a fast line it may take to connect a lane.</summary>
+    public TimeSpan SetupTime { get; set; }
+
     /// <summary>Nobody has got something that was sent over the link.</summary>
     public void Missed() => _isInDoubt = true;
 
     /// <summary>The other site was heard on this link. One call at a time.</summary>
     public void Heard()
     {
-        if (!_isInDoubt || !_probing.IsCompleted || IsWithin(_probedAt, Interval)) return;
+        if (!_isInDoubt || !_probing.IsCompleted || IsWithin(_probedAt, Interval + SetupTime)) return;
         (_isInDoubt, _probedAt) = (false, time.GetTimestamp());
         _probing = ProbeAsync();
     }

@@ -82,6 +82,16 @@ internal sealed class NatsLinkTransport : ILinkTransport, IAsyncDisposable
     }
 
     /// <inheritdoc/>
+    public TimeSpan Delay
+    {
+        set
+        {
+            _probe.SetupTime = Bounds.LinkSetupRoundTrips * value;
+            _watch?.SetupTime = _probe.SetupTime;
+        }
+    }
+
+    /// <inheritdoc/>
     public void Start(Action<LinkLane, ReadOnlyMemory<byte>> receive, Action<ulong> undeliverable)
     {
         if (Dead is not null) _watch = new LaneWatch(() => Task.Run(DeliversAsync), Dead, _time);

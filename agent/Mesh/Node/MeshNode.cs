@@ -232,6 +232,9 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
         Beat();
     }
 
+    /// <inheritdoc cref="LinkSession.SettleAsync"/>
+    public Task SettleAsync() => Task.WhenAll(Sessions.Concat(_relayed.Sessions).Select(link => link.SettleAsync()));
+
     /// <summary>Changes the versions that this site's services are known to have.</summary>
     public void SetServices(ImmutableDictionary<string, string> services)
     {

@@ -170,9 +170,7 @@ internal sealed class Heartbeats(
         Frame frame;
         ReadOnlyMemory<byte> payload;
         lock (Gate) (frame, payload) = liveness.Next(status, NowUs);
-        var message = new byte[Frame.HeaderSize + payload.Length];
-        payload.Span.CopyTo(message.AsSpan(Frame.HeaderSize));
-        LinkSession.Forget(link.SendFrameAsync(LinkLane.Control, frame, message, payload.Length));
+        link.SendHeartbeat(frame, payload.Span);
     }
 
     // Whoever is told that a link has changed may ask it anything, so the lock is not held; and the peer hears of it at once.

@@ -21,6 +21,12 @@ public interface ILinkTransport
         set { }
     }
 
+    /// <summary>How long a round trip to the peer may take now. The transport's own waits grow with it.</summary>
+    TimeSpan Delay
+    {
+        set { }
+    }
+
     /// <summary>Begins to deliver. The callbacks must not block; a message's bytes are valid during the call only.</summary>
     /// <param name="receive">Takes a message from the other site's agent, and from nobody else.</param>
     /// <param name="undeliverable">Told the token of a message that surely reached nobody.</param>

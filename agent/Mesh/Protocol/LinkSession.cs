@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Buffers.Binary;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
@@ -17,10 +16,6 @@ namespace Cheops.Agent.Mesh.Protocol;
 /// </remarks>
 internal sealed class LinkSession
 {
-    // What tokens of undeliverable messages mean, when they are no stream's number.
-    private const ulong HeartbeatToken = ulong.MaxValue;
-    private const ulong FrameToken = ulong.MaxValue - 1;
-
     private readonly ILinkTransport _transport;
     private readonly ILinkOwner _owner;
     private readonly TimeProvider _time;
@@ -28,16 +23,15 @@ internal sealed class LinkSession
     private readonly uint _session;
     private readonly LinkStreams _streams;
     private readonly Liveness _liveness;
-    private readonly SemaphoreSlim[] _sending = [new(1), new(1)];
+    private readonly LaneWriter[] _writers;
+    private readonly PartAssembly _parts = new();
     private readonly ulong[] _sent = new ulong[2];
     private readonly ulong[] _received = new ulong[2];
-    private BulkTurns _turns = new();
     private ushort _epoch;
     private long _bulkSent;
     private long _bulkReceived;
-    private int _resetsQueued;
-    private ulong _acknowledgeUpTo;
-    private bool _acknowledging;
+    private long _peerBacklogUs;
+    private long _peerBacklogAtUs;
     private bool _warnedVersion;
     private volatile bool _ended;
 
@@ -54,6 +48,8 @@ internal sealed class LinkSession
         _startedAt = time.GetTimestamp();
         _streams = new LinkStreams(opensOdd: string.CompareOrdinal(self, peer) < 0);
         Budget = budget;
+        _writers = [new(this, LinkLane.Control, transport), new(this, LinkLane.Bulk, transport)];
+        Queues = new SendQueues(this);
         Beats = new Heartbeats(self, this, _liveness, transport, owner, time);
     }
 
@@ -107,7 +103,7 @@ internal sealed class LinkSession
     {
         get
         {
-            lock (Gate) return (_bulkSent, _bulkReceived, _turns.Window.Size);
+            lock (Gate) return (_bulkSent, _bulkReceived, Queues.Window.Size);
         }
     }
 
@@ -128,6 +124,24 @@ internal sealed class LinkSession
 
     /// <summary>Microseconds since the link was made.</summary>
     internal long NowUs => (long)_time.GetElapsedTime(_startedAt).TotalMicroseconds;
+
+    internal ushort Epoch => _epoch;
+
+    /// <summary>What waits to be sent in this epoch.</summary>
+    internal SendQueues Queues { get; private set; }
+
+    /// <summary>Whether the peer speaks <see cref="Frame.PacingMinor"/>.</summary>
+    internal bool PeerPaces { get; private set; }
+
+    internal long RoundTripUs => Math.Max(0, _liveness.RoundTripUs);
+
+    /// <summary>How long a round trip may take now. Acknowledgements tell of a new queue sooner than heartbeats do.</summary>
+    internal long DelayUs(long now) => Math.Max(_liveness.DelayUs, Queues.Window.DelayUs(now));
+
+    /// <summary>How long the line and the peer's queues may keep a response, or its next piece.</summary>
+    internal long PatienceUs(long now) => (3 * DelayUs(now)) + (2 * PeerBacklogUs(now));
+
+    private long PeerBacklogUs(long now) => Math.Max(0, _peerBacklogUs - ((now - _peerBacklogAtUs) / 4));
 
     /// <summary>Begins to receive, and says hello.</summary>
     public void Start()
@@ -154,10 +168,17 @@ internal sealed class LinkSession
         bool isLost;
         lock (Gate)
         {
-            isLost = _turns.Window.OldestSentAtUs is { } since && NowUs - since > Bounds.BulkSilenceMaxMs * 1000L;
-            if (isLost) Lose("the bulk lane stands still");
+            var (now, window) = (NowUs, Queues.Window);
+            var stalledUs = Math.Max(window.StalledUs(LinkLane.Control, now), window.StalledUs(LinkLane.Bulk, now));
+            isLost = stalledUs > (Bounds.LaneSilenceMaxMs * 1000L) + (Bounds.LinkSetupRoundTrips * _liveness.DelayUs);
+            if (isLost) Lose("a lane stands still");
+            window.Age(now);
+            _transport.Delay = TimeSpan.FromMicroseconds(_liveness.DelayUs);
+            if (PeerPaces && Queues.WaitedUs(now) / 1000 is >= Bounds.LinkTickMs and var waitedMs)
+                Write(LinkLane.Control, new Frame { Kind = FrameKind.Backlog, Offset = (ulong)waitedMs }, now);
         }
 
+        Flush();
         if (isLost) Beats.Changed();
         Beats.Tick(isNeeded);
     }
@@ -166,6 +187,7 @@ internal sealed class LinkSession
     /// <exception cref="LinkException">The site is down, draining or incompatible, or too many streams are open.</exception>
     public Channel OpenStream(StreamHead head)
     {
+        var stream = new LinkStream(this, 0, head);
         lock (Gate)
         {
             ThrowUnlessUp();
@@ -173,7 +195,6 @@ internal sealed class LinkSession
                 throw new LinkException(Peer, LinkError.TooOld, UserNames.UpgradeFirst(Peer));
             if (_streams.Count >= Bounds.LinkStreamsMax)
                 throw new LinkException(Peer, LinkError.TooManyStreams, $"{Bounds.LinkStreamsMax} streams to {Peer} are open");
-            var stream = new LinkStream(this, 0, _epoch, head);
             _streams.Add(stream);
             return new BufferedChannel(stream);
         }
@@ -198,215 +219,115 @@ internal sealed class LinkSession
         _epoch = epoch;
         Array.Clear(_sent);
         Array.Clear(_received);
-        _turns.End();
-        _turns = new BulkTurns();
-        _acknowledgeUpTo = 0;
+        Queues.End();
+        Queues = new SendQueues(this);
+        _parts.Clear();
+        _peerBacklogUs = 0;
         _streams.FailAll($"the link to {Peer} was lost: {why}");
     }
 
-    // ---- sending: one frame at a time on each lane, numbered in its order -------------------------------------------
+    // ---- sending: frames are numbered and written under the lock, and flushed after it ------------------------------
 
-    /// <summary>Sends one message to a channel of the peer, which may be lost. Completes when it is on its way.</summary>
+    /// <summary>
+    /// Sends one message to a channel of the peer, which may be lost. Completes when it is on its way, and its time to live begins then.
+    /// A small one overtakes large ones that wait for the line.
+    /// </summary>
     /// <exception cref="IOException">It was not sent; a <see cref="LinkException"/> says that the site is not up.</exception>
     public async ValueTask SendMessageAsync(ulong channel, ReadOnlyMemory<byte> message, uint timeToLiveMs)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(message.Length, Bounds.FramePayloadSizeMax);
-        ushort epoch;
+        var outgoing = new Outgoing
+        {
+            Kind = FrameKind.Message,
+            Class = message.Length <= Bounds.SmallWriteSizeMax ? TrafficClass.Small : TrafficClass.Parted,
+            Whole = message,
+            Channel = channel,
+            TimeToLiveMs = timeToLiveMs,
+        };
         lock (Gate)
         {
             if (_liveness.State != SiteState.Draining) ThrowUnlessUp();
-            epoch = _epoch;
+            if (Queues.IsFull) throw new IOException($"too many messages wait for the line to {Peer}");
+            Queues.Add(outgoing, NowUs);
+            if (!outgoing.IsOver) outgoing.Sent = new(TaskCreationOptions.RunContinuationsAsynchronously);
         }
 
-        var buffer = ArrayPool<byte>.Shared.Rent(Frame.HeaderSize + message.Length);
-        try
-        {
-            message.CopyTo(buffer.AsMemory(Frame.HeaderSize));
-            var frame = new Frame { Kind = FrameKind.Message, Stream = channel, Epoch = epoch, TimeToLiveMs = timeToLiveMs };
-            await SendFrameAsync(LinkLane.Control, frame, buffer, message.Length);
-        }
-        finally
-        {
-            ArrayPool<byte>.Shared.Return(buffer);
-        }
+        Flush();
+        if (outgoing.Sent is { } sent && !await sent.Task)
+            throw new LinkException(Peer, LinkError.LinkLost, $"the link to {Peer} was lost meanwhile");
     }
 
-    /// <summary>Takes a turn on the bulk lane; null when it is there at once. Called with the lock held.</summary>
-    internal Task<bool>? TakeBulkTurn(int bytes) => _turns.Take(bytes);
-
-    /// <summary>Gives a turn back that is not used. Called with the lock held.</summary>
-    internal void ReturnBulkTurn(ushort epoch, int bytes)
+    /// <summary>Sends a heartbeat, ahead of all that waits for the window.</summary>
+    internal void SendHeartbeat(in Frame frame, ReadOnlySpan<byte> payload)
     {
-        if (epoch == _epoch) _turns.Return(bytes);
+        lock (Gate) Write(LinkLane.Control, frame, NowUs, payload);
+        _writers[(int)LinkLane.Control].Flush(gathers: false);
     }
 
-    internal void SendReset(ulong stream, ushort epoch, LinkError error, string detail)
+    /// <summary>Waits, within a bound, until what streams have sent has arrived: it would be lost with this process.</summary>
+    public async Task SettleAsync()
     {
-        // A peer that provokes resets faster than they can be sent keeps no promise: its streams go.
-        lock (Gate)
+        for (var begun = NowUs; ; await Task.Delay(TimeSpan.FromMilliseconds(10), _time))
         {
-            if (epoch != _epoch) return;
-            if (_resetsQueued >= Bounds.LinkResetsQueuedMax)
-            {
-                Lose("too many resets wait to be sent");
-                return;
-            }
-
-            _resetsQueued++;
-        }
-
-        Forget(SendResetAsync(stream, epoch, error, detail));
-    }
-
-    private async ValueTask SendResetAsync(ulong stream, ushort epoch, LinkError error, string detail)
-    {
-        try
-        {
-            var message = ResetReason.ToMessage(error, detail);
-            await SendFrameAsync(
-                LinkLane.Control, new Frame { Kind = FrameKind.Reset, Stream = stream, Epoch = epoch }, message,
-                message.Length - Frame.HeaderSize);
-        }
-        finally
-        {
-            lock (Gate) _resetsQueued--;
-        }
-    }
-
-    // One acknowledgement is under way at a time, and says the latest.
-    private async ValueTask AcknowledgeAsync()
-    {
-        while (true)
-        {
-            Frame frame;
             lock (Gate)
             {
-                if (_acknowledgeUpTo == 0)
-                {
-                    _acknowledging = false;
-                    return;
-                }
-
-                frame = new Frame { Kind = FrameKind.BulkAcknowledgement, Offset = _acknowledgeUpTo, Epoch = _epoch };
-                _acknowledgeUpTo = 0;
+                var now = NowUs;
+                if (Queues.Confirm(now) || now - begun > (Bounds.LingerStallTimeMaxMs * 1000L) + DelayUs(now)) return;
             }
 
-            try
-            {
-                await SendFrameAsync(LinkLane.Control, frame);
-            }
-            catch (IOException)
-            {
-                // The next epoch has begun, and with it another count.
-            }
+            Flush();
         }
     }
 
-    internal static async void Forget(ValueTask sending)
+    internal LaneWriter WriterOf(LinkLane lane) => _writers[(int)lane];
+
+    internal ulong Number(LinkStream opening) => _streams.Number(opening);
+
+    internal void WriteReset(ulong stream, LinkError error, string detail) =>
+        Write(LinkLane.Control, new Frame { Kind = FrameKind.Reset, Stream = stream }, NowUs, ResetReason.ToPayload(error, detail));
+
+    /// <summary>Writes a frame whose payload is both spans, and returns its sequence. Called with the lock held.</summary>
+    internal ulong Write(LinkLane lane, in Frame frame, long now, ReadOnlySpan<byte> first = default, ReadOnlySpan<byte> second = default)
     {
-        try
-        {
-            await sending;
-        }
-        catch (IOException)
-        {
-            // The link is lost, and that is told where it matters.
-        }
-    }
-
-    /// <summary>Sends a frame without a payload.</summary>
-    /// <exception cref="LinkException">The frame was not sent.</exception>
-    internal async ValueTask SendFrameAsync(LinkLane lane, Frame frame)
-    {
-        var message = ArrayPool<byte>.Shared.Rent(Frame.HeaderSize);
-        try
-        {
-            await SendFrameAsync(lane, frame, message, 0);
-        }
-        finally
-        {
-            ArrayPool<byte>.Shared.Return(message);
-        }
-    }
-
-    /// <summary>
-    /// Sends a frame whose payload stands in <paramref name="message"/> behind room for the header. One that opens a stream
-    /// gives it its number.
-    /// </summary>
-    /// <exception cref="LinkException">The frame was not sent.</exception>
-    internal async ValueTask SendFrameAsync(LinkLane lane, Frame frame, byte[] message, int payloadSize, LinkStream? opening = null)
-    {
-        // One at a time on each lane: the sequence must be the order in which they go.
-        var sending = _sending[(int)lane];
-        await sending.WaitAsync();
-        ushort epoch = 0;
-        try
-        {
-            ulong token;
-            lock (Gate)
-            {
-                if (opening is not null) frame = frame with { Stream = Number(opening, frame.Epoch) };
-                Stamp(lane, frame, message, payloadSize);
-                epoch = _epoch;
-                token = opening is not null ? opening.Id : frame.Kind == FrameKind.Heartbeat ? HeartbeatToken : FrameToken;
-            }
-
-            await _transport.SendAsync(lane, message.AsMemory(0, Frame.HeaderSize + payloadSize), token, CancellationToken.None);
-            Beats.Counts.AddSent(Frame.HeaderSize + payloadSize);
-        }
-        catch (IOException e) when (e is not LinkException)
-        {
-            // It has its number already: to the peer it is lost. An opening that did not leave was surely not executed.
-            var error = opening is not null && e is NotSentException ? LinkError.SiteDown : LinkError.LinkLost;
-            var lost = false;
-            lock (Gate)
-            {
-                lost = frame.Kind != FrameKind.Heartbeat && epoch == _epoch;
-                opening?.Fail(error, e.Message);
-                if (lost) Lose(e.Message);
-            }
-
-            if (lost) Beats.Changed();
-            throw new LinkException(Peer, error, e.Message);
-        }
-        finally
-        {
-            sending.Release();
-        }
-    }
-
-    private ulong Number(LinkStream opening, ushort epoch)
-    {
-        ThrowUnlessCurrent(epoch);
-        return _streams.Number(opening);
-    }
-
-    private void ThrowUnlessCurrent(ushort epoch)
-    {
-        if (epoch != _epoch) throw new LinkException(Peer, LinkError.LinkLost, $"the link to {Peer} was lost meanwhile");
-    }
-
-    private void Stamp(LinkLane lane, Frame frame, byte[] message, int payloadSize)
-    {
-        var now = NowUs;
         var isHeartbeat = frame.Kind == FrameKind.Heartbeat;
-        if (!isHeartbeat) ThrowUnlessCurrent(frame.Epoch);
-        var sequence = isHeartbeat ? _sent[(int)lane] : ++_sent[(int)lane];
-        if (lane == LinkLane.Bulk)
-        {
-            _turns.Window.OnSent(sequence, payloadSize, now);
-            _bulkSent += payloadSize;
-        }
-
         var stamped = frame with
         {
+            Minor = Frame.PacingMinor,
             Epoch = _epoch,
             FromSession = _session,
             ToSession = isHeartbeat ? frame.ToSession : _liveness.PeerSession,
             SentAtMs = (uint)(now / 1000),
-            Sequence = sequence,
+            Sequence = isHeartbeat ? _sent[(int)lane] : ++_sent[(int)lane],
         };
-        stamped.Write(message);
+        var size = first.Length + second.Length;
+        if (lane == LinkLane.Bulk) _bulkSent += size;
+        var token = isHeartbeat ? LaneWriter.HeartbeatToken : frame.Kind == FrameKind.Open ? frame.Stream : LaneWriter.FrameToken;
+        var bundleSize = PeerPaces && !isHeartbeat ? Math.Max(Bounds.SmallWriteSizeMax, Queues.Window.PieceSize) : 0;
+        var room = WriterOf(lane).Add(Frame.HeaderSize + size, token, bundleSize);
+        stamped.Write(room);
+        first.CopyTo(room[Frame.HeaderSize..]);
+        second.CopyTo(room[(Frame.HeaderSize + first.Length)..]);
+        return stamped.Sequence;
+    }
+
+    /// <summary>Sends what was written. Called without the lock.</summary>
+    internal void Flush()
+    {
+        WriterOf(LinkLane.Control).Flush(gathers: PeerPaces && _streams.Count >= Bounds.LinkGatherStreamsMin);
+        WriterOf(LinkLane.Bulk).Flush(gathers: false);
+    }
+
+    /// <summary>The transport has refused frames. They have their numbers already, so to the peer they are lost.</summary>
+    internal void OnNotSent(ushort epoch, ulong token, IOException error)
+    {
+        lock (Gate)
+        {
+            if (epoch != _epoch) return;
+            if (error is NotSentException) _streams.FailOpenedBy(token, error.Message);
+            Lose(error.Message);
+        }
+
+        Beats.Changed();
     }
 
     // ---- receiving: a peer is believed only about its own link, and provokes only bounded responses -----------------
@@ -415,6 +336,20 @@ internal sealed class LinkSession
     {
         if (_ended) return;
         Beats.Counts.AddReceived(message.Length);
+        if (message.Span is [Bundle.Magic, ..])
+        {
+            for (var rest = message[Bundle.HeadSize..]; Bundle.TryTake(ref rest, out var frame);) ReceiveFrame(lane, frame);
+        }
+        else
+        {
+            ReceiveFrame(lane, message);
+        }
+
+        Flush();
+    }
+
+    private void ReceiveFrame(LinkLane lane, ReadOnlyMemory<byte> message)
+    {
         var status = Frame.Read(message.Span, out var frame, out var payload);
         if (status == FrameStatus.NewerMajor)
         {
@@ -452,14 +387,14 @@ internal sealed class LinkSession
         lock (Gate)
         {
             var wasUp = _liveness.IsUp;
-            if (token == HeartbeatToken)
+            if (token == LaneWriter.HeartbeatToken)
             {
                 if (_liveness.OnNobody() != LivenessChange.WentDown) return;
             }
             else
             {
                 // An opening that nobody received: surely nothing was executed. The next heartbeat tells of the site itself.
-                _streams.Find(token)?.Fail(LinkError.SiteDown, $"{Peer} is not there: nobody received the request");
+                _streams.FailOpenedBy(token, $"{Peer} is not there: nobody received the request");
                 beat = wasUp;
             }
 
@@ -478,6 +413,7 @@ internal sealed class LinkSession
         if (change == LivenessChange.Renewed)
         {
             _streams.RenewPeer();
+            PeerPaces = heartbeat.Minor >= Frame.PacingMinor;
             BeginEpoch((ushort)(heartbeat.Epoch + 1), "the peer's agent was started anew");
         }
         else if (change == LivenessChange.WentDown)
@@ -499,10 +435,8 @@ internal sealed class LinkSession
 
     private void OnFrame(LinkLane lane, in Frame frame, ReadOnlySpan<byte> payload)
     {
-        var lost = false;
-        var acknowledge = false;
+        bool lost;
         (StreamHead Head, LinkStream Stream)? opened = null;
-        (LinkError Error, string Detail)? refusal = null;
         var message = false;
         lock (Gate)
         {
@@ -512,45 +446,60 @@ internal sealed class LinkSession
             ref var received = ref _received[(int)lane];
             if (frame.Sequence <= received) return;
             lost = frame.Sequence > received + 1;
+            lost = lost || WriterOf(LinkLane.Control).IsFlooded || !_parts.TryTake(frame, ref payload);
             if (lost)
             {
                 Lose("messages were lost");
             }
             else
             {
+                var now = NowUs;
                 received = frame.Sequence;
-                _liveness.OnFrame(frame.SentAtMs, NowUs);
-                if (lane == LinkLane.Bulk) acknowledge = OnBulk(frame.Sequence, payload.Length);
-                var lateMs = _liveness.LatenessMs(frame.SentAtMs, NowUs);
+                _liveness.OnFrame(frame.SentAtMs, now);
+                if (lane == LinkLane.Bulk) _bulkReceived += payload.Length;
+                if (lane == LinkLane.Bulk || (frame.Flags & FrameFlags.Acknowledge) != 0) Acknowledge(lane, now);
+                var lateMs = _liveness.LatenessMs(frame.SentAtMs, now);
+                NoteBacklog(frame, lateMs, now);
+                (LinkError Error, string Detail)? refusal = null;
                 if (frame.Kind == FrameKind.Message) message = lateMs <= frame.TimeToLiveMs;
                 else if (frame.Kind == FrameKind.Open) opened = OnOpen(lane, frame, payload, lateMs, out refusal);
-                else refusal = OnStreamFrame(lane, frame, payload);
+                else if (frame.Stream == 0) OnLinkFrame(frame, lateMs, now);
+                else refusal = OnStreamFrame(lane, frame, payload, now);
+                if (refusal is { } no) WriteReset(frame.Stream, no.Error, no.Detail);
             }
         }
 
-        if (lost) Beats.Changed();
-        if (acknowledge) Forget(AcknowledgeAsync());
-        if (refusal is { } no) SendReset(frame.Stream, frame.Epoch, no.Error, no.Detail);
+        // The answer to a flood must not add to it.
+        if (lost && !WriterOf(LinkLane.Control).IsFlooded) Beats.Changed();
         if (message) _owner.OnMessage(this, frame.Stream, payload);
         if (opened is { } open) _owner.OnStream(this, open.Head, new BufferedChannel(open.Stream));
     }
 
-    private bool OnBulk(ulong sequence, int bytes)
+    private void Acknowledge(LinkLane lane, long now)
     {
-        _bulkReceived += bytes;
-        _acknowledgeUpTo = sequence;
-        if (_acknowledging) return false;
-        return _acknowledging = true;
+        // A peer that heard no acknowledgements would stop at the end of its window.
+        _liveness.OnProgress(now);
+        var kind = lane == LinkLane.Bulk ? FrameKind.BulkAcknowledgement : FrameKind.ControlAcknowledgement;
+        Write(LinkLane.Control, new Frame { Kind = kind, Offset = _received[(int)lane] }, now);
     }
 
-    private (LinkError, string)? OnStreamFrame(LinkLane lane, in Frame frame, ReadOnlySpan<byte> payload)
+    private void OnLinkFrame(in Frame frame, long lateMs, long now)
     {
-        if (frame.Kind == FrameKind.BulkAcknowledgement)
-        {
-            _turns.OnAcknowledged(frame.Offset, NowUs);
-            return null;
-        }
+        if (frame.Kind is not (FrameKind.BulkAcknowledgement or FrameKind.ControlAcknowledgement)) return;
+        var lane = frame.Kind == FrameKind.BulkAcknowledgement ? LinkLane.Bulk : LinkLane.Control;
+        if (Queues.Window.OnAcknowledged(lane, frame.Offset, lateMs * 1000, now)) _liveness.OnProgress(now);
+        Queues.Fill(now);
+    }
 
+    // What the peer sends waits in its own queues, and then in the line's.
+    private void NoteBacklog(in Frame frame, long lateMs, long now)
+    {
+        var ms = Math.Min((ulong)lateMs + (frame.Kind == FrameKind.Backlog ? frame.Offset : 0), Bounds.LinkBacklogMaxMs);
+        (_peerBacklogUs, _peerBacklogAtUs) = (Math.Max((long)ms * 1000, PeerBacklogUs(now)), now);
+    }
+
+    private (LinkError, string)? OnStreamFrame(LinkLane lane, in Frame frame, ReadOnlySpan<byte> payload, long now)
+    {
         var stream = _streams.Find(frame.Stream);
         var offset = (long)Math.Min(frame.Offset, long.MaxValue / 2);
         switch (frame.Kind)
@@ -563,8 +512,8 @@ internal sealed class LinkSession
                 stream.Fail(error, $"{Peer}: {detail}");
                 return null;
             case FrameKind.Data when stream is not null:
-                return Explain(stream.OnData(lane, offset, payload, frame.Flags.HasFlag(FrameFlags.End)), stream);
-            case FrameKind.Data when payload.Length > 0 && _streams.WasOpened(frame.Stream):
+                return Explain(stream.OnData(lane, offset, payload, frame.Flags.HasFlag(FrameFlags.End), now), stream);
+            case FrameKind.Data when _streams.WasOpened(frame.Stream):
                 return (LinkError.Reset, "no such stream");
             default:
                 return null;
@@ -604,9 +553,10 @@ internal sealed class LinkSession
             return null;
         }
 
-        var stream = new LinkStream(this, frame.Stream, _epoch, opening: null);
+        var stream = new LinkStream(this, frame.Stream, opening: null);
+        stream.OnCredit((long)Math.Min(frame.Offset, Bounds.StreamWindowSizeMax));
         _streams.AddOfPeer(stream);
-        refusal = Explain(stream.OnData(lane, 0, payload[(4 + length)..], frame.Flags.HasFlag(FrameFlags.End)), stream);
+        refusal = Explain(stream.OnData(lane, 0, payload[(4 + length)..], frame.Flags.HasFlag(FrameFlags.End), NowUs), stream);
         return refusal is null ? (head, stream) : null;
     }
 }

@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Buffers.Binary;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
@@ -10,110 +9,111 @@ namespace Cheops.Agent.Mesh.Protocol;
 /// One stream over a link, as the transport of a channel. All its state is guarded by the link's lock; what it waits
 /// for is signalled.
 /// </summary>
-internal sealed class LinkStream : ByteTransport
+internal sealed class LinkStream : ByteTransport, ILine
 {
     private readonly LinkSession _link;
-    private readonly ushort _epoch;
     private readonly ReceiveBuffer _received;
-    private StreamHead? _opening;
+    private ReceiveWindow _window;
+    private byte[]? _opening;
+    private Outgoing? _writing;
     private TaskCompletionSource? _readable;
     private TaskCompletionSource? _writable;
-    private long _limitGiven = Bounds.StreamWindowStartSize;
-    private long _window = Bounds.StreamWindowStartSize;
     private long _sent;
     private long _limit = Bounds.StreamWindowStartSize;
+    private long _sentUs;
+    private long _receivedUs;
+    private ulong _bulkSequence;
+
+    // Bytes written since the last pause.
+    private long _burst;
     private bool _ended;
-    private bool _disposed;
     private (LinkError Error, string Detail)? _failure;
 
     /// <summary>Makes a stream.</summary>
     /// <param name="link">The link.</param>
     /// <param name="id">Its number; 0 for one that is to be opened from here.</param>
-    /// <param name="epoch">The link's epoch, with which it ends.</param>
     /// <param name="opening">What opens it at the peer; null when the peer opened it.</param>
-    public LinkStream(LinkSession link, ulong id, ushort epoch, StreamHead? opening)
+    public LinkStream(LinkSession link, ulong id, StreamHead? opening)
     {
         _link = link;
-        _epoch = epoch;
-        _opening = opening;
         _received = new ReceiveBuffer(link.Budget);
+        _window = new ReceiveWindow(link.Budget);
         Id = id;
+        if (opening is null) return;
+        var head = opening.Encode();
+        _opening = new byte[4 + head.Length];
+        BinaryPrimitives.WriteInt32LittleEndian(_opening, head.Length);
+        head.CopyTo(_opening.AsMemory(4));
     }
 
     /// <summary>Its number on the link; 0 until the frame that opens it goes, since numbers must go in order.</summary>
-    public ulong Id { get; private set; }
+    public ulong Id { get; set; }
 
-    // The opening is on its way to the link: what else there is to send must wait, or it would overtake it.
-    private bool IsOpening => _opening is null && Id == 0;
+    /// <summary>The token of the message that has its opening; 0 for none.</summary>
+    public ulong Token { get; set; }
+
+    public override bool IsQuiet => _received.Readable == 0;
 
     private bool IsOver => _ended && _received.IsFinished;
+
+    public bool NeedsTime(long boundMs, long waitedMs)
+    {
+        lock (_link.Gate)
+        {
+            if (_failure is not null || IsOver) return false;
+
+            // A link that stops moving ends its streams by itself.
+            if (_writing is not null || _link.Queues.Window.Awaits(LinkLane.Bulk, _bulkSequence)) return true;
+            var now = _link.NowUs;
+            return Math.Min(waitedMs, (now - Math.Max(_sentUs, _receivedUs)) / 1000) < boundMs + (_link.PatienceUs(now) / 1000);
+        }
+    }
 
     // ---- receiving --------------------------------------------------------------------------------------------
 
     public override async ValueTask<int> ReceiveAsync(Memory<byte> buffer)
     {
         if (_opening is not null) await SendAsync(ReadOnlyMemory<byte>.Empty);
-        while (true)
+        int count;
+        while (TryRead(buffer.Span, out count) is { } wait) await wait;
+        _link.Flush();
+        return count;
+    }
+
+    private Task? TryRead(Span<byte> buffer, out int count)
+    {
+        count = 0;
+        lock (_link.Gate)
         {
-            Task? wait = null;
-            long credit = 0;
-            var count = 0;
-            lock (_link.Gate)
+            if (_received.Readable == 0)
             {
-                if (_received.Readable > 0)
-                {
-                    if (buffer.Length == 0) return 0;
-                    count = _received.Read(buffer.Span);
-                    if (IsOver) _link.Forget(this);
-                    credit = CreditDue();
-                }
-                else
-                {
-                    Throw();
-                    if (_received.IsFinished) return 0;
-                    wait = (_readable ??= NewSignal()).Task;
-                }
+                Throw();
+                return _received.IsFinished ? null : (_readable ??= NewSignal()).Task;
             }
 
-            if (wait is null)
-            {
-                if (credit > 0) await GiveCreditAsync(credit);
-                return count;
-            }
-
-            await wait;
+            if (buffer.IsEmpty) return null;
+            count = _received.Read(buffer);
+            if (IsOver) _link.Forget(this);
+            var now = _link.NowUs;
+            if (!_received.IsEnded && _failure is null && _window.Renew(_received.Consumed, _link.RoundTripUs, now))
+                _link.Write(LinkLane.Control, new Frame { Kind = FrameKind.Credit, Stream = Id, Offset = (ulong)_window.Limit }, now);
+            return null;
         }
     }
 
-    private async ValueTask GiveCreditAsync(long limit)
+    /// <summary>Returns the credit that goes with the opening; 0 for none. Called with the lock held.</summary>
+    public long GiveFirstCredit()
     {
-        try
-        {
-            await _link.SendFrameAsync(LinkLane.Control, new Frame { Kind = FrameKind.Credit, Stream = Id, Epoch = _epoch, Offset = (ulong)limit });
-        }
-        catch (IOException)
-        {
-            // The link is lost and the stream with it; what was read is read, and the next call tells.
-        }
-    }
-
-    // A reader that has taken everything is faster than the window lets the sender be: the window doubles while the
-    // site's budget lasts. Called with the lock held.
-    private long CreditDue()
-    {
-        if (_received.IsEnded || _failure is not null) return 0;
-        if (_received.Readable == 0 && _window < Bounds.StreamWindowSizeMax && _link.Budget.TryGrow(_window)) _window *= 2;
-        var limit = _received.Consumed + _window;
-        if (limit - _limitGiven < _window / 2) return 0;
-        _limitGiven = limit;
-        return limit;
+        if (!_link.PeerPaces || _link.RoundTripUs < Bounds.StreamAdvanceFromMs * 1000L) return 0;
+        _window.Advance();
+        return _window.Limit;
     }
 
     /// <summary>Takes a piece from the peer. Called with the lock held.</summary>
-    public PieceVerdict OnData(LinkLane lane, long offset, ReadOnlySpan<byte> piece, bool end)
+    public PieceVerdict OnData(LinkLane lane, long offset, ReadOnlySpan<byte> piece, bool end, long now)
     {
-        if (_disposed || _failure is not null) return PieceVerdict.Taken;
-        var verdict = _received.Add(lane, offset, piece, end, _limitGiven);
+        var verdict = _received.Add(lane, offset, piece, end, _window.Limit);
+        if (!piece.IsEmpty) _receivedUs = now;
         if (IsOver) _link.Forget(this);
         Signal(ref _readable);
         return verdict;
@@ -121,138 +121,77 @@ internal sealed class LinkStream : ByteTransport
 
     // ---- sending ----------------------------------------------------------------------------------------------
 
-    public override async ValueTask SendAsync(ReadOnlyMemory<byte> data)
-    {
-        do
-        {
-            var (offset, count, lane, opening) = await ReserveAsync(data.Length);
-            if (count > 0 || opening is not null)
-            {
-                var frame = new Frame
-                {
-                    Kind = opening is null ? FrameKind.Data : FrameKind.Open,
-                    Stream = Id,
-                    Epoch = _epoch,
-                    Offset = (ulong)offset,
-                    TimeToLiveMs = Bounds.OpenTimeMaxMs,
-                };
-                await SendPieceAsync(frame, lane, opening, data[..count]);
-            }
+    public override ValueTask SendAsync(ReadOnlyMemory<byte> data) => WriteAsync(data, ends: false);
 
-            data = data[count..];
-        }
-        while (data.Length > 0);
-    }
+    public override ValueTask EndSendAsync() => WriteAsync(default, ends: true);
 
-    public override async ValueTask EndSendAsync()
+    private async ValueTask WriteAsync(ReadOnlyMemory<byte> data, bool ends)
     {
-        if (_opening is not null) await SendAsync(ReadOnlyMemory<byte>.Empty);
         while (true)
         {
-            Task wait;
-            lock (_link.Gate)
-            {
-                Throw();
-                if (_ended) return;
-                if (!IsOpening)
-                {
-                    _ended = true;
-                    if (IsOver) _link.Forget(this);
-                    break;
-                }
-
-                wait = (_writable ??= NewSignal()).Task;
-            }
-
+            var wait = TryWrite(ref data, ends);
+            _link.Flush();
+            if (wait is null) return;
             await wait;
         }
+    }
+
+    // Returns what to wait for: credit, or a turn on the link. Null when everything is in frames.
+    private Task? TryWrite(ref ReadOnlyMemory<byte> data, bool ends)
+    {
+        lock (_link.Gate)
+        {
+            Throw();
+            if (_ended && !data.IsEmpty) throw new IOException("the stream's sending direction has ended");
+            while (_writing is null)
+            {
+                var isEnd = data.IsEmpty && _opening is null;
+                if (isEnd && (!ends || _ended)) return null;
+                var count = (int)Math.Min(data.Length, (_sent < Bounds.StreamControlSizeMax ? Bounds.StreamControlSizeMax : _limit) - _sent);
+                if (count == 0 && !data.IsEmpty) break;
+                Queue(data[..count], isEnd);
+                data = data[count..];
+            }
+
+            return (_writable ??= NewSignal()).Task;
+        }
+    }
+
+    private void Queue(ReadOnlyMemory<byte> data, bool isEnd)
+    {
+        var (now, headSize) = (_link.NowUs, _opening?.Length ?? 0);
+        _burst = Math.Max(0, Math.Min(_burst, Bounds.SmallWriteSizeMax) - ((now - _sentUs) / 1000 * Bounds.LineRateMin / 1000));
+        _burst += headSize + data.Length;
+        var isSmall = _burst <= Bounds.SmallWriteSizeMax;
 
         // At the border the end goes with the bytes before it: on the control lane.
-        var lane = _sent <= Bounds.StreamControlSizeMax ? LinkLane.Control : LinkLane.Bulk;
-        var frame = new Frame { Kind = FrameKind.Data, Flags = FrameFlags.End, Stream = Id, Epoch = _epoch, Offset = (ulong)_sent };
-        await _link.SendFrameAsync(lane, frame);
-    }
-
-    // Waits for the stream's window, and for a turn on the bulk lane.
-    private async ValueTask<(long Offset, int Count, LinkLane Lane, StreamHead? Opening)> ReserveAsync(int wanted)
-    {
-        while (true)
+        var isBulk = _sent + data.Length > Bounds.StreamControlSizeMax;
+        _writing = new Outgoing
         {
-            Task wait;
-            Task<bool>? turn = null;
-            var count = 0;
-            lock (_link.Gate)
-            {
-                Throw();
-                if (_ended) throw new IOException("the stream's sending direction has ended");
-                count = IsOpening ? 0 : (int)Math.Min(Math.Min(wanted, _limit - _sent), Bounds.StreamChunkSizeMax);
-                if (_sent < Bounds.StreamControlSizeMax)
-                {
-                    count = (int)Math.Min(count, Bounds.StreamControlSizeMax - _sent);
-                    if (count > 0 || wanted == 0) return Reserved(count, LinkLane.Control);
-                }
-                else if (wanted == 0)
-                {
-                    return Reserved(0, LinkLane.Control);
-                }
-                else if (count > 0)
-                {
-                    turn = _link.TakeBulkTurn(count);
-                    if (turn is null) return Reserved(count, LinkLane.Bulk);
-                }
-
-                wait = turn ?? (_writable ??= NewSignal()).Task;
-            }
-
-            await wait;
-            if (turn is null || !await turn) continue;
-            lock (_link.Gate)
-            {
-                if (_failure is null) return Reserved(count, LinkLane.Bulk);
-                _link.ReturnBulkTurn(_epoch, count);
-            }
-        }
+            Kind = _opening is null ? FrameKind.Data : FrameKind.Open,
+            Class = isBulk ? (isSmall ? TrafficClass.SmallBulk : TrafficClass.Bulk)
+                : isSmall ? TrafficClass.Small
+                : headSize > Bounds.SmallWriteSizeMax ? TrafficClass.Parted
+                : TrafficClass.Medium,
+            Stream = this,
+            Whole = _opening,
+            Data = data,
+            Offset = _sent,
+            IsEnd = isEnd,
+            TimeToLiveMs = Bounds.OpenTimeMaxMs,
+        };
+        (_opening, _sent) = (null, _sent + data.Length);
+        _link.Queues.Add(_writing, now);
     }
 
-    private (long Offset, int Count, LinkLane Lane, StreamHead? Opening) Reserved(int count, LinkLane lane)
+    /// <summary>A piece of a write is in a frame. Called with the lock held.</summary>
+    public void OnSent(Outgoing write, ulong sequence, long now)
     {
-        var offset = _sent;
-        _sent += count;
-        var opening = _opening;
-        _opening = null;
-        return (offset, count, lane, opening);
-    }
-
-    private async ValueTask SendPieceAsync(Frame frame, LinkLane lane, StreamHead? opening, ReadOnlyMemory<byte> piece)
-    {
-        var head = opening?.Encode() ?? default;
-        var size = head.IsEmpty ? piece.Length : 4 + head.Length + piece.Length;
-        var message = ArrayPool<byte>.Shared.Rent(Frame.HeaderSize + size);
-        try
-        {
-            var at = Frame.HeaderSize;
-            if (!head.IsEmpty)
-            {
-                BinaryPrimitives.WriteInt32LittleEndian(message.AsSpan(at), head.Length);
-                head.CopyTo(message.AsMemory(at + 4));
-                at += 4 + head.Length;
-            }
-
-            piece.CopyTo(message.AsMemory(at));
-            await _link.SendFrameAsync(lane, frame, message, size, opening is null ? null : this);
-        }
-        finally
-        {
-            ArrayPool<byte>.Shared.Return(message);
-        }
-    }
-
-    /// <summary>The frame that opens it has its number and goes now. Called with the lock held.</summary>
-    /// <exception cref="LinkException">The stream has failed meanwhile.</exception>
-    public void OnOpening(ulong id)
-    {
-        Throw();
-        Id = id;
+        _sentUs = now;
+        if (write.Lane == LinkLane.Bulk) _bulkSequence = sequence;
+        if (!write.IsOver) return;
+        (_writing, _ended) = (null, write.IsEnd);
+        if (IsOver) _link.Forget(this);
         Signal(ref _writable);
     }
 
@@ -261,7 +200,7 @@ internal sealed class LinkStream : ByteTransport
     {
         if (limit <= _limit) return;
         _limit = limit;
-        Signal(ref _writable);
+        if (_writing is null) Signal(ref _writable);
     }
 
     // ---- ending -----------------------------------------------------------------------------------------------
@@ -270,6 +209,7 @@ internal sealed class LinkStream : ByteTransport
     public void Fail(LinkError error, string detail)
     {
         _failure ??= (error, detail);
+        _writing?.IsOver = true;
         Signal(ref _readable);
         Signal(ref _writable);
         _link.Forget(this);
@@ -280,30 +220,39 @@ internal sealed class LinkStream : ByteTransport
         if (_failure is { } failure) throw new LinkException(_link.Peer, failure.Error, failure.Detail);
     }
 
+    public override bool TryConclude()
+    {
+        lock (_link.Gate)
+        {
+            // A peer that has ended its direction waits for the end of ours.
+            if (!_link.PeerPaces || _received.IsEnded || _writing is not null) return false;
+
+            // Waking a read that only watches for the peer's going would cost an exception for each request.
+            _readable = null;
+            Fail(LinkError.Reset, "the stream's exchange is complete");
+            return true;
+        }
+    }
+
     public override void Abort()
     {
-        bool tell;
         lock (_link.Gate)
         {
-            tell = _failure is null && !IsOver && Id != 0;
-            if (!IsOver) Fail(LinkError.Reset, "the stream was aborted here");
+            if (_failure is null && !IsOver)
+            {
+                if (Id != 0) _link.WriteReset(Id, LinkError.Reset, "the other side aborted the stream");
+                Fail(LinkError.Reset, "the stream was aborted here");
+            }
+
             _received.Clear();
+            _window.Release();
         }
 
-        if (tell) _link.SendReset(Id, _epoch, LinkError.Reset, "the other side aborted the stream");
+        _link.Flush();
     }
 
-    protected override void Dispose(bool disposing)
-    {
-        // Whoever still sends to us learns that nobody reads any more, as with a socket.
-        Abort();
-        lock (_link.Gate)
-        {
-            if (_disposed) return;
-            _disposed = true;
-            _link.Budget.Shrink(_window - Bounds.StreamWindowStartSize);
-        }
-    }
+    // Whoever still sends to us learns that nobody reads any more, as with a socket.
+    protected override void Dispose(bool disposing) => Abort();
 
     private static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 

@@ -29,7 +29,7 @@ internal sealed class LinkStreams(bool opensOdd)
     /// <summary>Gives it its number.</summary>
     public ulong Number(LinkStream stream)
     {
-        stream.OnOpening(_next);
+        stream.Id = _next;
         _unopened.Remove(stream);
         _opened[_next] = stream;
         _next += 2;
@@ -53,13 +53,21 @@ internal sealed class LinkStreams(bool opensOdd)
     /// <summary>A stream is over.</summary>
     public void Remove(LinkStream stream)
     {
-        if (!_unopened.Remove(stream)) _opened.Remove(stream.Id);
+        // After a new start of the peer, another stream may have its number.
+        if (stream.Id == 0) _unopened.Remove(stream);
+        else if (Find(stream.Id) == stream) _opened.Remove(stream.Id);
     }
 
     /// <summary>The link was lost, and with it all of them.</summary>
     public void FailAll(string detail)
     {
         foreach (var stream in _opened.Values.Concat(_unopened).ToArray()) stream.Fail(LinkError.LinkLost, detail);
+    }
+
+    /// <summary>A message has surely reached nobody, so the streams that it opens were not executed.</summary>
+    public void FailOpenedBy(ulong token, string detail)
+    {
+        foreach (var stream in _opened.Values.Where(stream => stream.Token == token).ToArray()) stream.Fail(LinkError.SiteDown, detail);
     }
 
     private bool IsPeers(ulong number) => (number % 2 == 1) != opensOdd;

@@ -1,21 +1,14 @@
 using System.Text;
 using Cheops.Proto;
-using Cheops.Proto.Links;
 
 namespace Cheops.Agent.Mesh.Protocol;
 
 /// <summary>Why a stream is reset, as the peer is told: a byte for the error, then words.</summary>
 internal static class ResetReason
 {
-    /// <summary>The payload, behind room for the frame's header.</summary>
-    public static byte[] ToMessage(LinkError error, string detail)
-    {
-        var bytes = Encoding.UTF8.GetBytes(detail.Length > Bounds.ResetDetailSizeMax / 4 ? detail[..(Bounds.ResetDetailSizeMax / 4)] : detail);
-        var message = new byte[Frame.HeaderSize + 1 + bytes.Length];
-        message[Frame.HeaderSize] = (byte)error;
-        bytes.CopyTo(message, Frame.HeaderSize + 1);
-        return message;
-    }
+    /// <summary>The payload.</summary>
+    public static byte[] ToPayload(LinkError error, string detail) =>
+        [(byte)error, .. Encoding.UTF8.GetBytes(detail[..Math.Min(detail.Length, Bounds.ResetDetailSizeMax / 4)])];
 
     /// <summary>What a peer tells, fit for a line of a log.</summary>
     public static (LinkError Error, string Detail) Read(ReadOnlySpan<byte> payload)

@@ -8,17 +8,33 @@ namespace Cheops.Agent.Mesh.Protocol;
 /// </summary>
 internal sealed class WindowBudget
 {
+    private long _advanced;
     private long _grown;
     private long _held;
 
     /// <summary>Bytes received that wait to be read.</summary>
     public long Held => Volatile.Read(ref _held);
 
-    /// <summary>Lets a window grow by <paramref name="bytes"/>, if they are left.</summary>
-    public bool TryGrow(long bytes) => TryAdd(ref _grown, bytes, Bounds.StreamWindowBudget);
+    /// <summary>Takes credit for an opening: the less, the more is given out already.</summary>
+    public long TakeAdvance()
+    {
+        var bytes = (Bounds.StreamAdvanceBudget - Volatile.Read(ref _advanced)) * Bounds.StreamAdvanceSizeMax / Bounds.StreamAdvanceBudget;
+        return bytes > 0 && TryAdd(ref _advanced, bytes, Bounds.StreamAdvanceBudget) ? bytes : 0;
+    }
 
-    /// <summary>Gives growth back.</summary>
-    public void Shrink(long bytes) => Interlocked.Add(ref _grown, -bytes);
+    /// <summary>Returns a window's new growth: at most a third of what the others leave, so that all come to equal shares.</summary>
+    public long Resize(long grown, long wanted, long least)
+    {
+        var next = Math.Max(least, Math.Min(wanted, (Bounds.StreamWindowBudget - Volatile.Read(ref _grown) + grown) / 3));
+        return TryAdd(ref _grown, next - grown, Bounds.StreamWindowBudget) ? next : grown;
+    }
+
+    /// <summary>Gives back what a window has taken.</summary>
+    public void Return(long advance, long grown)
+    {
+        if (advance > 0) Interlocked.Add(ref _advanced, -advance);
+        if (grown > 0) Interlocked.Add(ref _grown, -grown);
+    }
 
     /// <summary>Counts received bytes that wait, if the bound lets them.</summary>
     public bool TryHold(long bytes) => TryAdd(ref _held, bytes, Bounds.LinkReceivedHeldMax);

@@ -120,11 +120,12 @@ internal sealed class OccasionalLinks(RelayedLinks relayed, IMesh mesh, Action a
 
     /// <summary>Waits until there is a link to a site; at once where there is one, or where none is made.</summary>
     /// <param name="name">The site.</param>
-    /// <param name="atMost">How long.</param>
+    /// <param name="atMost">How long, on fast lines.</param>
     /// <exception cref="LinkException">There is none.</exception>
     public async ValueTask ReachAsync(string name, TimeSpan atMost)
     {
         if (!_sites.TryGetValue(name, out var known) || relayed.Use(name)) return;
+        atMost += mesh.Sites.ReachTime(name);
         Task<string?> making;
         lock (_gate)
         {
@@ -167,7 +168,9 @@ internal sealed class OccasionalLinks(RelayedLinks relayed, IMesh mesh, Action a
     private async Task<string?> TryAllAsync(string name, Known known)
     {
         var asked = new List<string>();
-        for (var leftMs = Bounds.RelayPauseMinMs; leftMs > 0 && asked.Count == 0; leftMs -= Bounds.LinkTickMs)
+        var newsMs = 0;
+        foreach (var site in mesh.Sites.Where(Nearness.IsThere)) newsMs = Math.Max(newsMs, 2 * (int)site.Delay.TotalMilliseconds);
+        for (var leftMs = Bounds.RelayPauseMinMs + newsMs; leftMs > 0 && asked.Count == 0; leftMs -= Bounds.LinkTickMs)
         {
             for (var round = 0; round < 2; round++)
             {

@@ -69,7 +69,7 @@ internal sealed class RelayedLinks(RelayedParts parts)
         public bool IsCaller => isCaller;
 
         // How long it may still take to come up.
-        public int LeftMs { get; set; } = Bounds.RelayAnswerTimeMaxMs;
+        public required int LeftMs { get; set; }
 
         // For how long nothing has needed it.
         public int SpareMs { get; set; }
@@ -124,6 +124,9 @@ internal sealed class RelayedLinks(RelayedParts parts)
         }
     }
 
+    /// <summary>All links through other sites.</summary>
+    public IEnumerable<LinkSession> Sessions => All.Select(link => link.Session);
+
     private IEnumerable<Link> All => _links.Values.Concat(_former.Keys);
 
     /// <summary>Ends the links to sites that are no peers any more.</summary>
@@ -164,7 +167,10 @@ internal sealed class RelayedLinks(RelayedParts parts)
         lock (link)
         {
             link.SpareMs = IsSpare(link) ? link.SpareMs + Bounds.LinkTickMs : 0;
-            isOver = link.IsCaller && link.SpareMs >= Bounds.RelayKeptMs;
+
+            // What the other end has sent last may still be under way.
+            isOver = link.IsCaller && link.SpareMs >= Bounds.RelayKeptMs
+                && link.SpareMs - Bounds.RelayKeptMs + Bounds.HeartbeatMs >= 2 * link.Session.Status.Delay.TotalMilliseconds;
         }
 
         if (link.LeftMs < 0) End(link, $"nothing is heard through {link.Session.Through}");
@@ -219,7 +225,8 @@ internal sealed class RelayedLinks(RelayedParts parts)
 
     private async Task MakeAsync(string peer, string through, ByteTransport bytes, bool calls)
     {
-        using var bound = new CancellationTokenSource(TimeSpan.FromMilliseconds(Bounds.RelayAnswerTimeMaxMs), parts.Time);
+        var most = TimeSpan.FromMilliseconds(Bounds.RelayAnswerTimeMaxMs) + (parts.Direct(through)?.Status.SetupTimeTo(peer) ?? default);
+        using var bound = new CancellationTokenSource(most, parts.Time);
         var known = parts.Known(peer);
         try
         {
@@ -232,7 +239,7 @@ internal sealed class RelayedLinks(RelayedParts parts)
 
         Link? made = null;
         var transport = new RelayedTransport(bytes, () => End(made!, $"{through}, through which it went, is gone"));
-        made = new Link(parts.Connect(peer, through, transport), transport, calls);
+        made = new Link(parts.Connect(peer, through, transport), transport, calls) { LeftMs = (int)most.TotalMilliseconds };
 
         // Two sites may call each other at once: each link serves whoever uses it.
         while (!_links.TryAdd(peer, made))

@@ -54,8 +54,10 @@ public sealed class EnumNumberTests
         Pin<LinkLane>(((byte)LinkLane.Control, 0), ((byte)LinkLane.Bulk, 1));
         Pin<FrameKind>(
             ((byte)FrameKind.Heartbeat, 1), ((byte)FrameKind.Open, 2), ((byte)FrameKind.Data, 3), ((byte)FrameKind.Credit, 4),
-            ((byte)FrameKind.Reset, 5), ((byte)FrameKind.BulkAcknowledgement, 6), ((byte)FrameKind.Message, 7));
-        Pin<FrameFlags>(((byte)FrameFlags.None, 0), ((byte)FrameFlags.End, 1));
+            ((byte)FrameKind.Reset, 5), ((byte)FrameKind.BulkAcknowledgement, 6), ((byte)FrameKind.Message, 7),
+            ((byte)FrameKind.ControlAcknowledgement, 16), ((byte)FrameKind.Part, 17), ((byte)FrameKind.Backlog, 18));
+        Pin<FrameFlags>(
+            ((byte)FrameFlags.None, 0), ((byte)FrameFlags.End, 1), ((byte)FrameFlags.Acknowledge, 16), ((byte)FrameFlags.LastPart, 32));
     }
 
     [Fact]

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Collections.Immutable;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Mesh.Node;
+using Cheops.Agent.Mesh.Protocol;
 using Cheops.Agent.Mesh.Relaying;
 using Cheops.Agent.Transport;
 
@@ -31,6 +32,9 @@ internal sealed class SimulatedMesh
     /// <summary>Which sites have lasting links; the others have one while they need it.</summary>
     public Func<string, string, bool> AreLinked { get; init; } = static (_, _) => true;
 
+    /// <summary>Puts something between a site and each of its links.</summary>
+    public Func<string, ILinkTransport, ILinkTransport> Carry { get; init; } = static (_, link) => link;
+
     public List<string> Warnings { get; } = [];
 
     public MeshNode this[string site] => _nodes[site];
@@ -48,7 +52,7 @@ internal sealed class SimulatedMesh
                 Services = ImmutableDictionary<string, string>.Empty.Add("shop", "1.2"),
                 Relay = Relays ? RelayLimits.Default : null,
             },
-            peer => Links.Connect(site, peer),
+            peer => Carry(site, Links.Connect(site, peer)),
             () => (uint)_chance.Next(1, int.MaxValue),
             _chance,
             Simulator.Time,

@@ -3,6 +3,7 @@ using System.Buffers.Binary;
 using System.Collections.Immutable;
 using System.Security.Cryptography;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;
@@ -25,6 +26,9 @@ internal sealed class TransferService(
 
     // The transfers of which parts are still to come, by sender and group.
     private readonly Dictionary<string, Partial> _partial = new(StringComparer.Ordinal);
+
+    // The site of each call under way: on a slow and busy line, one part takes many minutes.
+    private readonly List<string> _calling = [];
 
     private sealed class Partial(long hash)
     {
@@ -64,8 +68,23 @@ internal sealed class TransferService(
         {
             foreach (var (name, partial) in _partial)
             {
+                if (_calling.Contains(name.Split(' ')[0])) partial.HeardAt = context.Time.GetTimestamp();
                 if (context.Time.GetElapsedTime(partial.HeardAt).TotalMilliseconds > Bounds.MergeCallTimeMaxMs) _partial.Remove(name);
             }
+        }
+    }
+
+    public override async ValueTask ServeAsync(Exchange exchange)
+    {
+        var site = exchange.Origin.Link!.FromSite;
+        lock (_partial) _calling.Add(site);
+        try
+        {
+            await base.ServeAsync(exchange);
+        }
+        finally
+        {
+            lock (_partial) _calling.Remove(site);
         }
     }
 
