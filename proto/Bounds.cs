@@ -306,6 +306,42 @@ public static class Bounds
     /// <summary>Longest time between two heartbeats that is believed.</summary>
     public const int HeartbeatRestMaxMs = 600_000;
 
+    /// <summary>The longest <c>CHEOPS_HEARTBEAT</c>.</summary>
+    public const int HeartbeatSettingMaxMs = 300_000;
+
+    /// <summary>Least heartbeats within <c>CHEOPS_TAKE_OVER_AFTER</c>, which counts from when a site is missed.</summary>
+    public const int HeartbeatsPerTakeOverMin = 10;
+
+    /// <summary>How often sites compare without a cause, where a link is metered or digests tell of no change.</summary>
+    public const int RestTalkMs = 3_600_000;
+
+    /// <summary>Most heartbeats between two comparisons of groups that differ and stay as they are.</summary>
+    public const int MeetingPauseMax = 256;
+
+    /// <summary>The step of the time of day after which a member compares its clock with the others.</summary>
+    public const int ClockJumpMinMs = 20_000;
+
+    /// <summary>How often it does so anyway.</summary>
+    public const int ClocksComparedMs = 86_400_000;
+
+    /// <summary>Most heartbeats for which a site does not tell its round trips anew.</summary>
+    public const int RoundTripsToldAgeMax = 120;
+
+    /// <summary>The least change of a round trip that is told before that.</summary>
+    public const int RoundTripNewsMinUs = 2_000;
+
+    /// <summary>The longest round trip that a link's time-outs grow with.</summary>
+    public const int LinkDelayMaxMs = 5_000;
+
+    /// <summary>For how long a slow round trip counts for them, once there are newer ones.</summary>
+    public const int LinkDelayKeptMs = 15_000;
+
+    /// <summary>The round trip that three heartbeats of silence have room for.</summary>
+    public const int LinkDelayFreeMs = 100;
+
+    /// <summary>By how many times the rest of it the silence may be longer: TCP's time-out for a lost packet, and its way.</summary>
+    public const int LinkSilenceRoundTrips = 4;
+
     /// <summary>Heartbeats that may be missing, in either direction, before a site is down.</summary>
     public const int HeartbeatsMissedMax = 3;
 
@@ -380,6 +416,24 @@ public static class Bounds
 
     /// <summary>Longest pause before nats-server is started again.</summary>
     public const int NatsRestartPauseMaxMs = 10_000;
+
+    /// <summary>Least seconds between two pings of nats-server.</summary>
+    public const int NatsPingMinS = 5;
+
+    /// <summary>Most seconds between them on metered links: routers forget connections that are silent for long.</summary>
+    public const int NatsPingMaxS = 120;
+
+    /// <summary>Seconds for which nats-server waits for a write, and on a slow line for the answer to a ping.</summary>
+    public const int NatsPatienceS = 30;
+
+    /// <summary>Seconds for which a link is down before the agent has nats-server dial it anew.</summary>
+    public const int NatsRedialAfterS = 2;
+
+    /// <summary>The round trip from which on a line is slow.</summary>
+    public const int SlowLineMs = 400;
+
+    /// <summary>For how long it counts as slow afterwards.</summary>
+    public const int SlowLineKeptMs = 3_600_000;
 
     /// <summary>How long host names of other sites are waited for, also at the start: the own site must not wait for a name server.</summary>
     public const int PeerLookupMaxMs = 1_000;

@@ -63,6 +63,7 @@ public sealed class GroupHost : IGroupHost
         foreach (var (id, recovered) in recovery.Groups) _groups.Recover(id, recovered);
         transport.Handler = _site.Post.Take;
         transport.PeerChanged = OnPeerChanged;
+        transport.Announce(_meetings.DigestFor);
         var pause = _site.Options.IdleTime / 4;
         _tick = time.CreateTimer(_ => Tick(), null, pause, pause);
         foreach (var group in _groups.Open) group.Replay();
@@ -192,8 +193,8 @@ public sealed class GroupHost : IGroupHost
             if (group.Record.Voters.Contains(site)) group.OnPeerChanged(site);
         }
 
-        if (_site.Post.IsUp(site)) _ = _meetings.MeetAsync(site);
-        else _site.Post.GiveUp(site);
+        _meetings.OnPeerChanged(site);
+        if (!_site.Post.IsUp(site)) _site.Post.GiveUp(site);
     }
 
     // It does not know the group, or not as it is by now; or it has other data, and is let in by the leader.

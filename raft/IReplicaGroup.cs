@@ -249,8 +249,16 @@ public interface IGroupTransport
     GroupMessageHandler? Handler { get; set; }
 
     /// <summary>Told when what <see cref="Peer"/> answers for a site has changed: it came, went, or has other data.</summary>
-    /// <remarks>The mesh also tells at each heartbeat. Groups are compared each time, which makes up for a meeting that failed or that only one side saw the need for.</remarks>
+    /// <remarks>The mesh also tells at each heartbeat. Groups are compared then, unless their digests are equal.</remarks>
     Action<string>? PeerChanged { get; set; }
+
+    /// <summary>Has each site told, with each heartbeat, the digest of the groups that are shared with it.</summary>
+    void Announce(Func<string, long> digestFor)
+    {
+    }
+
+    /// <summary>The digest that a site has announced last; 0 for none.</summary>
+    long DigestAt(string site) => 0;
 
     /// <summary>What is known of another site; null for one that is not configured.</summary>
     GroupPeer? Peer(string site);

@@ -1,5 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
+using Cheops.Proto;
+using Cheops.Proto.Links;
 using Cheops.Proto.Operations;
 using Cheops.Raft.Founding;
 using Cheops.Raft.Groups;
@@ -25,6 +27,51 @@ internal sealed class SiteMeetings(GroupSite site, SiteGroups groups, GroupFound
     // How far another site has come in telling of its groups.
     private readonly ConcurrentDictionary<string, long> _told = new(StringComparer.Ordinal);
     private readonly SemaphoreSlim _metGate = new(1, 1);
+
+    // The sites that were told of all groups since they came up, and what has differed since.
+    private readonly ConcurrentDictionary<string, Difference> _differences = new(StringComparer.Ordinal);
+
+    private sealed record Difference(long Here, long There, int Heartbeats);
+
+    /// <summary>The digest of all that a meeting with a site would tell. Both have the same when it would change nothing.</summary>
+    public long DigestFor(string site)
+    {
+        var digest = 0L;
+        foreach (var group in SharedWith(site))
+        {
+            // A site that was removed is given no more entries, and only has to know of its removal.
+            var stands = Compare(group, site);
+            if (!group.Record.Voters.Contains(site) || !group.Record.Voters.Contains(_site.Name))
+                stands = stands with { LastTerm = 0, LastIndex = 0, CommitIndex = 0 };
+            var mirrored = stands with { Yours = group.Record.IncarnationOf(_site.Name) ?? default };
+            var isFirst = string.CompareOrdinal(_site.Name, site) < 0;
+            digest ^= Digests.Of(ComparedGroup.ToBytes(isFirst ? [stands, mirrored] : [mirrored, stands]));
+        }
+
+        return digest | 1;
+    }
+
+    /// <summary>A site came, went or was heard. It is met unless its digest shows that there is nothing to tell.</summary>
+    public void OnPeerChanged(string site)
+    {
+        if (!_site.Post.IsUp(site)) _differences.TryRemove(site, out _);
+        else if (IsMeetingDue(site)) _ = MeetAsync(site);
+    }
+
+    private bool IsMeetingDue(string site)
+    {
+        var there = _site.Transport.DigestAt(site);
+        if (there == 0 || !_differences.TryGetValue(site, out var before)) return true;
+        if (!IsMet(site) || _site.Met[site] != _site.IncarnationOf(site)) return true;
+        var here = DigestFor(site);
+        var count = before.Here == here && before.There == there ? before.Heartbeats + 1 : 1;
+        _differences.TryUpdate(site, new Difference(here, there, count), before);
+
+        // A difference that meetings do not end, as in a group without a majority, is looked at more and more rarely.
+        return here != there && (int.IsPow2(count) || count % Bounds.MeetingPauseMax == 0);
+    }
+
+    private IEnumerable<ReplicaGroup> SharedWith(string site) => _groups.Open.Where(group => group.Founding.Voters.Contains(site));
 
     /// <summary>Meets a site. One meeting with it at a time; it ends early when the site is not there.</summary>
     public Task MeetAsync(string site)
@@ -119,7 +166,7 @@ internal sealed class SiteMeetings(GroupSite site, SiteGroups groups, GroupFound
 
     private async Task TellGroupsAsync(string site)
     {
-        var shared = _groups.Open.Where(g => g.Founding.Voters.Contains(site)).ToArray();
+        var shared = SharedWith(site).ToArray();
         var frames = shared.Chunk(ComparedGroup.CountMax).Append([]).ToArray();
         for (var i = 0; i < frames.Length; i++)
         {
@@ -134,6 +181,8 @@ internal sealed class SiteMeetings(GroupSite site, SiteGroups groups, GroupFound
                     await _founder.TellFoundingAsync(site, record.Founding.Id, _site.Closing);
             }
         }
+
+        _differences.TryAdd(site, new Difference(0, 0, 0));
     }
 
     private static ComparedGroup Compare(ReplicaGroup group, string site)

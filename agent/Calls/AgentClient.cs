@@ -53,7 +53,7 @@ internal sealed class AgentClient(string service, CallLimits limits, IMesh mesh,
 
     private async ValueTask<UpstreamConnection> ConnectAsync(string site)
     {
-        await mesh.ReachAsync(site);
+        await mesh.WakeAsync(site);
         return new(mesh.OpenStream(site, new StreamOpening { Service = service }), deadlines);
     }
 }

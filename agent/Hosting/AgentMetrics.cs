@@ -22,6 +22,12 @@ internal static class AgentMetrics
         metrics.Metric("cheops_link_streams", MetricKind.Gauge, "Streams open on the link.");
         var links = mesh.Node.Traffic.ToArray();
         foreach (var link in links) metrics.Sample(link.Streams, Peer(link.Site));
+        metrics.Metric("cheops_link_sent_bytes_total", MetricKind.Counter, "Bytes of all frames sent on the link.");
+        foreach (var link in links) metrics.Sample(mesh.Node.CountsOf(link.Site).Sent, Peer(link.Site));
+        metrics.Metric("cheops_link_received_bytes_total", MetricKind.Counter, "Bytes of all frames received on the link.");
+        foreach (var link in links) metrics.Sample(mesh.Node.CountsOf(link.Site).Received, Peer(link.Site));
+        metrics.Metric("cheops_link_drops_total", MetricKind.Counter, "Times that the link was lost, with what was under way.");
+        foreach (var link in links) metrics.Sample(mesh.Node.CountsOf(link.Site).Drops, Peer(link.Site));
         metrics.Metric("cheops_link_bulk_sent_bytes_total", MetricKind.Counter, "Bytes sent on the bulk link.");
         foreach (var link in links) metrics.Sample(link.BulkSent, Peer(link.Site));
         metrics.Metric("cheops_link_bulk_received_bytes_total", MetricKind.Counter, "Bytes received on the bulk link.");

@@ -6,6 +6,7 @@ using Cheops.Agent.Mesh;
 using Cheops.Agent.Mesh.Nats;
 using Cheops.Agent.Settings;
 using Cheops.Agent.Support;
+using Cheops.Proto;
 
 namespace Cheops.Agent.Hosting;
 
@@ -34,6 +35,13 @@ internal static class ServerCheck
         List<string> invited = [.. membership?.Others.Select(other => other.Site) ?? []];
         mistakes.AddRange(settings.Mesh.Peers.Select(peer => peer.Site).Intersect(invited)
             .Select(site => new SettingMistake(Variables.Peers, NamedPeers.InvitedWarning(site)) { IsWarning = true }));
+        if (settings.HeartbeatMax is { } most && most < settings.Mesh.Heartbeat)
+        {
+            var message = $"heartbeats come every {WrittenTime.Of(most)}, so that a silent site is missed in time: set "
+                + $"{Variables.TakeOverAfter} to {WrittenTime.Of(settings.Mesh.Heartbeat * Bounds.HeartbeatsPerTakeOverMin)} or more";
+            mistakes.Add(new SettingMistake(Variables.Heartbeat, message) { IsWarning = true });
+        }
+
         if (Programs.Find(settings.Mesh.NatsServer, searchPath) is not { } program)
         {
             if (membership is not null) mistakes.Add(new SettingMistake(Variables.NatsServer, SiteMesh.Missing(settings, searchPath)!));

@@ -21,6 +21,8 @@ internal static class SiteMesh
         Listen = settings.Mesh.Listen,
         Tls = settings.Mesh.Tls is { } tls ? new MeshTls(tls.CertificateFile, tls.KeyFile, tls.CaFile) : null,
         Relay = settings.Mesh.Relay,
+        Heartbeat = settings.HeartbeatMax is { } most && most < settings.Mesh.Heartbeat ? most : settings.Mesh.Heartbeat,
+        HeartbeatMax = settings.HeartbeatMax ?? TimeSpan.Zero,
         NatsServer = settings.Mesh.NatsServer,
         NatsUrl = settings.Mesh.NatsUrl?.Secret,
         Directory = directory,

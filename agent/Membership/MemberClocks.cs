@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Globalization;
+using Cheops.Proto;
 
 namespace Cheops.Agent.Membership;
 
@@ -8,6 +9,23 @@ namespace Cheops.Agent.Membership;
 internal sealed class MemberClocks(Action<string> warn)
 {
     private readonly ConcurrentDictionary<string, string> _wrong = new();
+    private readonly ConcurrentDictionary<string, bool> _compared = new();
+    private long _sinceMs;
+    private TimeSpan _since;
+
+    /// <summary>Whether a member's clock was compared with the one here, lately and since that was set.</summary>
+    public bool IsCompared(string site) => _compared.ContainsKey(site);
+
+    /// <summary>Notices when the clock here was set.</summary>
+    /// <param name="here">The time here, in milliseconds since 1970.</param>
+    /// <param name="steady">The time by a clock that nobody sets.</param>
+    public void Tick(long here, TimeSpan steady)
+    {
+        var passedMs = (long)(steady - _since).TotalMilliseconds;
+        if (passedMs < Bounds.ClocksComparedMs && Math.Abs(here - _sinceMs - passedMs) < Bounds.ClockJumpMinMs) return;
+        (_sinceMs, _since) = (here, steady);
+        _compared.Clear();
+    }
 
     /// <summary>Compares the clocks.</summary>
     /// <param name="site">The member.</param>
@@ -16,6 +34,7 @@ internal sealed class MemberClocks(Action<string> warn)
     public void Note(string site, long there, long here)
     {
         if (there == 0) return;
+        _compared[site] = true;
         var minutes = (there - here) / 60_000;
         if (minutes == 0)
         {

@@ -38,7 +38,13 @@ internal sealed class MemberNews(MembersParts parts, KeptMembership kept)
         foreach (var gone in _older.Keys.Where(site => !names.Contains(site))) _older.TryRemove(gone, out _);
         var near = names.Where(site => !_telling.ContainsKey(site)).ToArray();
         foreach (var site in near.Where(site => _older.TryGetValue(site, out var has) && has != state.Heard.Plain.Digest)) _telling[site] = TellAsync(site, Catalog.Empty, compares: true);
-        foreach (var one in _spreading.Next(state.Heard, [.. near.Where(site => !_older.ContainsKey(site))], names, kept.NowMs)) _telling[one.Site] = TellAsync(one.Site, one.News, one.Compares);
+        parts.Mesh.Announce(digests => digests with { Catalog = state.Heard.Digest });
+        kept.Clocks.Tick(kept.NowMs, parts.Time.GetElapsedTime(0));
+        foreach (var one in _spreading.Next(state.Heard, [.. near.Where(site => !_older.ContainsKey(site))], names, kept.NowMs, IsAlike))
+            _telling[one.Site] = TellAsync(one.Site, one.News, one.Compares);
+
+        bool IsAlike(string name) => kept.HasHeard && kept.Clocks.IsCompared(name)
+            && parts.Mesh.Sites.Any(site => site.Name == name && site.Digests.Catalog == state.Heard.Digest);
     }
 
     /// <summary>Tells a member, and learns from it.</summary>

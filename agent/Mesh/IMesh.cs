@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Support;
 using Cheops.Agent.Transport;
+using Cheops.Proto;
+using Cheops.Proto.Links;
 
 namespace Cheops.Agent.Mesh;
 
@@ -19,6 +21,15 @@ public interface IMesh
     /// <summary>Before a stream is opened: has a link made to a site that has none until it is needed. At once for any other site.</summary>
     /// <exception cref="LinkException">It is not reached now; nothing was sent.</exception>
     ValueTask ReachAsync(string site) => default;
+
+    /// <summary>The same for what may be repeated: it does not wait for a metered link that rests, but leaves with the heartbeat.</summary>
+    /// <exception cref="LinkException">It is not reached now; nothing was sent.</exception>
+    ValueTask WakeAsync(string site) => ReachAsync(site);
+
+    /// <summary>Has heartbeats tell a digest from now on. Other sites find it in <see cref="SiteStatus.Digests"/>.</summary>
+    void Announce(Func<Digests, Digests> change)
+    {
+    }
 
     /// <summary>What the operator allows other sites here. A reload replaces it.</summary>
     SitePolicy Policy => SitePolicy.Open;
@@ -163,8 +174,26 @@ public sealed record SiteStatus
     /// <summary>The site through which the link goes; empty for a direct one.</summary>
     public string Through { get; init; } = "";
 
-    /// <summary>For how much longer than usual it may be silent, as nothing here needs the link to it now.</summary>
+    /// <summary>For how much longer than usual it may be silent, as its line is slow or nothing here needs the link now.</summary>
     public TimeSpan Rest { get; init; }
+
+    /// <summary>The <c>CHEOPS_HEARTBEAT</c> that both ends of its link have agreed on.</summary>
+    public TimeSpan Heartbeat { get; init; }
+
+    /// <summary>Whether its link is to carry as little as possible while nobody uses it.</summary>
+    public bool IsMetered => Heartbeat.TotalMilliseconds > Bounds.HeartbeatMs;
+
+    /// <summary>Whether it is down although its connection seems to stand.</summary>
+    public bool IsSilent { get; init; }
+
+    /// <summary>Another number after each start of its agent, which a link that rests may not show otherwise.</summary>
+    public uint Session { get; init; }
+
+    /// <summary>The digests of its last heartbeat.</summary>
+    public Digests Digests { get; init; } = Digests.None;
+
+    /// <summary>Sites that it has said to have no direct link with now.</summary>
+    public ImmutableArray<string> AwayFromThere { get; init; } = [];
 
     /// <summary>Whether links to it are made when they are needed, each through another site. Until a try shows otherwise, it is taken for up.</summary>
     public bool IsOccasional { get; init; }

@@ -87,6 +87,12 @@ public sealed record MeshOptions
     /// <summary>What this site relays for others; null for nothing.</summary>
     public RelayLimits? Relay { get; init; }
 
+    /// <summary>How rare heartbeats may be on this site's links while nothing needs them; zero for the default.</summary>
+    public TimeSpan Heartbeat { get; init; }
+
+    /// <summary>How rare they may be at most, whichever end asks for it; zero for no bound.</summary>
+    public TimeSpan HeartbeatMax { get; init; }
+
     /// <summary>The agent's version.</summary>
     public string AgentVersion { get; init; } = "";
 

@@ -20,7 +20,12 @@ internal static class Nearness
     public static string Nearest(this ImmutableArray<SiteStatus> known, IEnumerable<string> names) => known.NearestFirst(names).First();
 
     /// <summary>Has links made to those of some sites that have none until they are needed, and finds out whether the others are there still. Whoever is away stays away.</summary>
-    public static async ValueTask ReachAllAsync(this IMesh mesh, IEnumerable<string> names)
+    public static ValueTask ReachAllAsync(this IMesh mesh, IEnumerable<string> names) => ReachAllAsync(mesh, names, waitsForRest: true);
+
+    /// <summary>The same before a group's messages, which need not wait for a metered link (<see cref="IMesh.WakeAsync"/>).</summary>
+    public static ValueTask WakeAllAsync(this IMesh mesh, IEnumerable<string> names) => ReachAllAsync(mesh, names, waitsForRest: false);
+
+    private static async ValueTask ReachAllAsync(IMesh mesh, IEnumerable<string> names, bool waitsForRest)
     {
         string[] idle = [.. mesh.Sites.Where(site => site.IsIdle || site.Rest > TimeSpan.Zero).Select(site => site.Name).Intersect(names)];
         if (idle.Length == 0) return;
@@ -28,7 +33,7 @@ internal static class Nearness
         {
             try
             {
-                await mesh.ReachAsync(name);
+                await (waitsForRest ? mesh.ReachAsync(name) : mesh.WakeAsync(name));
             }
             catch (LinkException)
             {

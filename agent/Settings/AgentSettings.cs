@@ -41,6 +41,12 @@ public sealed record AgentSettings
     /// <summary>After how long a silence the other sites take over a site's share of what is divided (<c>CHEOPS_TAKE_OVER_AFTER</c>); null for never.</summary>
     public TimeSpan? TakeOverAfter { get; init; }
 
+    /// <summary>How rare heartbeats may be, so that a silent site is missed in time for that; null for no bound.</summary>
+    public TimeSpan? HeartbeatMax => TakeOverAfter is { } after
+        ? TimeSpan.FromSeconds(
+            Math.Clamp((int)after.TotalSeconds / Bounds.HeartbeatsPerTakeOverMin, 1, Bounds.HeartbeatSettingMaxMs / 1000))
+        : null;
+
     /// <summary>The proxies before the agent that are believed what they say of clients (<c>CHEOPS_TRUSTED_PROXIES</c>).</summary>
     public TrustedProxies TrustedProxies { get; init; } = TrustedProxies.Loopback;
 
@@ -145,6 +151,9 @@ public sealed record MeshSettings
 
     /// <summary>What passes through this site between others that have no direct link (<c>CHEOPS_RELAY</c>); null for nothing.</summary>
     public RelayLimits? Relay { get; init; } = RelayLimits.Default;
+
+    /// <summary>How rare heartbeats may be on links that nothing needs (<c>CHEOPS_HEARTBEAT</c>).</summary>
+    public TimeSpan Heartbeat { get; init; } = TimeSpan.FromMilliseconds(Bounds.HeartbeatMs);
 
     /// <summary>How many invited sites, the first ones, are all linked with each other (<c>CHEOPS_LINKS</c>).</summary>
     public int AllLinked { get; init; } = Bounds.SitesAllLinkedMax;

@@ -22,6 +22,7 @@ public static class SettingsChange
         yield return (Variables.MeshListen, $"{mesh.Listen}");
         yield return (Variables.MeshCert, $"{mesh.Tls}");
         yield return (Variables.Relay, $"{mesh.Relay}");
+        yield return (Variables.Heartbeat, $"{mesh.Heartbeat}");
         yield return (Variables.Links, $"{mesh.AllLinked}");
         yield return (Variables.NatsServer, mesh.NatsServer);
         yield return (Variables.NatsUrl, mesh.NatsUrl?.Secret.ToString() ?? "");

@@ -347,6 +347,7 @@ public sealed class SettingsReader
             Listed = ReadAdmit(),
             NeedsProof = ReadProof(),
             Relay = ReadRelay(),
+            Heartbeat = ReadHeartbeat(),
             AllLinked = ReadLinks(),
             NatsServer = OptionalText(Variables.NatsServer) ?? Variables.DefaultNatsServer,
             NatsUrl = ReadNatsUrl(),
@@ -380,6 +381,15 @@ public sealed class SettingsReader
         var text = OptionalText(Variables.Proof);
         if (text is not (null or "optional" or "required")) Mistake(Variables.Proof, $"'{Shown.Of(text)}' is not optional or required");
         return text == "required";
+    }
+
+    private TimeSpan ReadHeartbeat()
+    {
+        var (least, most) = (TimeSpan.FromMilliseconds(Bounds.HeartbeatMs), TimeSpan.FromMilliseconds(Bounds.HeartbeatSettingMaxMs));
+        if (OptionalText(Variables.Heartbeat) is not { } text) return least;
+        if (WrittenTime.Read(text) is { } every && every >= least && every <= most) return every;
+        Mistake(Variables.Heartbeat, $"'{Shown.Of(text)}' is no time from {WrittenTime.Of(least)} to {WrittenTime.Of(most)}, such as 30s");
+        return least;
     }
 
     private int ReadLinks()

@@ -33,6 +33,7 @@ public static class Variables
     internal const string Admins = "CHEOPS_ADMINS";
     internal const string Proof = "CHEOPS_PROOF";
     internal const string Relay = "CHEOPS_RELAY";
+    internal const string Heartbeat = "CHEOPS_HEARTBEAT";
     internal const string Links = "CHEOPS_LINKS";
     internal const string Join = "CHEOPS_JOIN";
     internal const string NatsServer = "CHEOPS_NATS_SERVER";
@@ -65,7 +66,8 @@ public static class Variables
     /// <summary>All of them, in the order in which people are told of them.</summary>
     public static ImmutableArray<string> All { get; } =
     [
-        Site, Services, Peers, MeshListen, MeshCert, MeshKey, MeshCa, Admit, Proof, Relay, Links, Join, NatsServer, NatsUrl, ApiListen, ApiGroup, Data, Profiles,
+        Site, Services, Peers, MeshListen, MeshCert, MeshKey, MeshCa, Admit, Proof, Relay, Heartbeat, Links, Join, NatsServer, NatsUrl,
+        ApiListen, ApiGroup, Data, Profiles,
         .. PerService, TakeOverAfter, TrustedProxies, Log,
     ];
 

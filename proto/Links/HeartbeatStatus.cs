@@ -8,6 +8,9 @@ namespace Cheops.Proto.Links;
 /// <summary>What a heartbeat says beyond its sequence.</summary>
 public sealed record HeartbeatStatus
 {
+    /// <summary>Bytes of a heartbeat that leaves the status out. One with a status has more.</summary>
+    public const int BriefSize = 10;
+
     /// <summary>The last sequence received from the peer; 0 for none.</summary>
     public ulong Echo { get; init; }
 
@@ -43,6 +46,18 @@ public sealed record HeartbeatStatus
 
     /// <summary>Most milliseconds between two of the sender's heartbeats while nothing needs the link; 0 where it does not say, and beats every second.</summary>
     public int RestMs { get; init; }
+
+    /// <summary>The sender's <c>CHEOPS_HEARTBEAT</c> in milliseconds; 0 for the default.</summary>
+    public int HeartbeatMs { get; init; }
+
+    /// <summary>The longest <c>CHEOPS_HEARTBEAT</c> that the sender follows; 0 for any.</summary>
+    public int HeartbeatMaxMs { get; init; }
+
+    /// <summary>What the two sites need not compare while it is equal.</summary>
+    public Digests Digests { get; init; } = Digests.None;
+
+    /// <summary>The sites of <see cref="RoundTrips"/> that the sender has no direct link with now. Told on metered links.</summary>
+    public ImmutableArray<string> Away { get; init; } = [];
 
     /// <summary>Whether the sender needs the link, and wants to hear at once that the receiver is there.</summary>
     public bool Asks { get; init; }
@@ -85,6 +100,12 @@ public sealed record HeartbeatStatus
         if (HearsTwo) json.WriteBoolean("hearsTwo", true);
         if (IsSecond) json.WriteBoolean("second", true);
         if (RestMs > 0) json.WriteNumber("rest", RestMs);
+        if (HeartbeatMs > 0) json.WriteNumber("heartbeat", HeartbeatMs);
+        if (HeartbeatMaxMs > 0) json.WriteNumber("heartbeatMax", HeartbeatMaxMs);
+        if (Digests.Groups != 0) json.WriteNumber("groups", Digests.Groups);
+        if (Digests.Catalog != 0) json.WriteNumber("catalog", Digests.Catalog);
+        if (Digests.Samples != 0) json.WriteNumber("samples", Digests.Samples);
+        if (!Away.IsEmpty) json.WriteString("away", string.Join(',', Away.AsSpan()));
         if (Asks) json.WriteBoolean("asks", true);
         if (EntriesRead > 1) json.WriteNumber("entries", EntriesRead);
         WriteMembers(json, "services", Services);
@@ -98,6 +119,23 @@ public sealed record HeartbeatStatus
         json.Flush();
         return buffer.WrittenMemory;
     }
+
+    /// <summary>Encodes only what is new in each heartbeat, for a receiver that holds the rest.</summary>
+    public ReadOnlyMemory<byte> EncodeBrief()
+    {
+        var brief = new byte[BriefSize];
+        BinaryPrimitives.WriteUInt64LittleEndian(brief, (Echo << 8) | (Asks ? 1UL : 0));
+        BinaryPrimitives.WriteUInt32LittleEndian(brief.AsSpan(6), (uint)Math.Min(HeldMicroseconds, uint.MaxValue));
+        return brief;
+    }
+
+    /// <summary>This status, with what a later heartbeat of <see cref="BriefSize"/> bytes says.</summary>
+    public HeartbeatStatus WithBrief(ReadOnlySpan<byte> brief) => this with
+    {
+        Asks = (brief[0] & 1) != 0,
+        Echo = (BinaryPrimitives.ReadUInt64LittleEndian(brief) >> 8) & 0xFF_FFFF_FFFF,
+        HeldMicroseconds = BinaryPrimitives.ReadUInt32LittleEndian(brief[6..]),
+    };
 
     private static void WriteMembers(Utf8JsonWriter json, string name, ImmutableDictionary<string, string> members)
     {
@@ -128,7 +166,11 @@ public sealed record HeartbeatStatus
                 Relays = root.TryGetProperty("relays", out var relays) && relays.GetBoolean(),
                 HearsTwo = root.TryGetProperty("hearsTwo", out var hearsTwo) && hearsTwo.GetBoolean(),
                 IsSecond = root.TryGetProperty("second", out var second) && second.GetBoolean(),
-                RestMs = root.TryGetProperty("rest", out var rest) && rest.TryGetInt32(out var ms) ? Math.Clamp(ms, 0, Bounds.HeartbeatRestMaxMs) : 0,
+                RestMs = (int)Math.Clamp(Number(root, "rest"), 0, Bounds.HeartbeatRestMaxMs),
+                HeartbeatMs = (int)Math.Clamp(Number(root, "heartbeat"), 0, Bounds.HeartbeatSettingMaxMs),
+                HeartbeatMaxMs = (int)Math.Clamp(Number(root, "heartbeatMax"), 0, Bounds.HeartbeatSettingMaxMs),
+                Digests = new Digests(Number(root, "groups"), Number(root, "catalog"), Number(root, "samples")),
+                Away = root.TryGetProperty("away", out var away) ? [.. (away.GetString() ?? "").Split(',', Bounds.SiteCountMax)] : [],
                 Asks = root.TryGetProperty("asks", out var asks) && asks.GetBoolean(),
                 EntriesRead = root.TryGetProperty("entries", out var entries) && entries.TryGetByte(out var version) && version > 0 ? version : (byte)1,
                 Services = Members(root, "services", Bounds.HeartbeatServicesMax, value => Limited(value.GetString())),
@@ -145,6 +187,9 @@ public sealed record HeartbeatStatus
             return null;
         }
     }
+
+    private static long Number(JsonElement root, string name) =>
+        root.TryGetProperty(name, out var value) && value.TryGetInt64(out var number) ? number : 0;
 
     private static string Text(JsonElement root, string name) =>
         root.TryGetProperty(name, out var value) ? Limited(value.GetString()) : "";

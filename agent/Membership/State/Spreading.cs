@@ -48,7 +48,9 @@ internal sealed class Spreading(Func<int, int> chance)
     /// <param name="near">The members that can be told: they are up, and not being told already.</param>
     /// <param name="up">All members that are up.</param>
     /// <param name="now">The time, in milliseconds.</param>
-    public IReadOnlyList<ToldNow> Next(Catalog known, IReadOnlyList<string> near, IReadOnlyCollection<string> up, long now)
+    /// <param name="isAlike">Whether a member is known to know the same, so that comparing with it would tell nothing.</param>
+    public IReadOnlyList<ToldNow> Next(
+        Catalog known, IReadOnlyList<string> near, IReadOnlyCollection<string> up, long now, Func<string, bool>? isAlike = null)
     {
         _told ??= known;
         _met.IntersectWith(up);
@@ -69,7 +71,7 @@ internal sealed class Spreading(Func<int, int> chance)
         if (now - _comparedAt is < 0 or >= Bounds.NewsCompareMs)
         {
             _comparedAt = now;
-            Add(told, near, 1, Catalog.Empty, compares: true);
+            Add(told, [.. near.Where(site => isAlike?.Invoke(site) != true)], 1, Catalog.Empty, compares: true);
         }
 
         return told;

@@ -46,8 +46,8 @@ internal static class NatsConfiguration
     // In a laboratory on loopback nothing is secret: the name alone says which pair a leaf link belongs to.
     private const string LaboratoryPassword = "loopback";
 
-    // A newcomer may be a small machine that starts much else just now.
-    private const int MembersTlsTimeS = 15;
+    // The line may be slow, and a newcomer a small machine that starts much else just now.
+    private const int TlsTimeS = 15;
 
     /// <summary>What ends the URL that only tells the server a site's name: no search domain is tried, and no port can be dialed.</summary>
     public const string NameOnly = ".:0";
@@ -58,6 +58,10 @@ internal static class NatsConfiguration
     // Since 2.10 links are compressed unless this says no: that costs memory for each, and lets sizes tell of secrets. 2.9 does not know
     // the word, and passes over an unknown one only if it is used as a variable. So a switch that is off anyway takes its value.
     private const string Uncompressed = "compression: off";
+
+    // A server waits 1 s for a connection, and 1 s for the greeting, unless it is new enough to know these words. For the others they are
+    // used as variables too; the last value of the switch counts.
+    private const string Patient = "dial_timeout: \"2s\", hub: $dial_timeout, first_info_timeout: \"5s\", hub: $first_info_timeout";
 
     /// <summary>Whether this site dials <paramref name="peer"/>. Exactly one side of a pair does.</summary>
     public static bool Dials(MeshOptions options, MeshPeer peer) =>
@@ -101,25 +105,25 @@ internal static class NatsConfiguration
     /// <param name="options">What the mesh is told to be.</param>
     /// <param name="access">How the agent signs in.</param>
     /// <param name="origin">Where the text comes from, for whoever reads it.</param>
-    public static string Generate(MeshOptions options, NatsAccess access, string origin = "Written by cheops at every start; changes are lost.")
+    /// <param name="pings">How the server pings; null for what this site's own setting asks for.</param>
+    public static string Generate(
+        MeshOptions options, NatsAccess access, string origin = "Written by cheops at every start; changes are lost.", Pings? pings = null)
     {
+        pings ??= Pings.Of(options, options.Heartbeat, isSlow: options is { NatsUrl: not null, IsOfMembers: false });
         var text = new StringBuilder();
         text.AppendLine($"# {origin}");
         text.AppendLine($"server_name: {Quoted($"cheops-{options.Site}{access.NameEnd}")}");
         text.AppendLine($"listen: {Quoted($"{access.Host}:{access.Port}")}");
         text.AppendLine("max_payload: 1MB");
         text.AppendLine("max_pending: 64MB");
-        text.AppendLine("write_deadline: \"5s\"");
-        text.AppendLine($"ping_interval: \"{PingSeconds(options)}s\"");
-        text.AppendLine("ping_max: 2");
+        text.AppendLine($"write_deadline: \"{Bounds.NatsPatienceS}s\"");
+        text.AppendLine($"ping_interval: \"{pings.Seconds}s\"");
+        text.AppendLine($"ping_max: {pings.Unanswered}");
         text.AppendLine("system_account: SYS");
         WriteAccounts(text, options, access);
         WriteLeafNodes(text, options);
         return text.ToString();
     }
-
-    // The server pings each connection. As with heartbeats at rest, more links must not make more of that.
-    private static int PingSeconds(MeshOptions options) => options.IsOfMembers ? 2 * Math.Max(1, options.Peers.Length / Bounds.HeartbeatsAtRestMax) : 2;
 
     private static void WriteAccounts(StringBuilder text, MeshOptions options, NatsAccess access)
     {
@@ -159,7 +163,7 @@ internal static class NatsConfiguration
                 // keeps the name and does not take it for one more address, which a name server would have to know.
                 if (options.Advertise is not null || !options.IsOfMembers)
                     text.AppendLine($"  advertise: {Quoted(options.Advertise ?? $"{MeshTls.NameOf(options.Site, bulk: false)}/:{listen.Port}")}");
-                text.AppendLine($"  tls {{ {Files(tls.Certificate, tls.Key, tls.Ca)}, verify_and_map: true, timeout: {(options.IsOfMembers ? MembersTlsTimeS : 5)} }}");
+                text.AppendLine($"  tls {{ {Files(tls.Certificate, tls.Key, tls.Ca)}, verify_and_map: true, timeout: {TlsTimeS} }}");
             }
             else
             {
@@ -184,11 +188,11 @@ internal static class NatsConfiguration
 
     private static void WriteRemote(StringBuilder text, MeshOptions options, MeshPeer peer, bool bulk)
     {
-        var both = $"account: {Quoted(NatsNames.Account(peer.Site, bulk))}, {Uncompressed}, hub: $compression";
+        var both = $"account: {Quoted(NatsNames.Account(peer.Site, bulk))}, {Patient}, {Uncompressed}, hub: $compression";
         if (peer.Member is { Tls: { } given } member)
         {
             text.AppendLine($"    {{ urls: [{Urls(member.Addresses.Split(','))}], no_randomize: true, {both}");
-            text.AppendLine($"      tls {{ {Files(bulk ? MeshTls.BulkPath(given.Certificate) : given.Certificate, given.Key, given.Ca)}, timeout: {MembersTlsTimeS} }} }}");
+            text.AppendLine($"      tls {{ {Files(bulk ? MeshTls.BulkPath(given.Certificate) : given.Certificate, given.Key, given.Ca)}, timeout: {TlsTimeS} }} }}");
             return;
         }
 
@@ -207,7 +211,7 @@ internal static class NatsConfiguration
             : [address];
         text.AppendLine($"    {{ urls: [{Urls(HasAddress(options, peer) ? WithName(addresses, peer.Site) : addresses)}]");
         text.AppendLine($"      no_randomize: true, {both}");
-        text.AppendLine($"      tls {{ {Files(certificate, key, tls.Ca)}, timeout: 5 }} }}");
+        text.AppendLine($"      tls {{ {Files(certificate, key, tls.Ca)}, timeout: {TlsTimeS} }} }}");
     }
 
     /// <summary>Whether the server has nothing to ask a name server for, except the names that stand for no address.</summary>

@@ -116,8 +116,8 @@ internal sealed class NatsLinkTransport : ILinkTransport, IAsyncDisposable
             _probe.Missed();
             _watch?.Missed();
             if (subject == _checkReply) _isCheckMissed = true;
-            if (ulong.TryParse(subject.AsSpan(_nobody.Length + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var token))
-                undeliverable(token);
+            if (long.TryParse(subject.AsSpan(_nobody.Length + 1), NumberStyles.Integer, CultureInfo.InvariantCulture, out var token))
+                undeliverable(unchecked((ulong)token));
         });
 
     // Subscriptions live through reconnections; until the first connection stands, the server is tried again and again.
@@ -187,7 +187,9 @@ internal sealed class NatsLinkTransport : ILinkTransport, IAsyncDisposable
         // With the server gone a publish would hang, and be sent long after: refuse it now.
         if (connection is not { ConnectionState: NatsConnectionState.Open }) throw new NotSentException("the local nats-server is not connected");
         if (lane == LinkLane.Bulk && !SharesBulk && !_peerSharesBulk) await _probe.WaitAsync(connection, cancellation);
-        var replyTo = token == 0 ? null : string.Create(CultureInfo.InvariantCulture, $"{_nobody}.{token}");
+
+        // With a sign, the highest tokens are short: each heartbeat has one.
+        var replyTo = token == 0 ? null : string.Create(CultureInfo.InvariantCulture, $"{_nobody}.{unchecked((long)token)}");
         try
         {
             var sending = MessageCopy.PublishAsync(connection, NatsNames.Inbox(_peer, lane == LinkLane.Bulk), message, replyTo, cancellation);

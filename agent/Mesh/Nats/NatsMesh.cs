@@ -32,7 +32,7 @@ public sealed class NatsMesh : IAsyncDisposable
         _options = options;
         _time = time;
         _log = log;
-        if (options.Peers.Length > 0 && options.NatsUrl is null) _server = new NatsServerProcess(options, log);
+        if (options.Peers.Length > 0 && options.NatsUrl is null) _server = NewServer(options);
         Node = new MeshNode(options, MakeTransport, NewSession, Random.Shared, time, message => log(message, true));
     }
 
@@ -54,6 +54,8 @@ public sealed class NatsMesh : IAsyncDisposable
     /// <summary>The options with what the files of certificates say of the bulk lane.</summary>
     internal static MeshOptions WithBulk(MeshOptions options) =>
         options with { SharesBulk = options.Tls is { } tls && !File.Exists(MeshTls.BulkPath(tls.Certificate)) };
+
+    private NatsServerProcess NewServer(MeshOptions options) => new(options, _log) { Links = () => Node.DirectLinks };
 
     private NatsLinkTransport MakeTransport(string peer) =>
         _transports[peer] = new NatsLinkTransport(_options.Site, peer, SharesBulk(peer), bulk => SignIn(peer, bulk), _time)
@@ -175,6 +177,8 @@ public sealed class NatsMesh : IAsyncDisposable
             return;
         }
 
+        members = members with { Heartbeat = _options.Heartbeat };
+
         // Before its user is gone: it would try to sign in again.
         await SetDoorsAsync([.. _doors.Keys.Where(id => members.Doors.Any(door => door.Id == id))]);
         if (_membersServer is { } running)
@@ -183,7 +187,7 @@ public sealed class NatsMesh : IAsyncDisposable
         }
         else
         {
-            var server = new NatsServerProcess(members, _log);
+            var server = NewServer(members);
             try
             {
                 await server.StartAsync();
@@ -238,7 +242,7 @@ public sealed class NatsMesh : IAsyncDisposable
         }
         else
         {
-            var server = new NatsServerProcess(options, _log);
+            var server = NewServer(options);
             _server = server;
             await StartServerAsync(server, options);
         }

@@ -36,6 +36,8 @@ internal sealed partial class NatsServerProcess : IDisposable
     private readonly CancellationTokenSource _ending = new();
     private readonly string _password = Convert.ToHexString(RandomNumberGenerator.GetBytes(16));
     private readonly string _nameEnd = $"-{RandomNumberGenerator.GetHexString(8, lowercase: true)}";
+    private readonly PingPace _pace = new();
+    private Pings? _pings;
     private volatile MeshOptions _options;
     private volatile NatsAccess? _access;
     private volatile bool _restarting;
@@ -60,6 +62,9 @@ internal sealed partial class NatsServerProcess : IDisposable
         _thread = new Thread(Supervise) { IsBackground = true, Name = "nats-server" };
     }
 
+    /// <summary>Returns this site's direct links, to which the server's pings are fitted.</summary>
+    public Func<IEnumerable<SiteStatus>> Links { get; init; } = static () => [];
+
     /// <summary>How to sign in; null until the server first started.</summary>
     public NatsAccess? Access => _access;
 
@@ -80,6 +85,45 @@ internal sealed partial class NatsServerProcess : IDisposable
         _thread.Start();
         await _firstStart.Task;
         _ = KeepAddressesAsync();
+        _ = KeepPaceAsync();
+    }
+
+    private async Task KeepPaceAsync()
+    {
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(Bounds.HeartbeatMs));
+        while (await timer.WaitForNextTickAsync() && !_stopping.IsSet)
+        {
+            var wanted = _pace.Next(_options, Links(), Now, out var restarts);
+            if (restarts)
+            {
+                _log("no link is up: nats-server is restarted, so that it dials anew", false);
+                KeepQuiet(Quiet);
+                Restart();
+            }
+
+            if (wanted is not null) await InTurnAsync(() => TryWritePings(wanted) ? SignalReloadAsync() : Task.CompletedTask);
+        }
+    }
+
+    private bool TryWritePings(Pings wanted)
+    {
+        lock (_writing)
+        {
+            var before = _pings;
+            if (wanted == (before ?? Pings.Of(_options, _options.Heartbeat)) || Now < _quietUntil) return false;
+            try
+            {
+                _pings = wanted;
+                WriteConfiguration(_access!);
+                return true;
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                // The disk may be full. The pings stay as they are until the next try.
+                _pings = before;
+                return false;
+            }
+        }
     }
 
     private async Task KeepAddressesAsync()
@@ -163,7 +207,8 @@ internal sealed partial class NatsServerProcess : IDisposable
                 Access = FileAccess.Write,
                 UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
             };
-            using (var writer = new StreamWriter(temporary, ownersAlone)) writer.Write(NatsConfiguration.Generate(_addresses.In(options), access) + (_debugs ? "debug: true\n" : ""));
+            var text = NatsConfiguration.Generate(_addresses.In(options), access, pings: _pings);
+            using (var writer = new StreamWriter(temporary, ownersAlone)) writer.Write(text + (_debugs ? "debug: true\n" : ""));
             File.Move(temporary, path, overwrite: true);
             return path;
         }

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Cheops.Agent.Mesh.Protocol;
 using Cheops.Agent.Mesh.Relaying;
@@ -29,6 +30,8 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
     private readonly RelayedLinks _relayed;
     private readonly OccasionalLinks _occasional;
     private readonly Lock _gate = new();
+    private readonly ConcurrentDictionary<string, LinkCounts> _counts = new(StringComparer.Ordinal);
+    private volatile Digests _digests = Digests.None;
     private volatile ImmutableSortedDictionary<string, LinkSession> _links;
     private ITimer? _timer;
     private ImmutableDictionary<string, string> _services;
@@ -134,6 +137,23 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
         if (_timer is not null) Beat();
     }
 
+    /// <summary>What the links to a site have carried, for metrics.</summary>
+    public LinkCounts CountsOf(string site) => _counts.GetOrAdd(site, static _ => new LinkCounts());
+
+    /// <summary>What is known of the direct links alone.</summary>
+    public IEnumerable<SiteStatus> DirectLinks => Sessions.Select(static link => link.Status);
+
+    /// <summary>Returns, for each heartbeat, the digest of the groups that are shared with a site.</summary>
+    public Func<string, long> GroupsDigest { get; set; } = static _ => 0;
+
+    Digests ILinkOwner.DigestsFor(string site) => _digests with { Groups = GroupsDigest(site) };
+
+    /// <inheritdoc/>
+    public void Announce(Func<Digests, Digests> change)
+    {
+        lock (_gate) _digests = change(_digests);
+    }
+
     /// <summary>What each link carries now, for metrics.</summary>
     public IEnumerable<(string Site, int Streams, long BulkSent, long BulkReceived, long BulkWindow)> Traffic =>
         Sessions.Select(_relayed.Best).Concat(_occasional.Statuses.Select(site => _relayed.Of(site.Name)).OfType<LinkSession>())
@@ -169,6 +189,13 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
         EntriesRead = GroupEntry.Newest,
         Relays = _options.Relay is not null,
         RestMs = BeatSchedule.RestOf(_links.Count) * Bounds.LinkTickMs,
+        HeartbeatMs = (int)_options.Heartbeat.TotalMilliseconds,
+        HeartbeatMaxMs = (int)_options.HeartbeatMax.TotalMilliseconds,
+        Away =
+        [
+            .. Sites.Where(site => site is { IsOccasional: false } and ({ State: SiteState.Down } or { Through.Length: > 0 }))
+                .Select(site => site.Name),
+        ],
         Services = _services,
         Troubles = _troubles,
         RoundTrips = Sites
@@ -285,6 +312,14 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
     /// <inheritdoc/>
     public ValueTask ReachAsync(string site) => ReachAsync(site, TimeSpan.FromMilliseconds(Bounds.RelayAnswerTimeMaxMs));
 
+    /// <inheritdoc/>
+    public ValueTask WakeAsync(string site)
+    {
+        if (DirectTo(site) is not { } direct || _relayed.Best(direct).Beats is not { IsMetered: true } beats) return ReachAsync(site);
+        _ = beats.Ask();
+        return default;
+    }
+
     private ValueTask ReachAsync(string site, TimeSpan atMost) =>
         _links.TryGetValue(site, out var link) ? _relayed.Best(link).Beats.ReachAsync() : _occasional.ReachAsync(site, atMost);
 
@@ -359,7 +394,7 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
     public async ValueTask SendMessageAsync(string site, ulong channel, ReadOnlyMemory<byte> message, TimeSpan timeToLive)
     {
         // What may be lost need not wait until the site is heard.
-        if (_links.TryGetValue(site, out var link)) _ = link.Beats.Ask();
+        if (_links.TryGetValue(site, out var link)) _ = _relayed.Best(link).Beats.Ask();
         else await _occasional.ReachAsync(site, timeToLive);
         await LinkTo(site).SendMessageAsync(channel, message, (uint)Math.Clamp(timeToLive.TotalMilliseconds, 1, uint.MaxValue));
     }
@@ -396,6 +431,9 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
 
             // Whoever was cut off hears one of them first.
             if (status.State == SiteState.Up) Ask(static link => !link.IsUp);
+
+            // The line that has failed may be this site's own, and others may look for a way to that site.
+            Ask(static link => link.IsUp && link.Beats.IsMetered);
         }
 
         SiteChanged?.Invoke(site);

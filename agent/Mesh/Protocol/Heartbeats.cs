@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Cheops.Proto;
 using Cheops.Proto.Links;
 
 namespace Cheops.Agent.Mesh.Protocol;
@@ -7,16 +8,30 @@ namespace Cheops.Agent.Mesh.Protocol;
 internal sealed class Heartbeats(
     string self, LinkSession link, Liveness liveness, ILinkTransport transport, ILinkOwner owner, TimeProvider time)
 {
+    private readonly StatusExchange _statuses = new();
+    private readonly LinkUse _use = new();
+    private HeartbeatStatus _own = new();
+    private bool _isPartner;
+    private bool _hasWorked;
     private bool _warnedTwin;
-    private ulong _traffic;
-    private bool _hadTraffic;
     private TaskCompletionSource? _heard;
     private ImmutableDictionary<string, TimeSpan> _roundTripsFromThere = ImmutableDictionary<string, TimeSpan>.Empty;
     private string _heardRules = "";
     private SitePolicy _heardPolicy = SitePolicy.Open;
 
-    /// <summary>What the link has carried.</summary>
-    public LinkCounts Counts { get; } = new();
+    /// <summary>What this link, and the others to its site, have carried.</summary>
+    public LinkCounts Counts { get; } = owner.CountsOf(link.Peer);
+
+    /// <summary>Whether one end has asked for rare heartbeats, and the other one follows.</summary>
+    public bool IsMetered => AgreedMs > Bounds.HeartbeatMs;
+
+    // Both ends come to the same: the longer setting, as far as both follow.
+    private int AgreedMs => _statuses.IsMutual
+        ? Math.Clamp(Math.Max(_own.HeartbeatMs, PeerStatus.HeartbeatMs), Bounds.HeartbeatMs, Math.Min(MostOf(_own), MostOf(PeerStatus)))
+        : Bounds.HeartbeatMs;
+
+    private static int MostOf(HeartbeatStatus end) =>
+        end.HeartbeatMaxMs == 0 ? Bounds.HeartbeatSettingMaxMs : Math.Max(Bounds.HeartbeatMs, end.HeartbeatMaxMs);
 
     private Lock Gate => link.Gate;
 
@@ -50,15 +65,7 @@ internal sealed class Heartbeats(
     }
 
     /// <summary>What the peer's last heartbeat said.</summary>
-    public HeartbeatStatus PeerStatus
-    {
-        get;
-        private set
-        {
-            field = value;
-            _roundTripsFromThere = value.RoundTrips.ToImmutableDictionary(pair => pair.Key, pair => TimeSpan.FromMicroseconds(pair.Value));
-        }
-    } = new();
+    public HeartbeatStatus PeerStatus => _statuses.Peer;
 
     /// <summary>What is known of the peer.</summary>
     public SiteStatus Status
@@ -74,9 +81,9 @@ internal sealed class Heartbeats(
                     Reason = liveness.HasTwin(NowUs)
                         ? $"two machines run as {Peer}, and the link stays with the one that was there first: end one of them"
                         : liveness.Reason,
-                    HeardAt = InstantOf(liveness.HeardUs),
+                    HeardAt = InstantOf(liveness.SignUs),
                     RoundTrip = liveness.RoundTripUs < 0 ? null : TimeSpan.FromMicroseconds(liveness.RoundTripUs),
-                    Delay = TimeSpan.FromMicroseconds(Math.Max(0, liveness.RoundTripUs)),
+                    Delay = TimeSpan.FromMicroseconds(liveness.DelayUs),
                     RoundTripAt = liveness.RoundTripUs < 0 ? null : InstantOf(liveness.RoundTripAtUs),
                     RoundTripsFromThere = _roundTripsFromThere,
                     Services = PeerStatus.Services,
@@ -91,6 +98,11 @@ internal sealed class Heartbeats(
                     Relays = PeerStatus.Relays,
                     Through = link.Through,
                     Rest = TimeSpan.FromMicroseconds(liveness.RestUs),
+                    Heartbeat = TimeSpan.FromMilliseconds(AgreedMs),
+                    IsSilent = liveness.IsLostInSilence,
+                    Session = liveness.PeerSession,
+                    Digests = PeerStatus.Digests,
+                    AwayFromThere = PeerStatus.Away,
                 };
             }
         }
@@ -104,17 +116,23 @@ internal sealed class Heartbeats(
         bool isLost, isDue;
         lock (Gate)
         {
-            // One short question does not count: messages that go on and on do.
-            var (traffic, hadTraffic, now) = (_traffic, _hadTraffic, NowUs);
-            _traffic = link.Traffic;
-            _hadTraffic = traffic != _traffic;
-            isLost = liveness.Judge(isNeeded || link.StreamCount > 0 || (hadTraffic && _hadTraffic), now) == LivenessChange.WentDown;
+            // A metered link that is down is looked for like any other.
+            var (now, isMetered) = (NowUs, IsMetered && liveness.IsUp);
+            var isUsed = _use.Tick(link.Traffic, link.StreamCount, isMetered);
+            _isPartner = isNeeded;
+            isLost = liveness.Judge(isUsed || (isNeeded && !isMetered), now) == LivenessChange.WentDown;
             if (isLost) link.Lose(liveness.Reason);
             isDue = liveness.IsDue(now);
         }
 
         if (isLost) Changed();
         if (isDue) Beat();
+    }
+
+    /// <summary>Counts streams that begin, or cease, to carry a link through another site.</summary>
+    public void AddCarriers(int count)
+    {
+        lock (Gate) _use.Carriers += count;
     }
 
     /// <summary>The link has ended: nobody waits for the peer any more.</summary>
@@ -163,25 +181,45 @@ internal sealed class Heartbeats(
         return _heardPolicy;
     }
 
+    /// <summary>Sends a heartbeat.</summary>
     public void SendBeat()
     {
-        var (allows, rules) = (owner.GrantTo(Peer).Levels, owner.RulesFor(Peer));
-        var status = owner.Status with { SharesBulk = transport.SharesBulk, Allows = allows, Rules = rules };
+        var status = owner.Status with
+        {
+            SharesBulk = transport.SharesBulk,
+            Allows = owner.GrantTo(Peer).Levels,
+            Rules = owner.RulesFor(Peer),
+            Digests = owner.DigestsFor(Peer),
+        };
         Frame frame;
         ReadOnlyMemory<byte> payload;
-        lock (Gate) (frame, payload) = liveness.Next(status, NowUs);
+        lock (Gate)
+        {
+            _own = _own with { HeartbeatMs = status.HeartbeatMs, HeartbeatMaxMs = status.HeartbeatMaxMs };
+            (frame, status) = liveness.Next(IsMetered && liveness.IsUp ? AsMetered(status) : status with { Away = [] }, NowUs);
+            payload = _statuses.Write(ref frame, status, liveness.IsUp, IsMetered);
+        }
+
         var message = new byte[Frame.HeaderSize + payload.Length];
         payload.Span.CopyTo(message.AsSpan(Frame.HeaderSize));
         LinkSession.Forget(link.SendFrameAsync(LinkLane.Control, frame, message, payload.Length));
     }
 
-    // Whoever is told that a link has changed may ask it anything, so the lock is not held; and the peer hears of it at once.
+    // Samples are compared by the hour there, whatever their digest is.
+    private HeartbeatStatus AsMetered(HeartbeatStatus status) => status with
+    {
+        RestMs = _isPartner ? AgreedMs : Math.Max(AgreedMs, status.RestMs),
+        Digests = status.Digests with { Samples = 0 },
+    };
+
+    /// <summary>Tells the peer and the owner that the link has changed.</summary>
     public void Changed()
     {
         SendBeat();
         Tell();
     }
 
+    /// <summary>Tells the owner and whoever waits. They may ask the link anything, so its lock must not be held.</summary>
     public void Tell()
     {
         TaskCompletionSource? heard;
@@ -193,17 +231,22 @@ internal sealed class Heartbeats(
     /// <summary>Takes a heartbeat of the peer.</summary>
     public void Receive(in Frame frame, ReadOnlySpan<byte> payload)
     {
-        if (HeartbeatStatus.Decode(payload) is not { } status) return;
         bool answer;
         WarnOfTwins();
         lock (Gate)
         {
+            if (_statuses.Read(frame, payload) is not { } status) return;
             var now = NowUs;
             var change = liveness.OnHeartbeat(frame, status, now);
             if (change == LivenessChange.Ignored) return;
-            PeerStatus = status;
+            if (status.RoundTrips != PeerStatus.RoundTrips)
+                _roundTripsFromThere = status.RoundTrips.ToImmutableDictionary(to => to.Key, to => TimeSpan.FromMicroseconds(to.Value));
+            _statuses.Keep(frame, status, liveness.IsHeardBy(frame));
             transport.PeerSharesBulk = status.SharesBulk;
-            answer = link.Follow(frame, change) | liveness.ShouldAnswer(change, status.Asks, now);
+            var (isNewEpoch, isTurn) = (link.Follow(frame, change), _statuses.IsMutual && liveness.JoinsIn());
+            if (isTurn) liveness.BeginTurn();
+            answer = liveness.ShouldAnswer(change, status.Asks, now) || isNewEpoch || isTurn;
+            _hasWorked |= liveness.IsUp && change == LivenessChange.Heard;
         }
 
         if (answer) SendBeat();
@@ -227,5 +270,10 @@ internal sealed class Heartbeats(
     }
 
     /// <summary>The link has given up what was under way. Called with the lock held.</summary>
-    public void OnEpoch() => Counts.AddDrop();
+    public void OnEpoch()
+    {
+        // The two ends may go through several epochs until they agree again.
+        if (_hasWorked && !link.HasEnded) Counts.AddDrop();
+        _hasWorked = false;
+    }
 }

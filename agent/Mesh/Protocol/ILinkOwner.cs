@@ -15,6 +15,12 @@ internal interface ILinkOwner
     /// <summary>What a peer is told of the rules for third sites.</summary>
     string RulesFor(string site) => "";
 
+    /// <summary>The digests that a peer is told.</summary>
+    Digests DigestsFor(string site) => Digests.None;
+
+    /// <summary>Where the links to a site count what they carry.</summary>
+    LinkCounts CountsOf(string site) => new();
+
     /// <summary>Whether this site takes no new requests.</summary>
     bool IsDraining { get; }
 

@@ -19,14 +19,15 @@ internal enum LivenessChange : byte
 }
 
 /// <summary>
-/// Whether one other site is there, from heartbeats alone. It is up while its heartbeats arrive and echo a recent one of
+/// Whether one other site is there. It is up while its heartbeats arrive and echo a recent one of
 /// ours: both directions are known to work. Pure: times are handed in, in microseconds. Guarded by the link's lock.
 /// </summary>
 /// <remarks>
 /// Where a site has many links, those that nothing needs <em>rest</em>: each end beats as rarely as it tells, and the other one judges it by that.
 /// Whoever needs the link <em>asks</em> with each heartbeat, every second, and is answered at once. It judges by that, beginning when it asked
 /// first: so nothing has to be agreed on, and a lost message delays an answer only. A site that does not tell how rare its heartbeats are
-/// is older, or rests nowhere, and its links do not rest.
+/// is older, or rests nowhere, and its links do not rest. A metered link rests in the same way.
+/// On a slow line the silence may be longer, and other frames keep a link up while its heartbeats wait behind them.
 /// </remarks>
 /// <param name="session">This process to the peer.</param>
 /// <param name="beats">When heartbeats go.</param>
@@ -38,11 +39,13 @@ internal sealed class Liveness(uint session, BeatSchedule beats)
     // Who is late by a heartbeat may have died, and another agent of its name be the next start of it.
     private const long MissedUs = Bounds.HeartbeatMs * 2000L;
 
+    private const string Nobody = "its agent, or the link to it, is not there";
+
     // Looks come every LinkTickMs. When one comes so much later, this process has stood still, and could hear nobody.
     private const long StoodStillUs = 2 * Bounds.HeartbeatMs * 1000L;
 
-    // For how long a peer is asked that does not answer, unless something needs the link.
-    private const long AskedUs = (Bounds.HeartbeatsMissedMax + 2) * Bounds.HeartbeatMs * 1000L;
+    // For how long beyond its silence a peer is asked that does not answer, unless something needs the link.
+    private const long AskedUs = 2 * Bounds.HeartbeatMs * 1000L;
 
     // For how long another agent of the same name is told of after it was heard.
     private const long TwinToldUs = 10_000_000;
@@ -92,8 +95,16 @@ internal sealed class Liveness(uint session, BeatSchedule beats)
     /// <inheritdoc cref="RoundTripFilter.MedianUs"/>
     public long RoundTripUs => _roundTrip.MedianUs;
 
-    /// <summary>How long a round trip may take now, with the line's queue; 0 before it is measured.</summary>
-    public long DelayUs => Math.Max(0, RoundTripUs);
+    /// <inheritdoc cref="RoundTripFilter.DelayUs"/>
+    public long DelayUs => _roundTrip.DelayUs;
+
+    /// <summary>When a heartbeat or another frame last arrived; -1 for never.</summary>
+    public long SignUs => Math.Max(HeardUs, _frameUs);
+
+    /// <summary>Whether the peer is down, and the transport does not know of it.</summary>
+    public bool IsLostInSilence => State == SiteState.Down && Reason != Nobody;
+
+    private long SlackUs => Bounds.LinkSilenceRoundTrips * Math.Max(0, DelayUs - (Bounds.LinkDelayFreeMs * 1000L));
 
     /// <summary>When it was measured.</summary>
     public long RoundTripAtUs { get; private set; }
@@ -104,8 +115,8 @@ internal sealed class Liveness(uint session, BeatSchedule beats)
     /// <summary>Whether one end beats more rarely while nothing needs the link.</summary>
     public bool MayRest => _peerRest > BeatSchedule.Least || beats.Longest > BeatSchedule.Least;
 
-    /// <summary>For how much longer than on a link that is in use the peer may be silent now.</summary>
-    public long RestUs => !MayRest || (_isQuick && HeardUs >= _askedUs) ? 0 : SilenceOf(_peerRest) - SilenceMaxUs;
+    /// <summary>For how much longer than on a fast link that is in use the peer may be silent now.</summary>
+    public long RestUs => SlackUs + (!MayRest || (_isQuick && HeardUs >= _askedUs) ? 0 : SilenceOf(_peerRest) - SilenceMaxUs);
 
     /// <summary>Whether the peer may be gone without it being noticed yet, as the link rests.</summary>
     public bool IsInDoubt(long now) => IsUp && _peerRest > BeatSchedule.Least && now - HeardUs > SilenceMaxUs;
@@ -122,8 +133,8 @@ internal sealed class Liveness(uint session, BeatSchedule beats)
     /// <summary>Makes the next heartbeat.</summary>
     /// <param name="status">What it says of the site.</param>
     /// <param name="now">Now.</param>
-    /// <returns>Its header, without what the link adds, and its payload.</returns>
-    public (Frame Frame, ReadOnlyMemory<byte> Payload) Next(HeartbeatStatus status, long now)
+    /// <returns>Its header, without what the link adds, and all that it says.</returns>
+    public (Frame Frame, HeartbeatStatus Status) Next(HeartbeatStatus status, long now)
     {
         _sentUs[++_beat % (ulong)_sentUs.Length] = now;
         beats.Sent(status.RestMs / Bounds.LinkTickMs);
@@ -131,17 +142,17 @@ internal sealed class Liveness(uint session, BeatSchedule beats)
         {
             Kind = FrameKind.Heartbeat,
             Offset = _beat,
-            TimeToLiveMs = (uint)(Bounds.HeartbeatMs * Bounds.HeartbeatsMissedMax * Patience),
-            ToSession = IsSilent(Math.Max(HeardUs, _frameUs), now, _peerRest) ? 0 : PeerSession,
+            TimeToLiveMs = (uint)((Bounds.HeartbeatMs * Bounds.HeartbeatsMissedMax * Patience) + (SlackUs / 1000)),
+            ToSession = IsSilent(SignUs, now, _peerRest) ? 0 : PeerSession,
         };
-        return (frame, (status with
+        return (frame, status with
         {
             Echo = _peerBeat,
             HeldMicroseconds = _peerBeat == 0 ? 0 : (ulong)(now - HeardUs),
             HearsTwo = HasTwin(now),
             IsSecond = IsSecond(now),
             Asks = _peerRest > BeatSchedule.Least && (_isQuick || !IsUp),
-        }).Encode());
+        });
     }
 
     /// <summary>Begins to ask the peer whether it is there, at once; false when it is being asked already.</summary>
@@ -159,6 +170,12 @@ internal sealed class Liveness(uint session, BeatSchedule beats)
     public bool ShouldAnswer(LivenessChange change, bool asks, long now) =>
         (asks && now - _sentUs[_beat % (ulong)_sentUs.Length] >= Bounds.HeartbeatMs * 500L) || ShouldAnswer(change);
 
+    /// <summary>Whether the next heartbeat in turn goes now, right after the peer's. One of the two ends does so.</summary>
+    public bool JoinsIn() => IsUp && session < PeerSession && beats.JoinsIn(_peerRest);
+
+    /// <summary>Whether a heartbeat's sender hears this process.</summary>
+    public bool IsHeardBy(in Frame heartbeat) => heartbeat.ToSession == session;
+
     private bool ShouldAnswer(LivenessChange change) => change switch
     {
         LivenessChange.Renewed or LivenessChange.CameUp => _answersLeft-- > 0,
@@ -175,7 +192,7 @@ internal sealed class Liveness(uint session, BeatSchedule beats)
     /// <summary>The next frame of a lane has arrived: the peer is heard, though its heartbeats may wait behind other frames.</summary>
     public void OnFrame(uint sentMs, long now)
     {
-        if (IsUp) _frameUs = now;
+        if (IsUp && LatenessMs(sentMs, now) <= Bounds.BulkSilenceMaxMs) _frameUs = now;
     }
 
     /// <summary>The peer has acknowledged bytes that it had not acknowledged before: it hears this site.</summary>
@@ -195,7 +212,7 @@ internal sealed class Liveness(uint session, BeatSchedule beats)
         _peerBeat = frame.Offset;
         _peerRest = status.RestMs / Bounds.LinkTickMs;
         HeardUs = now;
-        var hearsUs = frame.ToSession == session;
+        var hearsUs = IsHeardBy(frame);
         if (hearsUs || frame.ToSession == 0) _othersSinceUs = -1;
         else if (_othersSinceUs < 0) _othersSinceUs = now;
         if (hearsUs) _secondUs = -1;
@@ -251,7 +268,10 @@ internal sealed class Liveness(uint session, BeatSchedule beats)
         Quicken(isNeeded, now);
         if (!IsUp) return LivenessChange.Heard;
         _upUs = now;
-        if (IsSilent(Math.Max(HeardUs, _frameUs), now, _peerRest)) return Down($"nothing heard for {(now - HeardUs) / 1_000_000.0:0.0} s");
+        if (IsSilent(SignUs, now, _peerRest)) return Down($"nothing heard for {(now - SignUs) / 1_000_000.0:0.0} s");
+
+        // Its echoes wait behind the frames that still arrive. If it does not hear this site, it soon sends none any more.
+        if (_frameUs > HeardUs) return LivenessChange.Heard;
         return IsSilent(_echoedUs, now - (EveryMs(Math.Min(_peerRest, beats.Longest)) * 1000L), Math.Max(_peerRest, beats.Longest))
             ? Down("it does not hear this site: the link is cut in one direction")
             : LivenessChange.Heard;
@@ -260,7 +280,6 @@ internal sealed class Liveness(uint session, BeatSchedule beats)
     /// <summary>A heartbeat surely reached nobody.</summary>
     public LivenessChange OnNobody()
     {
-        const string Nobody = "its agent, or the link to it, is not there";
         if (State is SiteState.Down && Reason == Nobody) return LivenessChange.Heard;
         return Down(Nobody);
     }
@@ -283,14 +302,18 @@ internal sealed class Liveness(uint session, BeatSchedule beats)
     private void Quicken(bool isNeeded, long now)
     {
         var isQuick = isNeeded || !MayRest || (IsUp && _peerRest == 0) || HasTwin(now) || IsSecond(now)
-            || (_isQuick && HeardUs < _askedUs && now - _askedUs <= AskedUs);
+            || (_isQuick && HeardUs < _askedUs && now - _askedUs <= SilenceMaxUs + AskedUs);
         if (isQuick && !_isQuick) _askedUs = now;
         _isQuick = isQuick;
     }
 
     private int EveryMs(int rest) => (_isQuick ? BeatSchedule.Least : Math.Max(BeatSchedule.Least, rest)) * Bounds.LinkTickMs;
 
-    private long SilenceOf(int rest) => ((Math.Max(BeatSchedule.Least, rest) * Bounds.HeartbeatsMissedMax * Patience) - 1) * Bounds.LinkTickMs * 1000L;
+    private long SilenceOf(int rest)
+    {
+        var ticks = (Math.Max(BeatSchedule.Least, rest) + (BeatSchedule.Least * (Patience - 1))) * Bounds.HeartbeatsMissedMax;
+        return ((ticks - 1) * Bounds.LinkTickMs * 1000L) + SlackUs;
+    }
 
     // To be asked gives nobody more time than rest does.
     private bool IsSilent(long sinceUs, long now, int rest) =>
@@ -308,7 +331,7 @@ internal sealed class Liveness(uint session, BeatSchedule beats)
     private void Renew(uint peerSession, long now)
     {
         // One that was late only, and not dead, gets the link back.
-        _isHasty = IsUp && !IsSilent(Math.Max(HeardUs, _frameUs), now, _peerRest) && !(_isHasty && peerSession == _formerSession);
+        _isHasty = IsUp && !IsSilent(SignUs, now, _peerRest) && !(_isHasty && peerSession == _formerSession);
         _renewedUs = now;
         _rivalUs = -1;
         _formerSession = PeerSession;

@@ -12,18 +12,25 @@ internal sealed class RoundTripFilter
     private const long BurstUs = Bounds.HeartbeatMs * 500L;
 
     private readonly long[] _samplesUs = new long[Kept];
+    private readonly long[] _takenUs = new long[Kept];
     private long _count;
     private long _burstAtUs;
 
     /// <summary>The round-trip time in microseconds; -1 before the first sample.</summary>
     public long MedianUs { get; private set; } = -1;
 
+    /// <summary>
+    /// How long a round trip may take now; 0 before the first sample. It follows the last sample up at once. A slow sample counts
+    /// beyond the next one only if there are two: a queue fills again and again, and a stall is over.
+    /// </summary>
+    public long DelayUs { get; private set; }
+
     /// <summary>Takes a sample. Of those that arrive together, the shortest counts.</summary>
     public void Add(long sampleUs, long nowUs)
     {
         if (_count == 0 || nowUs - _burstAtUs >= BurstUs)
         {
-            _burstAtUs = nowUs;
+            _takenUs[_count % Kept] = _burstAtUs = nowUs;
             _samplesUs[_count++ % Kept] = sampleUs;
         }
 
@@ -34,5 +41,15 @@ internal sealed class RoundTripFilter
         _samplesUs.AsSpan(0, sorted.Length).CopyTo(sorted);
         sorted.Sort();
         MedianUs = sorted[(sorted.Length - 1) / 2];
+
+        long longestUs = 0, secondUs = 0;
+        for (var i = 0; i < sorted.Length; i++)
+        {
+            if (nowUs - _takenUs[i] > Bounds.LinkDelayKeptMs * 1000L) continue;
+            secondUs = Math.Max(secondUs, Math.Min(longestUs, _samplesUs[i]));
+            longestUs = Math.Max(longestUs, _samplesUs[i]);
+        }
+
+        DelayUs = Math.Min(Math.Max(last, secondUs), Bounds.LinkDelayMaxMs * 1000L);
     }
 }

@@ -68,6 +68,8 @@ internal sealed class RelayedLinks(RelayedParts parts)
 
         public bool IsCaller => isCaller;
 
+        public Heartbeats? Carrier { get; init; }
+
         // How long it may still take to come up.
         public int LeftMs { get; set; } = Bounds.RelayAnswerTimeMaxMs;
 
@@ -232,7 +234,8 @@ internal sealed class RelayedLinks(RelayedParts parts)
 
         Link? made = null;
         var transport = new RelayedTransport(bytes, () => End(made!, $"{through}, through which it went, is gone"));
-        made = new Link(parts.Connect(peer, through, transport), transport, calls);
+        made = new Link(parts.Connect(peer, through, transport), transport, calls) { Carrier = parts.Direct(through)?.Beats };
+        made.Carrier?.AddCarriers(1);
 
         // Two sites may call each other at once: each link serves whoever uses it.
         while (!_links.TryAdd(peer, made))
@@ -257,6 +260,7 @@ internal sealed class RelayedLinks(RelayedParts parts)
         if (isCurrent && link.Session.IsUp && parts.Direct(link.Session.Peer) is not null) _searches[link.Session.Peer] = new Search { LeftMs = 0 };
         link.Session.End(why);
         link.Transport.Abort();
+        link.Carrier?.AddCarriers(-1);
         parts.Ended(link.Session, link.SpareMs >= Bounds.RelayKeptMs - (2 * Bounds.HeartbeatMs));
     }
 
@@ -317,7 +321,10 @@ internal sealed class RelayedLinks(RelayedParts parts)
 
         if (!_hasRelayed) parts.Warn($"{from} and {to} are linked through this site: it relays up to {parts.Limits!.MegabytesPerSecond} MB/s for others (CHEOPS_RELAY)");
         _hasRelayed = true;
+        Heartbeats?[] carriers = [parts.Direct(from)?.Beats, parts.Direct(to)?.Beats];
+        foreach (var carrier in carriers) carrier?.AddCarriers(1);
         await _relay.RunAsync(bytes, onwards);
+        foreach (var carrier in carriers) carrier?.AddCarriers(-1);
     }
 
     private static ByteTransport BytesOf(Channel channel) => ((BufferedChannel)channel).Transport;

@@ -56,6 +56,12 @@ internal sealed class MeshGroupTransport : IGroupTransport
     }
 
     /// <inheritdoc/>
+    public void Announce(Func<string, long> digestFor) => _mesh.GroupsDigest = digestFor;
+
+    /// <remarks>A link that is made on demand is told of only once, so the groups are compared in any case.</remarks>
+    public long DigestAt(string site) =>
+        _mesh.Sites.FirstOrDefault(known => known.Name == site && !known.IsOccasional)?.Digests.Groups ?? 0;
+
     public bool IsNarrowed => _mesh.IsNarrowed();
 
     /// <inheritdoc/>

@@ -8,6 +8,7 @@ using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Proto;
 using Cheops.Proto.Http;
+using Cheops.Proto.Links;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Reconciliation;
@@ -79,6 +80,14 @@ internal sealed class ReplicaChecks(ReplicationContext context, GroupRegistry gr
         {
             return ([.. results], false);
         }
+    }
+
+    /// <summary>A digest of what a check would compare of this site's replica. No other site is asked.</summary>
+    public async Task<long> DigestAsync(ReplicantRecord record)
+    {
+        var (described, unread) = await DescribeAsync(record, withData: false, context.Closing);
+        var writer = new EntryWriter().Text(record.Key.MetaId).Number(unread is null ? 0 : 1).Bytes(described.Content?.Encode() ?? []);
+        return Digests.Of(writer.Written.Span);
     }
 
     // The previous result holds for a site that cannot be asked now.

@@ -42,6 +42,9 @@ internal sealed class KnownSender : IDisposable
         /// <summary>The <see cref="KnownThings.Version"/> that the site has; 0 when that is unknown.</summary>
         public long Version { get; set; }
 
+        /// <summary>The site as it was at the last tick.</summary>
+        public SiteStatus? Status { get; set; }
+
         /// <summary>When the last attempt ended; null before the first.</summary>
         public long? AttemptedAt { get; set; }
 
@@ -76,7 +79,8 @@ internal sealed class KnownSender : IDisposable
     private Peer PeerOf(string site) => _peers.GetOrAdd(site, static _ => new Peer());
 
     private bool IsUpToDate(Peer peer) =>
-        peer.Version == _things.Version && peer.AttemptedAt is { } at && _time.GetElapsedTime(at) < ResendPeriod;
+        peer.Version == _things.Version && peer.AttemptedAt is { } at
+        && _time.GetElapsedTime(at) < (peer.Status is { IsMetered: true } ? TimeSpan.FromMilliseconds(Bounds.RestTalkMs) : ResendPeriod);
 
     private void Tick()
     {
@@ -96,11 +100,14 @@ internal sealed class KnownSender : IDisposable
         foreach (var other in sites)
         {
             if (other.IsSelf) continue;
-            if (isReloaded) PeerOf(other.Name).Version = 0;
-            if (other.State == SiteState.Up && !IsUpToDate(PeerOf(other.Name))) stale.Add(other.Name);
+            var peer = PeerOf(other.Name);
+            var isRestarted = !other.IsOccasional && peer.Status is { } before && before.Session != other.Session;
+            peer.Status = other;
+            if (isReloaded || isRestarted) peer.Version = 0;
+            if (other.State == SiteState.Up && !IsUpToDate(peer)) stale.Add(other.Name);
 
             // A site that was unreachable may have lost its copies.
-            if (other.State != SiteState.Up && _peers.TryGetValue(other.Name, out var peer)) peer.Version = 0;
+            if (other.State != SiteState.Up) peer.Version = 0;
         }
 
         _queue.Sync(stale);

@@ -78,8 +78,8 @@ public sealed class LivenessTests
         public void Beat(uint from, params uint[] to)
         {
             Now += 1000;
-            var (frame, payload) = _sessions[from].Next(new HeartbeatStatus(), Now);
-            foreach (var one in to) _sessions[one].OnHeartbeat(frame with { FromSession = from, SentAtMs = (uint)(Now / 1000) }, HeartbeatStatus.Decode(payload.Span)!, Now);
+            var (frame, said) = _sessions[from].Next(new HeartbeatStatus(), Now);
+            foreach (var one in to) _sessions[one].OnHeartbeat(frame with { FromSession = from, SentAtMs = (uint)(Now / 1000) }, HeartbeatStatus.Decode(said.Encode().Span)!, Now);
         }
 
         public void Seconds(int count, params uint[] alive)
@@ -145,8 +145,8 @@ public sealed class LivenessTests
         var now = 0L;
         void Beat(Liveness from, uint session, Liveness to)
         {
-            var (frame, payload) = from.Next(new HeartbeatStatus(), now);
-            to.OnHeartbeat(frame with { FromSession = session, SentAtMs = (uint)(now / 1000) }, HeartbeatStatus.Decode(payload.Span)!, now);
+            var (frame, said) = from.Next(new HeartbeatStatus(), now);
+            to.OnHeartbeat(frame with { FromSession = session, SentAtMs = (uint)(now / 1000) }, HeartbeatStatus.Decode(said.Encode().Span)!, now);
         }
 
         void Seconds(double count, bool isHeard)

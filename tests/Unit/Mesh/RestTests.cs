@@ -63,9 +63,9 @@ public sealed class RestTests
         public void Send(int from)
         {
             Sent[from]++;
-            var (frame, payload) = _ends[from].Next(new HeartbeatStatus { RestMs = _rests[from] }, Now);
+            var (frame, said) = _ends[from].Next(new HeartbeatStatus { RestMs = _rests[from] }, Now);
             if (!Arrives(from)) return;
-            var status = HeartbeatStatus.Decode(payload.Span)!;
+            var status = HeartbeatStatus.Decode(said.Encode().Span)!;
             var change = _ends[1 - from].OnHeartbeat(frame with { FromSession = (uint)from + 1, SentAtMs = (uint)(Now / 1000) }, status, Now);
             if (change != LivenessChange.Ignored && _ends[1 - from].ShouldAnswer(change, status.Asks, Now)) Send(1 - from);
         }

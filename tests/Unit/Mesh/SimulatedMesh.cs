@@ -31,6 +31,9 @@ internal sealed class SimulatedMesh
     /// <summary>Which sites have lasting links; the others have one while they need it.</summary>
     public Func<string, string, bool> AreLinked { get; init; } = static (_, _) => true;
 
+    /// <summary>Changes the options of a site.</summary>
+    public Func<MeshOptions, MeshOptions> Configure { get; init; } = static options => options;
+
     public List<string> Warnings { get; } = [];
 
     public MeshNode this[string site] => _nodes[site];
@@ -38,7 +41,7 @@ internal sealed class SimulatedMesh
     public MeshNode Start(string site, Func<InboundStream, Task>? handler = null)
     {
         var node = new MeshNode(
-            new MeshOptions
+            Configure(new MeshOptions
             {
                 Site = site,
                 Peers = [.. _sites.Where(other => other != site && AreLinked(site, other)).Select(other => new MeshPeer(other, null, 0))],
@@ -47,7 +50,7 @@ internal sealed class SimulatedMesh
                 Incarnation = "of " + site,
                 Services = ImmutableDictionary<string, string>.Empty.Add("shop", "1.2"),
                 Relay = Relays ? RelayLimits.Default : null,
-            },
+            }),
             peer => Links.Connect(site, peer),
             () => (uint)_chance.Next(1, int.MaxValue),
             _chance,

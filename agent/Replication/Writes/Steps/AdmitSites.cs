@@ -28,7 +28,7 @@ internal sealed class AdmitSites(ReplicationContext context, GroupRegistry group
     /// <inheritdoc/>
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
-        if (!write.Policy.IsLocalFirst) await _mesh.ReachAllAsync(write.Sites);
+        if (!write.Policy.IsLocalFirst) await _mesh.WakeAllAsync(write.Sites);
         for (var waitedMs = 0; ; waitedMs += Bounds.FollowPauseMinMs)
         {
             // The removal of a site, or the move away from it, takes a moment, which the client need not notice.

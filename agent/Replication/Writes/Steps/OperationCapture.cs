@@ -129,7 +129,7 @@ internal sealed class OperationCapture(ReplicationContext context, SealedCredent
     private async ValueTask<ImmutableArray<(string Site, ReadOnlyMemory<byte> Sealed)>> SealAsync(
         WriteContext write, ImmutableArray<string> sites, OperationId id)
     {
-        await context.Mesh.ReachAllAsync(write.Policy.IsLocalFirst ? sites.RemoveAll(credentials.HasKeyOf) : sites);
+        await context.Mesh.WakeAllAsync(write.Policy.IsLocalFirst ? sites.RemoveAll(credentials.HasKeyOf) : sites);
         return credentials.For(write.Request, sites, id);
     }
 

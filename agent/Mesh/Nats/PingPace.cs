@@ -1,0 +1,83 @@
+using Cheops.Proto;
+
+namespace Cheops.Agent.Mesh.Nats;
+
+/// <summary>How a nats-server pings. It ends a connection, and dials anew, when one more ping would be unanswered.</summary>
+/// <param name="Seconds">Between two pings.</param>
+/// <param name="Unanswered">How many may be unanswered.</param>
+internal sealed record Pings(int Seconds, int Unanswered)
+{
+    /// <summary>For links whose heartbeats come this rarely at rest.</summary>
+    public static Pings Of(MeshOptions options, TimeSpan heartbeat, bool isSlow = false)
+    {
+        // As with heartbeats at rest, more links must not make more pings.
+        var least = Math.Max(Bounds.NatsPingMinS, options.IsOfMembers ? 2 * (options.Peers.Length / Bounds.HeartbeatsAtRestMax) : 0);
+        var seconds = Math.Max(least, Math.Min((int)heartbeat.TotalSeconds, Bounds.NatsPingMaxS));
+        return new Pings(seconds, isSlow ? (Bounds.NatsPatienceS + seconds - 1) / seconds : 1);
+    }
+}
+
+/// <summary>
+/// Fits the pings of one nats-server to its links. The server has one period for all connections, pings those that it dials whether they
+/// are used or not, and ends no single one on request. So the rarest heartbeat sets the period, and the slowest line the patience.
+/// </summary>
+internal sealed class PingPace
+{
+    // Longer than a stall shows in a link's delay, and than its second lane takes to connect: old servers suffer from a reload then.
+    private static readonly TimeSpan Settling = TimeSpan.FromSeconds(3);
+
+    private readonly HashSet<string> _up = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _lost = new(StringComparer.Ordinal);
+    private TimeSpan _lostAt;
+    private TimeSpan _slowUntil;
+    private TimeSpan _fastAt;
+    private TimeSpan _cameUpAt;
+
+    /// <summary>Returns the pings that the server should have now; null while they are not to change. Called every second.</summary>
+    /// <param name="options">What the server is configured for.</param>
+    /// <param name="links">The direct links of this site.</param>
+    /// <param name="now">The time since some moment that stays the same.</param>
+    /// <param name="restarts">Whether the server is to be started again, so that it dials anew at once: no link would suffer.</param>
+    public Pings? Next(MeshOptions options, IEnumerable<SiteStatus> links, TimeSpan now, out bool restarts)
+    {
+        var peers = options.Peers.ToDictionary(static peer => peer.Site, StringComparer.Ordinal);
+        _up.RemoveWhere(site => !peers.ContainsKey(site));
+        _lost.RemoveWhere(site => !peers.ContainsKey(site));
+        var (heartbeat, isFast) = (options.Heartbeat, true);
+        foreach (var link in links)
+        {
+            if (!peers.TryGetValue(link.Name, out var peer)) continue;
+            if (link.Heartbeat > heartbeat) heartbeat = link.Heartbeat;
+            Note(link, NatsConfiguration.Dials(options, peer), now);
+            isFast &= !_up.Contains(link.Name) || link.Delay.TotalMilliseconds < Bounds.SlowLineMs;
+        }
+
+        if (isFast) _fastAt = now;
+        else if (now - _fastAt >= Settling) _slowUntil = now + TimeSpan.FromMilliseconds(Bounds.SlowLineKeptMs);
+        var isSlow = now < _slowUntil;
+        var (rare, quick) = (Pings.Of(options, heartbeat, isSlow), Pings.Of(options, TimeSpan.Zero, isSlow && _up.Count > 0));
+
+        // A new period counts from each connection's next ping on. After that, the server has given up a connection that is dead.
+        var lostForS = (now - _lostAt).TotalSeconds;
+        if (lostForS > rare.Seconds + (quick.Seconds * (quick.Unanswered + 1))) _lost.Clear();
+        var isStuck = _lost.Count > 0 && lostForS >= Bounds.NatsRedialAfterS;
+        restarts = isStuck && _up.Count == 0 && rare.Seconds > quick.Seconds;
+        if (restarts) _lost.Clear();
+        if (now - _cameUpAt < Settling) return null;
+        return isStuck && !restarts ? quick : rare;
+    }
+
+    private void Note(SiteStatus link, bool isDialed, TimeSpan now)
+    {
+        if (link.State is SiteState.Up or SiteState.Draining)
+        {
+            if (_up.Add(link.Name)) _cameUpAt = now;
+            _lost.Remove(link.Name);
+        }
+        else if (_up.Remove(link.Name) && isDialed && link.IsSilent)
+        {
+            _lost.Add(link.Name);
+            _lostAt = now;
+        }
+    }
+}

@@ -1,0 +1,75 @@
+using System.Collections.Immutable;
+using Cheops.Proto;
+using Cheops.Proto.Links;
+
+namespace Cheops.Agent.Mesh.Protocol;
+
+/// <summary>
+/// Leaves a site's status out of its heartbeats while the peer has it. Each heartbeat numbers the sender's status, and names the number of
+/// the one that it holds of the receiver. Released agents number nothing, and so always get the status.
+/// </summary>
+internal sealed class StatusExchange
+{
+    private ImmutableDictionary<string, long> _roundTrips = ImmutableDictionary<string, long>.Empty;
+    private int _roundTripsAge;
+    private long _digest;
+    private uint _own;
+    private uint _ownThere;
+    private uint _held;
+    private uint _heldSession;
+
+    /// <summary>The peer's status.</summary>
+    public HeartbeatStatus Peer { get; private set; } = new();
+
+    /// <summary>Whether the peer numbers its status, as all agents do that know <c>CHEOPS_HEARTBEAT</c>.</summary>
+    public bool IsMutual => _held != 0;
+
+    /// <summary>Returns the payload of a heartbeat, and puts the numbers into its header.</summary>
+    /// <param name="frame">The header.</param>
+    /// <param name="status">All that the heartbeat says.</param>
+    /// <param name="isUp">Whether the link is up. Until then, another agent may be listening than the one that was heard.</param>
+    /// <param name="isMetered">Whether round trips are told more rarely.</param>
+    public ReadOnlyMemory<byte> Write(ref Frame frame, HeartbeatStatus status, bool isUp, bool isMetered)
+    {
+        var digest = DigestOf(status with { RoundTrips = _roundTrips });
+        if (!IsMutual || digest != _digest || AreNews(status.RoundTrips, isMetered))
+        {
+            (_roundTrips, _roundTripsAge, _digest) = (status.RoundTrips, 0, DigestOf(status));
+            _own = _own == uint.MaxValue ? 1 : _own + 1;
+        }
+
+        frame = frame with { Stream = ((ulong)_held << 32) | _own };
+        return isUp && _ownThere == _own ? status.EncodeBrief() : (status with { RoundTrips = _roundTrips }).Encode();
+    }
+
+    /// <summary>All that a heartbeat says; null when it is malformed, or leaves out a status that is not held here.</summary>
+    public HeartbeatStatus? Read(in Frame frame, ReadOnlySpan<byte> payload)
+    {
+        if (payload.Length != HeartbeatStatus.BriefSize) return HeartbeatStatus.Decode(payload);
+        return IsMutual && frame.FromSession == _heldSession && (uint)frame.Stream == _held ? Peer.WithBrief(payload) : null;
+    }
+
+    /// <summary>Keeps what a heartbeat has said that counts.</summary>
+    public void Keep(in Frame frame, HeartbeatStatus status, bool hearsUs)
+    {
+        (Peer, _held, _heldSession) = (status, (uint)frame.Stream, frame.FromSession);
+        _ownThere = hearsUs ? (uint)(frame.Stream >> 32) : 0;
+    }
+
+    private static long DigestOf(HeartbeatStatus status) =>
+        Digests.Of((status with { Echo = 0, HeldMicroseconds = 0, Asks = false }).Encode().Span);
+
+    // Round trips differ a little each time that they are measured.
+    private bool AreNews(ImmutableDictionary<string, long> measured, bool isMetered)
+    {
+        if (++_roundTripsAge >= Bounds.RoundTripsToldAgeMax || measured.Count != _roundTrips.Count) return true;
+        var mayTell = !isMetered || _roundTripsAge >= Bounds.RoundTripsToldAgeMax / 4;
+        foreach (var (site, us) in measured)
+        {
+            if (!_roundTrips.TryGetValue(site, out var toldUs)) return true;
+            if (mayTell && Math.Abs(us - toldUs) > Math.Max(Bounds.RoundTripNewsMinUs, toldUs / 5)) return true;
+        }
+
+        return false;
+    }
+}
