@@ -493,6 +493,24 @@ public static class Bounds
     /// <summary>Bytes of entries sent in one append, unless a single entry is larger.</summary>
     public const int GroupAppendSizeMax = 256 * 1024;
 
+    /// <summary>The round trip from which a site is far: saving a round trip is then worth more messages and syncs.</summary>
+    public const int FarRoundTripMs = 20;
+
+    /// <summary>Appends, or reports of executed operations, that are in flight to a far site at once.</summary>
+    public const int GroupPipelineMax = 32;
+
+    /// <summary>Bytes in flight to a follower, behind which no further append leaves.</summary>
+    public const int GroupPipelineSizeMax = 16 * 1024;
+
+    /// <summary>Bytes of a group's message that surely keeps its place among the others on a link.</summary>
+    public const int GroupOrderedSizeMax = 1024;
+
+    /// <summary>Bytes a second that time-outs expect of a line at least: a quarter of 128 kbit/s, since transfers share it.</summary>
+    public const int LineRateMin = 4_000;
+
+    /// <summary>The most by which slow links lengthen a wait for a group, and so a command.</summary>
+    public const int LinkAllowanceMaxMs = 120_000;
+
     /// <summary>Bytes held of one site's messages whose fragments have not all arrived.</summary>
     public const int GroupPartialSizeMax = 4 * GroupMessageSizeMax;
 
@@ -924,12 +942,6 @@ public static class Bounds
 
     /// <summary>Time between two retries at a service that responds but does not execute operations.</summary>
     public const int RetrySpacingMs = 5;
-
-    /// <summary>Up to so many results, a following site reports them without waiting for more.</summary>
-    public const int AppliedAtOnceMax = 8;
-
-    /// <summary>How long a following site gathers a larger number of results before it reports them to the group.</summary>
-    public const int AppliedGatherMs = 20;
 
     /// <summary>Most results that one entry reports.</summary>
     public const int AppliedManyMax = 256;

@@ -12,7 +12,7 @@ namespace Cheops.Raft;
 /// give: a group that is idle has no task.
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "A semaphore without a wait handle holds nothing to dispose of.")]
-internal sealed class Applier : IApplied
+internal sealed class Applier
 {
     private readonly GroupLog _log;
     private readonly IGroupMachine _machine;
@@ -50,13 +50,13 @@ internal sealed class Applier : IApplied
     /// <summary>What keeps the machine from taking an entry; empty when nothing does.</summary>
     public string Problem { get; private set; } = "";
 
-    /// <inheritdoc/>
+    /// <summary>Index of the last entry that was applied.</summary>
     public long Index => Volatile.Read(ref _index);
 
     /// <summary>Index from which on the machine needs the log.</summary>
     public long NeededFrom => Math.Min(_machine.ReplayFrom, Index + 1);
 
-    /// <inheritdoc/>
+    /// <summary>Completes when the entry was applied.</summary>
     public Task WaitAsync(long index)
     {
         lock (_gate)
@@ -72,6 +72,9 @@ internal sealed class Applier : IApplied
 
     /// <summary>What the machine may have done for entries up to here is not known any more.</summary>
     public void Forgot(long until) => _machine.Forgot(until);
+
+    /// <inheritdoc cref="IGroupMachine.Reported"/>
+    public void Reported(string site, ReadOnlyMemory<byte> entry) => _machine.Reported(site, entry);
 
     /// <summary>There may be something to give.</summary>
     public void Signal()
@@ -95,7 +98,7 @@ internal sealed class Applier : IApplied
         }
     }
 
-    /// <inheritdoc/>
+    /// <summary>Begins a snapshot of what is applied; null where the machine <see cref="IsPartial"/>.</summary>
     public async ValueTask<MachineCapture?> CaptureAsync(CancellationToken cancellation)
     {
         if (IsPartial) return null;

@@ -23,6 +23,7 @@ public sealed class GroupHost : IGroupHost
     private readonly LogReclaimer _reclaimer;
     private readonly SiteRemovals _removals;
     private readonly ConcurrentDictionary<string, int> _questions = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<ReplicaGroup, LeaderMessages> _fromLeaders = new();
     private readonly ITimer _tick;
 
     /// <summary>Makes the host of what the log holds, and begins to take messages and to replay.</summary>
@@ -98,8 +99,10 @@ public sealed class GroupHost : IGroupHost
     {
         var founding = FoundingCheck.Of(_site.Name, sites, witness);
         if (_groups.Find(founding.Id) is { BelongsHere: true } known) return known;
-        await Task.WhenAll(founding.Voters.Where(v => !_site.IsHere(v)).Select(_meetings.MeetAsync));
+        await Task.WhenAll(founding.Voters.Where(voter => !_site.IsHere(voter) && !IsMet(voter)).Select(_meetings.MeetAsync));
         return await _founder.FoundAsync(founding, cancellation);
+
+        bool IsMet(string site) => _site.Met.GetValueOrDefault(site) == _site.IncarnationOf(site) && !_site.Copy.Awaits(site);
     }
 
     /// <inheritdoc/>
@@ -176,6 +179,7 @@ public sealed class GroupHost : IGroupHost
     {
         try
         {
+            group.Node.FollowLinks();
             await group.SleepIfIdleAsync();
             await group.GiveLeadAsync();
         }
@@ -210,6 +214,12 @@ public sealed class GroupHost : IGroupHost
         if (_questions.AddOrUpdate(from, 1, static (_, n) => n + 1) > Bounds.GroupQuestionsMax)
         {
             _questions.AddOrUpdate(from, 0, static (_, n) => n - 1);
+            return;
+        }
+
+        if (LeaderMessages.IsOrdered(question.Frame) && _groups.Find(question.Frame.Group) is { } group)
+        {
+            _fromLeaders.GetOrAdd(group, static (_, host) => new LeaderMessages(host.AnswerAsync), this).Add(from, question);
             return;
         }
 

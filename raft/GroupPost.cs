@@ -52,13 +52,14 @@ internal sealed class GroupPost : IDisposable
     /// <param name="site">Whom.</param>
     /// <param name="frame">The question; its number and incarnation are set here.</param>
     /// <param name="body">Its body.</param>
-    /// <param name="timeout">How long to wait.</param>
+    /// <param name="timeout">How long to wait on a fast link. It grows with the delay of the link and the size of the body.</param>
     /// <param name="cancellation">Cancels the waiting.</param>
     /// <exception cref="IOException">The question was not sent.</exception>
     /// <exception cref="TimeoutException">No answer came: whether it arrived is not known.</exception>
     public async Task<GroupMessage> AskAsync(
         string site, GroupFrame frame, ReadOnlyMemory<byte> body, TimeSpan timeout, CancellationToken cancellation = default)
     {
+        timeout += (4 * (_transport.Peer(site)?.Delay ?? TimeSpan.Zero)) + GroupPeer.TimeToCarry(body.Length);
         var number = (ulong)Interlocked.Increment(ref _number);
         var question = new Question(site);
         _questions[number] = question;

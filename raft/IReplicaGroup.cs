@@ -38,6 +38,13 @@ public interface IReplicaGroup
     /// <exception cref="GroupException">As of the other method.</exception>
     ValueTask<long> ProposeAsync(ReadOnlyMemory<byte> entry, bool drawsLead, CancellationToken cancellation = default);
 
+    /// <summary>
+    /// Proposes an entry that tells what this site has done for good, and so is true whether or not it is committed. A leader at another
+    /// site shows it to its machine at once (<see cref="IGroupMachine.Reported"/>).
+    /// </summary>
+    /// <exception cref="GroupException">As of a proposal.</exception>
+    ValueTask<long> ReportAsync(ReadOnlyMemory<byte> entry, CancellationToken cancellation = default) => ProposeAsync(entry, cancellation);
+
     /// <summary>Reads an entry again that the machine has applied and whose replay it still asks for (<see cref="IGroupMachine.ReplayFrom"/>).</summary>
     /// <param name="index">Its index.</param>
     /// <param name="cancellation">Cancels the reading.</param>
@@ -70,6 +77,12 @@ public interface IReplicaGroup
 public sealed record GroupStatus(
     string? Leader, bool IsAwake, long Term, int Generation, long LastIndex, long CommitIndex, long AppliedIndex, string Problem)
 {
+    /// <summary>
+    /// Whether the machine surely has every entry that was committed before the host's start: it has one of a leader whom this host has
+    /// voted for. False says nothing, and a barrier gives the same certainty.
+    /// </summary>
+    public bool IsCaughtUp { get; init; }
+
     /// <summary>Members that were removed, and count no longer.</summary>
     public ImmutableArray<string> Removed { get; init; } = [];
 
@@ -105,6 +118,11 @@ public interface IGroupMachine
     /// </summary>
     /// <param name="entry">What was proposed; valid during the call only.</param>
     ValueTask SeenAsync(ReadOnlyMemory<byte> entry);
+
+    /// <summary>Shows a report of another site (<see cref="IReplicaGroup.ReportAsync"/>) before it is committed, at any time.</summary>
+    void Reported(string site, ReadOnlyMemory<byte> entry)
+    {
+    }
 
     /// <summary>Called once after a start, when everything that was known as committed has been replayed.</summary>
     /// <param name="seenUntil">
@@ -284,6 +302,15 @@ public delegate void GroupMessageHandler(string site, ReadOnlySpan<byte> message
 /// <param name="RoundTrip">Round-trip time; null when not measured.</param>
 public sealed record GroupPeer(bool IsUp, string Incarnation, TimeSpan? RoundTrip)
 {
+    /// <summary>How long a round trip may take now, with the line's queue.</summary>
+    public TimeSpan Delay { get; init; } = RoundTrip ?? TimeSpan.Zero;
+
+    /// <summary>Whether its round trip reaches <see cref="Proto.Bounds.FarRoundTripMs"/>.</summary>
+    public bool IsFar => RoundTrip?.TotalMilliseconds >= Proto.Bounds.FarRoundTripMs;
+
+    /// <summary>How long the slowest line takes for some bytes.</summary>
+    public static TimeSpan TimeToCarry(int bytes) => TimeSpan.FromSeconds((double)bytes / Proto.Bounds.LineRateMin);
+
     /// <summary>Whether it is known to be gone, and not merely not heard from yet.</summary>
     public bool IsAway { get; init; }
 

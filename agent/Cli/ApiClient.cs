@@ -49,7 +49,8 @@ internal sealed class ApiClient(HostPort address, TimeProvider time)
     /// <param name="timeMaxMs">How long the answer may take, in milliseconds.</param>
     /// <exception cref="ApiUnreachableException">There was no answer within that time, or none in HTTP.</exception>
     /// <param name="body">What is sent with it, in ASCII.</param>
-    public Task<ApiReply> PostAsync(string target, int timeMaxMs = Bounds.ApiTimeMaxMs, string body = "") => SendAsync("POST", target, timeMaxMs, body);
+    public Task<ApiReply> PostAsync(string target, int timeMaxMs = Bounds.ApiTimeMaxMs, string body = "") =>
+        SendAsync("POST", target, timeMaxMs + Bounds.LinkAllowanceMaxMs, body);
 
     private async Task<ApiReply> SendAsync(string method, string target, int timeMaxMs, string body = "")
     {

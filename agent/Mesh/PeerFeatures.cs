@@ -29,6 +29,9 @@ public enum PeerFeature
     /// <summary>Asserts users with any name, and in any number of groups.</summary>
     WideUsers,
 
+    /// <summary>Answers a preflight about an operation that is in its log already, and asks again before it decides one.</summary>
+    OptimisticWrites,
+
     /// <summary>Signs the operations of asserted users.</summary>
     Signatures,
 
@@ -47,6 +50,7 @@ public static class PeerFeatures
     {
         PeerFeature.ReplicaIdentity or PeerFeature.Adoption => 2,
         PeerFeature.Forgetting => 4,
+        PeerFeature.OptimisticWrites => 7,
         PeerFeature.Shares or PeerFeature.KnownResources => 3,
         PeerFeature.Verbatim or PeerFeature.Returns => 4,
         PeerFeature.WideUsers or PeerFeature.Signatures or PeerFeature.KnownMakers => Proto.Operations.GroupEntry.WideUsers,

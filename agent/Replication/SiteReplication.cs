@@ -60,6 +60,9 @@ internal sealed class SiteReplication : IAsyncDisposable
         var requests = new RequestBuilder(context, parts.Blobs, instance.Ids, new OwnerTranslator(parts.Site, parts.Profiles, Index));
         var sender = new DirectSender(context, instance.Client, requests);
         var probe = new ReplicaProbe(context, new ReplicaComparer(context, groups, Index, instance, variants));
+        var dryRuns = new DryRuns(context, instance, sender);
+        var names = new NameConflictCheck(context, Index, instance.Reader, instance.Ids);
+        var preflight = new Preflight(context, groups, dryRuns, names, instance.References, instance.Client, variants);
 
         // Ordering.
         var (silent, versions) = (new SilentSites(parts.Mesh, parts.Time), new PeerVersions(parts.Mesh, parts.SiteVersions));
@@ -72,6 +75,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             Instance = instance,
             Executor = new OperationExecutor(context, instance, requests, parts.Journal, variants, probe.IsNoStrangerAsync),
             Journal = parts.Journal,
+            FindObjection = preflight.FindObjectionAsync,
             Silent = silent,
             EntryVersionOf = versions.Of,
             GoneSites = parts.GoneSites,
@@ -86,10 +90,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         groups.Register(Merging);
         var driver = new HandoverDriver(shared, groups);
 
-        // Probing and reconciliation.
-        var dryRuns = new DryRuns(context, instance, sender);
-        var names = new NameConflictCheck(context, Index, instance.Reader, instance.Ids);
-        var preflight = new Preflight(context, groups, dryRuns, names, instance.References, instance.Client, variants);
+        // Reconciliation.
         var reconciler = new Reconciler(context, Index, parts.Blobs, instance, probe, preflight);
         var changes = new RecentChanges(context);
         var conflicts = new WriteConflictDetector(context, changes);
@@ -122,7 +123,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             Blobs = parts.Blobs,
             Versions = versions,
             Policies = new OperatorPolicies(
-                new OperatorPolicy(ReplicationOperator.Eventual, Protocol),
+                new OperatorPolicy(ReplicationOperator.Eventual, Protocol) { MayBeOptimistic = true },
                 new StrongPolicy(context, Protocol, _current, instance.Reader),
                 new MergePolicy(context, Merging, parts.Tokens),
                 new DividedPolicy(context, Protocol, Index, dryRuns, reporter)),

@@ -18,22 +18,20 @@ namespace Cheops.Raft.Consensus;
 internal sealed class AuditTrail : WriteAheadLog, IPersistentState, IAuditTrail<IRaftLogEntry>, IAuditTrail
 {
     private GroupLog _log;
-    private IApplied _applied;
     private Voters _voters;
     private Action<Exception> _failed;
 
     private AuditTrail()
-        : base(null!, null!) => (_log, _applied, _voters, _failed) = (null!, null!, null!, null!);
+        : base(null!, null!) => (_log, _voters, _failed) = (null!, null!, null!);
 
     /// <summary>Makes one.</summary>
     /// <param name="log">The group's log.</param>
-    /// <param name="applied">Its machine.</param>
     /// <param name="voters">Its voters.</param>
     /// <param name="failed">Told when DotNext could not write what it must: it is stuck then, and has to be started anew.</param>
-    public static AuditTrail Make(GroupLog log, IApplied applied, Voters voters, Action<Exception> failed)
+    public static AuditTrail Make(GroupLog log, Voters voters, Action<Exception> failed)
     {
         var trail = (AuditTrail)RuntimeHelpers.GetUninitializedObject(typeof(AuditTrail));
-        (trail._log, trail._applied, trail._voters, trail._failed) = (log, applied, voters, failed);
+        (trail._log, trail._voters, trail._failed) = (log, voters, failed);
         return trail;
     }
 
@@ -60,28 +58,16 @@ internal sealed class AuditTrail : WriteAheadLog, IPersistentState, IAuditTrail<
 
     Task IAuditTrail.InitializeAsync(CancellationToken token) => Task.CompletedTask;
 
-    ValueTask<long> IAuditTrail.CommitAsync(long endIndex, CancellationToken token) => Guard(_log.CommitAsync(endIndex));
+    // Leadership and GroupFollower commit. DotNext's rounds are only heartbeats: they get no entries, and prove nothing of any log.
+    ValueTask<long> IAuditTrail.CommitAsync(long endIndex, CancellationToken token) => default;
 
-    ValueTask IAuditTrail.WaitForApplyAsync(CancellationToken token) => new(_applied.WaitAsync(_applied.Index + 1).WaitAsync(token));
+    ValueTask IAuditTrail.WaitForApplyAsync(CancellationToken token) => throw new NotSupportedException("the group applies entries");
 
-    ValueTask IAuditTrail.WaitForApplyAsync(long index, CancellationToken token) => new(_applied.WaitAsync(index).WaitAsync(token));
+    ValueTask IAuditTrail.WaitForApplyAsync(long index, CancellationToken token) => ((IAuditTrail)this).WaitForApplyAsync(token);
 
     ValueTask<TResult> IAuditTrail<IRaftLogEntry>.ReadAsync<TResult>(
-        ILogEntryConsumer<IRaftLogEntry, TResult> reader, long startIndex, long endIndex, CancellationToken token)
-    {
-        if (reader.LogEntryMetadataOnly) return reader.ReadAsync<RaftEntry, RaftEntry[]>(Terms(startIndex, endIndex), null, token);
-        if (startIndex >= _log.FirstIndex) return reader.ReadAsync<RaftEntry, EntryRange>(new EntryRange(_log, startIndex, endIndex), null, token);
-        return ReadSnapshotAsync(reader, token);
-    }
-
-    // What the member needs is only in the machine by now.
-    private async ValueTask<TResult> ReadSnapshotAsync<TResult>(ILogEntryConsumer<IRaftLogEntry, TResult> reader, CancellationToken token)
-    {
-        await using var capture = await _applied.CaptureAsync(token);
-        var index = capture?.Index ?? _applied.Index;
-        var snapshot = new RaftEntry(_log.TermOf(index) ?? -1) { IsSnapshot = true, Capture = capture };
-        return await reader.ReadAsync<RaftEntry, RaftEntry[]>([snapshot], index, token);
-    }
+        ILogEntryConsumer<IRaftLogEntry, TResult> reader, long startIndex, long endIndex, CancellationToken token) =>
+        reader.ReadAsync<RaftEntry, RaftEntry[]>(reader.LogEntryMetadataOnly ? Terms(startIndex, endIndex) : [], null, token);
 
     ValueTask<TResult> IAuditTrail.ReadAsync<TResult>(
         ILogEntryConsumer<ILogEntry, TResult> reader, long startIndex, long endIndex, CancellationToken token) =>
@@ -149,17 +135,4 @@ internal sealed class AuditTrail : WriteAheadLog, IPersistentState, IAuditTrail<
     /// <inheritdoc/>
     [SuppressMessage("Usage", "CA2215", Justification = "The base was never constructed: there is nothing of it to dispose of.")]
     protected override ValueTask DisposeAsyncCore() => ValueTask.CompletedTask;
-}
-
-/// <summary>How far a group's machine has applied the log.</summary>
-internal interface IApplied
-{
-    /// <summary>Index of the last entry that was applied.</summary>
-    long Index { get; }
-
-    /// <summary>Completes when the entry was applied.</summary>
-    Task WaitAsync(long index);
-
-    /// <summary>Begins a snapshot of what is applied; null where the machine holds only a part of what the sites' machines do.</summary>
-    ValueTask<MachineCapture?> CaptureAsync(CancellationToken cancellation);
 }

@@ -13,14 +13,11 @@ internal sealed class RaftEntry(long term) : IRaftLogEntry
     /// <summary>The entry, where it is at hand.</summary>
     public LoggedEntry? Entry { get; init; }
 
-    /// <summary>The snapshot that it stands for, where this site has begun one; null where it has none to give.</summary>
-    public MachineCapture? Capture { get; init; }
-
     /// <inheritdoc/>
     public long Term { get; } = term;
 
     /// <inheritdoc/>
-    public bool IsSnapshot { get; init; }
+    public bool IsSnapshot => false;
 
     bool IDataTransferObject.IsReusable => true;
 
@@ -28,33 +25,6 @@ internal sealed class RaftEntry(long term) : IRaftLogEntry
 
     ValueTask IDataTransferObject.WriteToAsync<TWriter>(TWriter writer, CancellationToken token) =>
         throw new NotSupportedException("entries are sent by the group's members");
-}
-
-/// <summary>Entries that a member is to be sent, read when they are.</summary>
-internal sealed class EntryRange(GroupLog log, long start, long end) : IReadOnlyList<RaftEntry>
-{
-    /// <summary>Index of the first.</summary>
-    public long Start => start;
-
-    /// <summary>Index of the last; before the first when there are none.</summary>
-    public long End => end;
-
-    /// <summary>Reads one of them.</summary>
-    public ValueTask<LoggedEntry> ReadAsync(long index, CancellationToken cancellation) => log.ReadAsync(index, cancellation);
-
-    /// <summary>The term of an entry, also of one before them; null when it is not known any more.</summary>
-    public long? TermOf(long index) => log.TermOf(index);
-
-    /// <inheritdoc/>
-    public int Count => (int)(end - start + 1);
-
-    /// <inheritdoc/>
-    public RaftEntry this[int index] => new(log.TermOf(start + index) ?? -1);
-
-    /// <inheritdoc/>
-    public IEnumerator<RaftEntry> GetEnumerator() => Enumerable.Range(0, Count).Select(i => this[i]).GetEnumerator();
-
-    IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
 }
 
 /// <summary>Entries that have come from the leader.</summary>

@@ -1,5 +1,7 @@
 using System.Runtime.CompilerServices;
+using Cheops.Raft.Leading;
 using Cheops.Raft.Protocol;
+using DotNext.Diagnostics;
 using DotNext.Net.Cluster;
 using DotNext.Net.Cluster.Consensus.Raft;
 using Microsoft.Extensions.Logging;
@@ -14,17 +16,30 @@ internal sealed class RaftNode : RaftCluster<RaftMember>
     private const int AtOnce = 1;
 
     private readonly RaftSettings _settings;
+    private readonly double _drawnShare;
     private int _drawnTimeout;
+    private volatile Leadership? _leadership;
 
     /// <summary>Makes a node that does nothing yet.</summary>
     public RaftNode(RaftSettings settings)
-        : base(settings) => (_settings, _drawnTimeout) = (settings, ElectionTimeoutOf(this));
+        : base(settings)
+    {
+        (_settings, _drawnTimeout) = (settings, ElectionTimeoutOf(this));
+        _drawnShare = (double)_drawnTimeout / settings.ElectionTimeout.LowerValue;
+    }
 
     /// <summary>Whether it was started as one that never campaigns.</summary>
     public bool IsStandby => _settings.Standby;
 
     /// <summary>Whether this site leads; it may not know yet that it does no longer.</summary>
-    public bool IsLeader => Leader is { IsRemote: false };
+    public bool IsLeader => Leadership is not null;
+
+    /// <summary>The term in which this site leads; null when it does not.</summary>
+    public Leadership? Leadership
+    {
+        get => _leadership is { IsCurrent: true } leadership ? leadership : null;
+        set => _leadership = value;
+    }
 
     /// <inheritdoc/>
     protected override ILogger Logger => NullLogger.Instance;
@@ -61,18 +76,16 @@ internal sealed class RaftNode : RaftCluster<RaftMember>
         }
     }
 
-    /// <summary>Votes for whoever asks first within a time, although it has heard of a leader lately.</summary>
-    public async Task GrantAsync(TimeSpan time, CancellationToken cancellation)
+    /// <summary>Votes for the next candidate, although it has heard of a leader lately.</summary>
+    public void ForgetLeader() => Timestamp.VolatileWrite(ref LeaderHeardAt(this), default);
+
+    /// <summary>Brings the election time between <paramref name="least"/> and twice that. It keeps its place in that range.</summary>
+    public void SetElectionTime(TimeSpan least)
     {
-        ShortenTimeout();
-        try
-        {
-            await Task.Delay(time, cancellation);
-        }
-        finally
-        {
-            RestoreTimeout();
-        }
+        var (lower, now) = ((int)least.TotalMilliseconds, Volatile.Read(ref ElectionTimeoutOf(this)));
+        if (now >= lower && now <= 2 * lower) return;
+        Volatile.Write(ref _drawnTimeout, (int)(lower * _drawnShare));
+        Volatile.Write(ref ElectionTimeoutOf(this), _drawnTimeout);
     }
 
     /// <summary>Gives the leadership up.</summary>
@@ -91,9 +104,6 @@ internal sealed class RaftNode : RaftCluster<RaftMember>
         ClusterMemberId from, GroupFrame question, List<LoggedEntry> entries, CancellationToken token) =>
         AppendEntriesAsync(from, question.A, new ReceivedEntries(entries), question.B, question.C, question.D, 1, token);
 
-    /// <summary>How far is committed, when this site leads; null when it does not.</summary>
-    public ValueTask<long?> TakeBarrierAsync(GroupFrame question, CancellationToken token) => SynchronizeAsync(question.A, token);
-
     private void ShortenTimeout()
     {
         var drawn = Interlocked.Exchange(ref ElectionTimeoutOf(this), AtOnce);
@@ -104,9 +114,12 @@ internal sealed class RaftNode : RaftCluster<RaftMember>
     // nobody won: that time stays.
     private void RestoreTimeout() => Interlocked.CompareExchange(ref ElectionTimeoutOf(this), Volatile.Read(ref _drawnTimeout), AtOnce);
 
-    // No public member makes a node campaign. The version of the package is pinned, and tests elect leaders.
+    // No public member makes a node campaign, or vote at once. The version of the package is pinned, and tests elect leaders.
     [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "electionTimeout")]
     private static extern ref int ElectionTimeoutOf(RaftCluster<RaftMember> cluster);
+
+    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "lastUpdated")]
+    private static extern ref Timestamp LeaderHeardAt(RaftCluster<RaftMember> cluster);
 }
 
 /// <summary>What a node is started with.</summary>
@@ -119,7 +132,7 @@ internal sealed class RaftSettings : IClusterMemberConfiguration
     public required bool Standby { get; init; }
 
     /// <summary>Share of the shortest election time between two heartbeats of a leader.</summary>
-    public double HeartbeatThreshold => 0.3;
+    public double HeartbeatThreshold { get; init; } = 0.3;
 
     /// <inheritdoc/>
     public bool IsLeaderLeaseEnabled => false;

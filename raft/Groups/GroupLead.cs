@@ -1,6 +1,7 @@
 using System.Text;
 using Cheops.Proto.Operations;
 using Cheops.Raft.Consensus;
+using Cheops.Raft.Leading;
 using Cheops.Raft.Log;
 using Cheops.Raft.Protocol;
 using DotNext.Net.Cluster.Consensus.Raft;
@@ -27,15 +28,21 @@ internal sealed class GroupLead(
     private readonly GroupLog _log = log;
     private readonly LeadChoice _choice = choice;
     private long _grantedAt;
+    private long _vacatedAt;
+    private long _vacantTerm = -1;
     private int _isReplacing;
     private int _isGiving;
+
+    /// <summary>Whether this term's leader has just gone or is handing over, so that a candidate gets this site's vote at once.</summary>
+    public bool IsVacant =>
+        Volatile.Read(ref _vacantTerm) == _log.Term && _site.Time.GetElapsedTime(Volatile.Read(ref _vacatedAt)) < GrantTime;
 
     private bool HasGranted => Volatile.Read(ref _grantedAt) is > 0 and var at && _site.Time.GetElapsedTime(at) < GrantTime / 2;
 
     // Long enough for the others to hear of whoever went before.
     private TimeSpan TurnTime => GrantTime / 8;
 
-    private TimeSpan GrantTime => TimeSpan.FromMilliseconds(_node.ElectionTime.LowerValue / 4.0);
+    private TimeSpan GrantTime => (_site.Options.ElectionTimeMin / 4) + (6 * _members.Delay);
 
     // ---- asked for ------------------------------------------------------------------------------------------------------
 
@@ -47,8 +54,8 @@ internal sealed class GroupLead(
             async _ =>
             {
                 var node = await _node.WakeAsync(campaigns: _site.IsHere(site), cancellation);
-                if (await _node.LeadingTermAsync(node, cancellation) is not null) return await LeadFromHereAsync(node, site, cancellation) ? 1 : 0;
-                if (node.Leader is not { IsRemote: true } leader) return await GroupNode.WaitForLeaderAsync(node, cancellation);
+                if (await _node.EstablishedAsync(node, cancellation) is not null) return await LeadFromHereAsync(node, site, cancellation) ? 1 : 0;
+                if (node.Leader is not { IsRemote: true } leader) return await _node.WaitForLeaderAsync(node, cancellation);
                 return await AskForHandOverAsync(leader.Site, site, cancellation) ? 1 : await _node.PauseAsync(cancellation);
             },
             cancellation);
@@ -59,7 +66,7 @@ internal sealed class GroupLead(
     {
         var site = Encoding.ASCII.GetString(question.Body.Span);
         var isDone = _members.Founding.Sites.Contains(site) && _node.Current is { } node
-            && await _node.LeadingTermAsync(node, _site.Closing) is not null
+            && await _node.EstablishedAsync(node, _site.Closing) is not null
             && await LeadFromHereAsync(node, site, _site.Closing);
         await _members.ReplyAsync(from, question.Frame, isDone ? 1 : 0);
     }
@@ -69,7 +76,7 @@ internal sealed class GroupLead(
         try
         {
             var question = new GroupFrame { Kind = GroupFrameKind.Lead };
-            var answer = await _members.AskAsync(leader, question, Encoding.ASCII.GetBytes(site), _site.Options.ElectionTimeMin * 2, cancellation);
+            var answer = await _members.AskAsync(leader, question, Encoding.ASCII.GetBytes(site), 2 * _node.ElectionTime, cancellation);
             return answer.A == 1;
         }
         catch (Exception e) when (e is IOException or TimeoutException)
@@ -95,7 +102,7 @@ internal sealed class GroupLead(
         if (Interlocked.Exchange(ref _isGiving, 1) != 0) return;
         try
         {
-            if (!GroupNode.IsLive(node) || await FirstCaughtUpAsync(node, sites) is not { } site) return;
+            if (await FirstCaughtUpAsync(node, sites, _site.Closing) is not { } site) return;
             // Whatever comes of it, not again at the next tick.
             if (!_members.IsWitness) _choice.Stay(_site.Now);
             await HandOverAsync(node, site, isAsked: false, _site.Closing);
@@ -120,11 +127,17 @@ internal sealed class GroupLead(
         && !_changes.IsUnderWay;
 
     // A site that lags would first have to be given all: until then nobody would lead.
-    private async ValueTask<string?> FirstCaughtUpAsync(RaftNode node, string[] sites)
+    private async ValueTask<string?> FirstCaughtUpAsync(RaftNode node, string[] sites, CancellationToken cancellation)
     {
         var index = _log.LastIndex;
-        await node.ForceReplicationAsync(_site.Closing);
-        return sites.FirstOrDefault(site => node.Members.Any(member => member.MatchIndex >= index && string.Equals(member.Site, site, StringComparison.Ordinal)));
+        for (var deadline = new Deadline(_site.Time, GrantTime); node.Leadership is { } leadership && !deadline.IsPast;)
+        {
+            if (leadership.IsEstablished && Array.Find(sites, site => leadership.FeedOf(site)?.MatchIndex >= index) is { } first)
+                return first;
+            await _node.PauseAsync(cancellation);
+        }
+
+        return null;
     }
 
     // ---- handed over ----------------------------------------------------------------------------------------------------
@@ -132,28 +145,38 @@ internal sealed class GroupLead(
     // The target has to have what this site has; the others, and this site, have to vote although they heard of a leader.
     private async ValueTask<bool> HandOverAsync(RaftNode node, string site, bool isAsked, CancellationToken cancellation)
     {
-        if (!_members.IsReachable(site)) return false;
-        try
-        {
-            await node.ForceReplicationAsync(cancellation);
-        }
-        catch (Exception e) when (e is NotLeaderException or QuorumUnreachableException or ObjectDisposedException)
-        {
-            // Somebody else leads by now, or nobody.
-            return false;
-        }
-
+        if (await FirstCaughtUpAsync(node, [site], cancellation) is null || !_members.IsReachable(site)) return false;
         await Task.WhenAll(_members.Others.Where(v => !string.Equals(v, site, StringComparison.Ordinal)).Select(v => GrantsAsync(v, GrantHandOver)));
-        if (!await node.ResignAsync(cancellation)) return false;
-        var granting = node.GrantAsync(GrantTime, _site.Closing);
+        if (!await ResignAsync(node, site, cancellation)) return false;
+        Vacate();
         if (!await GrantsAsync(site, GrantCampaign, isAsked)) return false;
         for (var deadline = new Deadline(_site.Time, GrantTime); !deadline.IsPast; await _node.PauseAsync(cancellation))
         {
             if (node.Leader is { } leader && string.Equals(leader.Site, site, StringComparison.Ordinal)) return true;
         }
 
-        await granting;
         return false;
+    }
+
+    // A successor that lacks the last entry would lose the vote, so new entries wait from here on.
+    private async ValueTask<bool> ResignAsync(RaftNode node, string successor, CancellationToken cancellation)
+    {
+        if (node.Leadership is not { } leadership) return false;
+        leadership.IsHandingOver = true;
+        try
+        {
+            return await FirstCaughtUpAsync(node, [successor], cancellation) is not null && await node.ResignAsync(cancellation);
+        }
+        finally
+        {
+            leadership.IsHandingOver = false;
+        }
+    }
+
+    private void Vacate()
+    {
+        Volatile.Write(ref _vacatedAt, _site.Time.GetTimestamp());
+        Volatile.Write(ref _vacantTerm, _log.Term);
     }
 
     private async Task<bool> GrantsAsync(string site, long reason, bool isAsked = false)
@@ -180,12 +203,16 @@ internal sealed class GroupLead(
             GrantLeaderLost => (leader is null || (!_site.IsHere(leader) && await IsLostAsync(leader))) && !GoesBefore(from),
             _ => leader is null || string.Equals(leader, from, StringComparison.Ordinal),
         };
-        if (isGranted) Volatile.Write(ref _grantedAt, _site.Time.GetTimestamp());
+        if (isGranted)
+        {
+            Volatile.Write(ref _grantedAt, _site.Time.GetTimestamp());
+            Vacate();
+        }
+
         await _members.ReplyAsync(from, question, isGranted ? 1 : 0);
         if (!isGranted) return;
         if (question.B == 1) _choice.Asked(_site.Now);
         if (question.A == GrantCampaign) await node.CampaignAsync(_site.Closing);
-        else await node.GrantAsync(GrantTime, _site.Closing);
     }
 
     // ---- lost -----------------------------------------------------------------------------------------------------------
@@ -212,10 +239,13 @@ internal sealed class GroupLead(
 
     private async Task AskAndCampaignAsync(RaftNode node)
     {
+        var term = _log.Term;
         Volatile.Write(ref _isReplacing, 1);
         try
         {
             await Task.WhenAll(_members.Others.Where(_members.IsReachable).Select(v => GrantsAsync(v, GrantLeaderLost)));
+            if (_log.Term != term) return;
+            Vacate();
             if (!HasGranted) await node.CampaignAsync(_site.Closing);
         }
         finally

@@ -131,6 +131,24 @@ internal sealed class GroupMembers
     /// <summary>Whether no message passes between this site and a member, since one of them does not allow it.</summary>
     public bool IsShutOut(string site) => _site.Transport.Peer(site) is { IsBarred: true } or { Bars: true } || IsUnheard(site);
 
+    /// <summary>How long a round trip to the slowest member that is up may take now.</summary>
+    public TimeSpan Delay => Slowest(static peer => peer.Delay);
+
+    /// <summary>How long a proposal or a barrier may take: long enough for an election that has to be repeated.</summary>
+    public TimeSpan ProposeTime => _site.Options.ProposeTimeMax + (25 * Delay);
+
+    /// <summary>The longest of some time over the members that are up.</summary>
+    public TimeSpan Slowest(Func<GroupPeer, TimeSpan> time)
+    {
+        var longest = TimeSpan.Zero;
+        foreach (var other in Others)
+        {
+            if (_site.Transport.Peer(other) is { IsUp: true } peer && time(peer) > longest) longest = time(peer);
+        }
+
+        return longest;
+    }
+
     /// <summary>Whether a majority is reached.</summary>
     public bool ReachesMajority => IsAlone || Others.Count(IsReachable) >= (Others.Length + 1) / 2;
 
@@ -162,7 +180,23 @@ internal sealed class GroupMembers
 
     // ---- questions and answers ------------------------------------------------------------------------------------------
 
-    /// <inheritdoc cref="IMemberContext.AskAsync"/>
+    /// <summary>Tells a member something that it also learns otherwise, should the message be lost.</summary>
+    public async Task TellAsync(string site, GroupFrame notice)
+    {
+        try
+        {
+            notice = notice with { Group = Id, Generation = (uint)Record.Generation };
+            if (IsReachable(site)) await _site.Post.SendAsync(site, notice, default, _site.Options.ProposeTimeMax);
+        }
+        catch (IOException)
+        {
+            // The next heartbeat tells it too.
+        }
+    }
+
+    /// <summary>Asks a member. Only the incarnation that belongs to the group answers.</summary>
+    /// <exception cref="IOException">It is not reached, or refuses.</exception>
+    /// <exception cref="TimeoutException">It did not answer.</exception>
     public async Task<GroupFrame> AskAsync(
         string site, GroupFrame question, ReadOnlyMemory<byte> body, TimeSpan timeout, CancellationToken token)
     {

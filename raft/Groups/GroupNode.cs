@@ -3,6 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Threading.Channels;
 using Cheops.Proto.Operations;
 using Cheops.Raft.Consensus;
+using Cheops.Raft.Leading;
 using Cheops.Raft.Log;
 using Cheops.Store.Log;
 using DotNext.Net.Cluster;
@@ -28,7 +29,7 @@ internal sealed class GroupNode(GroupSite site, GroupMembers members, GroupLog l
     private readonly SemaphoreSlim _lifecycle = new(1, 1);
     private RaftNode? _node;
     private ImmutableArray<string> _startedWith = [];
-    private Channel<byte>? _pumpSignal;
+    private TaskCompletionSource? _leaderChanged;
     private string _failure = "";
     private long _lastUse;
     private bool _sleepsTogether;
@@ -53,35 +54,18 @@ internal sealed class GroupNode(GroupSite site, GroupMembers members, GroupLog l
     /// <summary>How long nobody has used it.</summary>
     public TimeSpan Unused => _site.Time.GetElapsedTime(Volatile.Read(ref _lastUse));
 
-    /// <summary>How long nobody leads before a site campaigns: longer where the others are far.</summary>
-    public ElectionTimeout ElectionTime
-    {
-        get
-        {
-            var roundTrip = _members.Others.Length == 0 ? TimeSpan.Zero : _members.Others.Max(v => _site.Transport.Peer(v)?.RoundTrip ?? TimeSpan.Zero);
-            var lower = Math.Max(_site.Options.ElectionTimeMin.TotalMilliseconds, 10 * roundTrip.TotalMilliseconds);
-            return new ElectionTimeout { LowerValue = (int)lower, UpperValue = (int)(2 * lower) };
-        }
-    }
+    /// <inheritdoc/>
+    public TimeSpan ElectionTime => TimeSpan.FromTicks(
+        Math.Max(ElectionTimeAt(_members.Slowest(static peer => peer.RoundTrip ?? default)).Ticks, 8 * _members.Delay.Ticks));
 
-    TimeSpan IMemberContext.VoteTimeout => TimeSpan.FromMilliseconds(ElectionTime.LowerValue / 2);
-
-    TimeSpan IMemberContext.AppendTimeout => TimeSpan.FromMilliseconds(ElectionTime.LowerValue);
-
-    TimeSpan IMemberContext.RestoreTimeout => _site.Options.RestoreTimeMax;
-
-    bool IMemberContext.IsLeader(string site) => string.Equals(Current?.Leader?.Site, site, StringComparison.Ordinal);
+    /// <inheritdoc/>
+    /// <remarks>A witness leads only where it alone has what was committed, until a site has that from it: sites go first.</remarks>
+    public TimeSpan CampaignTime => _members.IsWitness ? 2 * ElectionTime : ElectionTime;
 
     bool IMemberContext.IsReachable(string site) => _members.IsReachable(site);
 
-    // A witness leads only where it alone has what was committed, until a site has that from it: sites go first.
-    private ElectionTimeout CampaignTime => _members.IsWitness
-        ? new ElectionTimeout { LowerValue = 2 * ElectionTime.LowerValue, UpperValue = 2 * ElectionTime.UpperValue }
-        : ElectionTime;
-
-    Task<Protocol.GroupFrame> IMemberContext.AskAsync(
-        string site, Protocol.GroupFrame question, ReadOnlyMemory<byte> body, TimeSpan timeout, CancellationToken token) =>
-        _members.AskAsync(site, question, body, timeout, token);
+    Task<Protocol.GroupFrame> IMemberContext.AskAsync(string site, Protocol.GroupFrame question, CancellationToken token) =>
+        _members.AskAsync(site, question, default, _site.Options.ElectionTimeMin / 2, token);
 
     /// <summary>What DotNext calls a site.</summary>
     public ClusterMemberId IdOf(string site) => _voters.IdOf(site);
@@ -89,8 +73,11 @@ internal sealed class GroupNode(GroupSite site, GroupMembers members, GroupLog l
     /// <summary>Somebody uses the group.</summary>
     public void Touch() => Volatile.Write(ref _lastUse, _site.Time.GetTimestamp());
 
-    /// <summary>There is something to replicate.</summary>
-    public void Pump() => _pumpSignal?.Writer.TryWrite(0);
+    /// <summary>Lets the election time follow the links.</summary>
+    public void FollowLinks()
+    {
+        if (Current is { Leader: not null } node) node.SetElectionTime(CampaignTime);
+    }
 
     /// <summary>The node; started when the group is asleep.</summary>
     /// <param name="campaigns">Whether a node that is started campaigns at once.</param>
@@ -125,10 +112,10 @@ internal sealed class GroupNode(GroupSite site, GroupMembers members, GroupLog l
             if (_node is not { } node || (only is not null && node != only)) return;
             Volatile.Write(ref _node, null);
             _sleepsTogether = together;
-            _pumpSignal!.Writer.TryComplete();
             await node.StopAsync(CancellationToken.None);
             node.Dispose();
             _log.Forget();
+            Interlocked.Exchange(ref _leaderChanged, null)?.SetResult();
         }
         finally
         {
@@ -162,51 +149,26 @@ internal sealed class GroupNode(GroupSite site, GroupMembers members, GroupLog l
         }
     }
 
-    /// <summary>The term in which this site leads and may append; null when it does not.</summary>
-    public async ValueTask<long?> LeadingTermAsync(RaftNode node, CancellationToken cancellation)
+    /// <summary>The term in which this site leads, once all entries of earlier terms are committed; null when it does not lead.</summary>
+    public async ValueTask<Leadership?> EstablishedAsync(RaftNode node, CancellationToken cancellation)
     {
-        // Read first: should this site lead by then in a later term, nothing is appended in this one.
-        var term = _log.CandidateTerm;
-        if (!node.IsLeader) return null;
-        if (IsLive(node)) return term;
-        try
+        for (var deadline = new Deadline(_site.Time, ElectionTime); node.Leadership is { } leadership && !deadline.IsPast;)
         {
-            await node.WaitForLeadershipAsync(cancellation).WaitAsync(_site.Options.ElectionTimeMin, _site.Time, cancellation);
-        }
-        catch (Exception e) when (e is TimeoutException or ObjectDisposedException or QuorumUnreachableException or System.Diagnostics.UnreachableException)
-        {
-            return null;
+            if (leadership.IsEstablished) return leadership;
+            await PauseAsync(cancellation);
         }
 
-        term = _log.CandidateTerm;
-        return IsLive(node) ? term : null;
+        return null;
     }
 
-    /// <summary>Whether a node leads, and knows that from others.</summary>
-    public static bool IsLive(RaftNode node)
+    /// <summary>Waits a moment for a leader that is reached; 0, since nothing was done.</summary>
+    public async ValueTask<long> WaitForLeaderAsync(RaftNode node, CancellationToken cancellation)
     {
-        try
-        {
-            return !node.LeadershipToken.IsCancellationRequested;
-        }
-        catch (System.Diagnostics.UnreachableException)
-        {
-            return false;
-        }
-    }
-
-    /// <summary>Waits a moment for a leader; 0, since nothing was done.</summary>
-    public static async ValueTask<long> WaitForLeaderAsync(RaftNode node, CancellationToken cancellation)
-    {
-        try
-        {
-            await node.WaitForLeaderAsync(TimeSpan.FromMilliseconds(100), cancellation);
-        }
-        catch (Exception e) when (e is TimeoutException or ObjectDisposedException or QuorumUnreachableException)
-        {
-            // Perhaps the node was stopped: the next attempt starts another.
-        }
-
+        var signal = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        signal = Interlocked.CompareExchange(ref _leaderChanged, signal, null) ?? signal;
+        if (node != Current || node.IsLeader || (node.Leader is { IsRemote: true } leader && _members.IsReachable(leader.Site))) return 0;
+        await Task.WhenAny(signal.Task, Task.Delay(TimeSpan.FromMilliseconds(100), _site.Time, cancellation));
+        cancellation.ThrowIfCancellationRequested();
         return 0;
     }
 
@@ -225,27 +187,54 @@ internal sealed class GroupNode(GroupSite site, GroupMembers members, GroupLog l
         var voters = _startedWith = _members.IsAlone ? [_site.Name] : _members.Record.Voters;
         if (voters.Length == 1) await CampaignAloneAsync();
         RaftNode? started = null;
-        var settings = new RaftSettings { ElectionTimeout = CampaignTime, Standby = !_members.MayCampaign };
-        var node = started = new RaftNode(settings)
-        {
-            AuditTrail = AuditTrail.Make(_log, _applier, _voters, reason => OnFailed(started, reason)),
-        };
-        var signal = Channel.CreateBounded<byte>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
+        var node = started = new RaftNode(Settings()) { AuditTrail = AuditTrail.Make(_log, _voters, reason => OnFailed(started, reason)) };
+
+        // DotNext raises this under its lock, so neither the term nor the role changes meanwhile. A voter alone has no role yet.
         node.LeaderChanged += (_, leader) =>
         {
-            if (leader is not { IsRemote: false }) return;
-            if (!_members.IsWitness) _choice.Stay(_site.Now);
-            signal.Writer.TryWrite(0);
+            if (leader is { IsRemote: false } && voters.Length > 1) Lead(node, voters);
+            Interlocked.Exchange(ref _leaderChanged, null)?.SetResult();
         };
-        var grantsPreVote = _sleepsTogether && campaigns;
+        var (ballot, grantsPreVote) = (new Ballot(voters.Length), campaigns && (_sleepsTogether || _log.Term == 0));
         await node.StartAsync(
-            voters.Select(v => new RaftMember(this, v, !_site.IsHere(v)) { GrantsPreVote = grantsPreVote }), campaigns && _members.MayCampaign && voters.Length > 1, cancellation);
-        _pumpSignal = signal;
-        _ = PumpAsync(node, signal.Reader);
+            voters.Select(voter => new RaftMember(this, node, ballot, voter, !_site.IsHere(voter)) { GrantsPreVote = grantsPreVote }),
+            campaigns && _members.MayCampaign && voters.Length > 1,
+            cancellation);
+        if (voters.Length == 1 && node.Leader is not null) Lead(node, voters);
         _failure = "";
         Volatile.Write(ref _node, node);
         return node;
     }
+
+    private void Lead(RaftNode node, ImmutableArray<string> voters)
+    {
+        if (!_members.IsWitness) _choice.Stay(_site.Now);
+        var leadership = node.Leadership = new Leadership(_site, _members, _log, _applier, voters.Remove(_site.Name), node.ConsensusToken)
+        {
+            Failed = reason => OnFailed(node, reason),
+        };
+        leadership.Replicate(awaitedIndex: 0);
+    }
+
+    // Heartbeats come as often as the nearest follower may expect them.
+    private RaftSettings Settings()
+    {
+        var (least, nearest) = (CampaignTime, ElectionTime);
+        foreach (var other in _members.Others)
+        {
+            if (ElectionTimeAt(_site.Transport.Peer(other)?.RoundTrip ?? default) is var there && there < nearest) nearest = there;
+        }
+
+        return new RaftSettings
+        {
+            ElectionTimeout = new() { LowerValue = (int)least.TotalMilliseconds, UpperValue = 2 * (int)least.TotalMilliseconds },
+            HeartbeatThreshold = 0.3 * (nearest / least),
+            Standby = !_members.MayCampaign,
+        };
+    }
+
+    private TimeSpan ElectionTimeAt(TimeSpan roundTrip) =>
+        10 * roundTrip > _site.Options.ElectionTimeMin ? 10 * roundTrip : _site.Options.ElectionTimeMin;
 
     // A voter alone leads without an election: it needs a term of its own all the same.
     private async ValueTask CampaignAloneAsync()
@@ -265,25 +254,6 @@ internal sealed class GroupNode(GroupSite site, GroupMembers members, GroupLog l
     {
         _failure = reason.Message;
         _ = Task.Run(() => StopAsync(node));
-    }
-
-    // Replicates as long as there is something: what is proposed during a round shares the next.
-    private async Task PumpAsync(RaftNode node, ChannelReader<byte> signal)
-    {
-        while (await signal.WaitToReadAsync())
-        {
-            signal.TryRead(out _);
-            try
-            {
-                // A new leader's first round is always rejected, and its first entry must be committed before others are.
-                do await node.ForceReplicationAsync(_site.Closing);
-                while (node.IsLeader && !IsLive(node));
-            }
-            catch (Exception e) when (e is NotLeaderException or OperationCanceledException or ObjectDisposedException)
-            {
-                // Another one leads, or none.
-            }
-        }
     }
 
     private static GroupError ErrorOf(OperationLogException e) => e.Error switch

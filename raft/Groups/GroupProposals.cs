@@ -1,5 +1,6 @@
 using Cheops.Proto;
 using Cheops.Proto.Operations;
+using Cheops.Raft.Leading;
 using Cheops.Raft.Log;
 using Cheops.Raft.Protocol;
 using Cheops.Store.Log;
@@ -7,6 +8,19 @@ using DotNext.Net.Cluster;
 using DotNext.Net.Cluster.Consensus.Raft;
 
 namespace Cheops.Raft.Groups;
+
+/// <summary>What a proposed entry is for.</summary>
+internal enum ProposalKind
+{
+    /// <summary>It records what has come of a request.</summary>
+    Record,
+
+    /// <summary>A client asks for it. It draws the lead, and its site proposes a record of it soon.</summary>
+    Request,
+
+    /// <summary>A record that the leader's machine sees at once (<see cref="IReplicaGroup.ReportAsync"/>).</summary>
+    Report,
+}
 
 /// <summary>Gets entries into the group's log, here or where its leader is, and waits until they are applied here.</summary>
 internal sealed class GroupProposals(GroupSite site, GroupMembers members, GroupNode node, GroupLog log, Applier applier, LeadChoice choice)
@@ -45,7 +59,7 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
     }
 
     /// <inheritdoc cref="IReplicaGroup.ProposeAsync(ReadOnlyMemory{byte}, bool, CancellationToken)"/>
-    public async ValueTask<long> ProposeAsync(ReadOnlyMemory<byte> entry, bool drawsLead, CancellationToken cancellation)
+    public async ValueTask<long> ProposeAsync(ReadOnlyMemory<byte> entry, ProposalKind kind, CancellationToken cancellation)
     {
         if (entry.Length > Bounds.GroupEntrySizeMax)
         {
@@ -53,7 +67,9 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
                 GroupError.TooLarge, $"an entry has at most {Bounds.GroupEntrySizeMax} bytes, not {entry.Length}");
         }
 
-        return await WithinBoundAsync(deadline => ProposeOnceAsync(entry, drawsLead, deadline, cancellation), cancellation);
+        var carrying = GroupPeer.TimeToCarry(entry.Length);
+        return await WithinBoundAsync(
+            deadline => ProposeOnceAsync(entry, kind, deadline with { Bound = deadline.Bound + carrying }, cancellation), cancellation);
     }
 
     /// <inheritdoc cref="IReplicaGroup.BarrierAsync"/>
@@ -63,7 +79,7 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
     /// <summary>Tries again while nothing has been appended anywhere, until it is done or the bound has passed.</summary>
     public async ValueTask<long> WithinBoundAsync(Func<Deadline, ValueTask<long>> attempt, CancellationToken cancellation)
     {
-        var deadline = new Deadline(_site.Time, _site.Options.ProposeTimeMax);
+        var deadline = new Deadline(_site.Time, _members.ProposeTime);
         Deadline? away = null;
         if (Interlocked.Increment(ref _proposing) > Bounds.GroupProposalsMax)
         {
@@ -91,13 +107,19 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
         }
     }
 
-    /// <summary>Appends an entry where this site leads; 0 when the term has passed.</summary>
-    public async ValueTask<long> AppendHereAsync(long term, ReadOnlyMemory<byte> entry, bool begins, CancellationToken cancellation)
+    // 0 when the term has passed. The entry need not wait for the term's first one to be committed.
+    private async ValueTask<long> AppendHereAsync(
+        Leadership leadership, string from, ReadOnlyMemory<byte> entry, bool isRequest, CancellationToken cancellation)
     {
         try
         {
-            var index = await _log.TryAppendAsync(term, EntryKind.Proposed, entry, begins ? RoomFor.Beginning : RoomFor.Record, cancellation);
-            _node.Pump();
+            var room = isRequest ? RoomFor.Beginning : RoomFor.Record;
+            var index = await _log.TryAppendAsync(leadership.Term, EntryKind.Proposed, entry, room, cancellation);
+            if (index == 0) return 0;
+            if (isRequest) _choice.Count(from, _site.Now);
+
+            // The followers hear of the commit of this site's own request with its record.
+            leadership.Replicate(isRequest && _site.IsHere(from) ? 0 : index);
             return index;
         }
         catch (OperationLogException e)
@@ -126,24 +148,24 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
     {
         _node.Touch();
         var node = await _node.WakeAsync(campaigns: false, _site.Closing);
-        if (await _node.LeadingTermAsync(node, _site.Closing) is not { } term || !_members.ReachesMajority)
+        if (node.Leadership is not { Term: var term, IsHandingOver: false } leadership || !_members.ReachesMajority)
         {
             await _members.RefuseAsync(from, question.Frame, GroupRefusal.NotLeader);
             return;
         }
 
-        var index = await AppendHereAsync(term, question.Body, question.Frame.A == 1, _site.Closing);
+        var index = await AppendHereAsync(leadership, from, question.Body, question.Frame.A == 1, _site.Closing);
         if (index == 0)
         {
             await _members.RefuseAsync(from, question.Frame, GroupRefusal.NotLeader);
             return;
         }
 
-        if (question.Frame.A == 1) _choice.Count(from, _site.Now);
+        if (question.Frame.B == 1) _applier.Reported(from, question.Body);
         var isCommitted = true;
         try
         {
-            await _log.WaitCommittedAsync(index).WaitAsync(_site.Options.ProposeTimeMax, _site.Time, _site.Closing);
+            await _log.WaitCommittedAsync(index).WaitAsync(_members.ProposeTime, _site.Time, _site.Closing);
         }
         catch (TimeoutException)
         {
@@ -157,46 +179,41 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
     public async ValueTask AnswerBarrierAsync(string from, GroupFrame question)
     {
         var node = await _node.WakeAsync(campaigns: false, _site.Closing);
-        // A leader knows all that is committed, and that it still leads, when a majority has answered it since.
-        if (await _node.LeadingTermAsync(node, _site.Closing) is null)
-        {
-            await _members.ReplyAsync(from, question, 0);
-            return;
-        }
-
-        var index = _log.CommitIndex;
-        await node.ForceReplicationAsync(_site.Closing);
-        if (!node.IsLeader) await _members.ReplyAsync(from, question, 0);
-        else await _members.ReplyAsync(from, question, 1, index);
+        var index = node.Leadership is { } leadership ? await leadership.ConfirmAsync(_node.ElectionTime, _site.Closing) : -1;
+        await _members.ReplyAsync(from, question, index < 0 ? 0 : 1, Math.Max(index, 0));
     }
 
     // The index; 0 when nothing was appended for want of a leader.
-    private async ValueTask<long> ProposeOnceAsync(ReadOnlyMemory<byte> entry, bool drawsLead, Deadline deadline, CancellationToken cancellation)
+    private async ValueTask<long> ProposeOnceAsync(
+        ReadOnlyMemory<byte> entry, ProposalKind kind, Deadline deadline, CancellationToken cancellation)
     {
         var node = await _node.WakeAsync(campaigns: true, cancellation);
         if (_members.IsMajorityAway) return await _node.PauseAsync(cancellation);
-        if (await _node.LeadingTermAsync(node, cancellation) is { } term)
+        if (node.Leadership is { } leadership)
         {
             // What is appended while no majority is there may be committed long after whoever proposed it was told.
-            if (!_members.ReachesMajority) return await _node.PauseAsync(cancellation);
-            var index = await AppendHereAsync(term, entry, drawsLead, cancellation);
-            if (index == 0) return 0;
-            if (drawsLead) _choice.Count(_site.Name, _site.Now);
-            return await AppliedAsync(index, term, deadline, cancellation);
+            if (!_members.ReachesMajority || leadership.IsHandingOver) return await _node.PauseAsync(cancellation);
+            var index = await AppendHereAsync(leadership, _site.Name, entry, kind == ProposalKind.Request, cancellation);
+
+            // The entry waits behind those that are on the line.
+            deadline = deadline with { Bound = deadline.Bound + GroupPeer.TimeToCarry(leadership.BytesInFlight / 2) };
+            return index == 0 ? 0 : await AppliedAsync(index, leadership.Term, deadline, cancellation);
         }
 
-        if (node.Leader is not { IsRemote: true } leader) return await GroupNode.WaitForLeaderAsync(node, cancellation);
-        return await ProposeThereAsync(leader.Site, entry, drawsLead, deadline, cancellation);
+        if (node.Leader is not { IsRemote: true } leader || !_members.IsReachable(leader.Site))
+            return await _node.WaitForLeaderAsync(node, cancellation);
+        return await ProposeThereAsync(leader.Site, entry, kind, deadline, cancellation);
     }
 
     private async ValueTask<long> ProposeThereAsync(
-        string leader, ReadOnlyMemory<byte> entry, bool drawsLead, Deadline deadline, CancellationToken cancellation)
+        string leader, ReadOnlyMemory<byte> entry, ProposalKind kind, Deadline deadline, CancellationToken cancellation)
     {
         GroupMessage answer;
         try
         {
-            if (!_members.IsReachable(leader)) return await _node.PauseAsync(cancellation);
-            answer = await _members.AskAnyAsync(leader, new GroupFrame { Kind = GroupFrameKind.Propose, A = drawsLead ? 1 : 0 }, entry, deadline.Left, cancellation);
+            var (isRequest, isReport) = (kind == ProposalKind.Request, kind == ProposalKind.Report);
+            var proposal = new GroupFrame { Kind = GroupFrameKind.Propose, A = isRequest ? 1 : 0, B = isReport ? 1 : 0 };
+            answer = await _members.AskAnyAsync(leader, proposal, entry, deadline.Left, cancellation);
         }
         catch (TimeoutException e)
         {
@@ -245,23 +262,32 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
     {
         var node = await _node.WakeAsync(campaigns: true, cancellation);
         if (_members.IsMajorityAway) return await _node.PauseAsync(cancellation);
-        if (await _node.LeadingTermAsync(node, cancellation) is null && node.Leader is not { IsRemote: true })
-            return await GroupNode.WaitForLeaderAsync(node, cancellation);
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        using var timer = _site.Time.CreateTimer(static s => ((CancellationTokenSource)s!).Cancel(), timeout, deadline.Left, Timeout.InfiniteTimeSpan);
         try
         {
-            await node.ApplyReadBarrierAsync(ReadBarrierType.Strong, timeout.Token);
-            return 1;
+            long index;
+            var timeout = deadline.Left < _node.ElectionTime ? deadline.Left : _node.ElectionTime;
+            if (node.Leadership is { } leadership)
+            {
+                index = await leadership.ConfirmAsync(timeout, cancellation);
+            }
+            else if (node.Leader is { IsRemote: true } leader && _members.IsReachable(leader.Site))
+            {
+                var question = new GroupFrame { Kind = GroupFrameKind.Barrier, A = _log.CommitIndex };
+                index = await _members.AskAsync(leader.Site, question, default, timeout, cancellation) is { A: 1 } answer ? answer.B : -1;
+            }
+            else
+            {
+                return await _node.WaitForLeaderAsync(node, cancellation);
+            }
+
+            if (index >= 0 && await IsAppliedInTimeAsync(_applier.WaitAsync(index), deadline, cancellation)) return 1;
         }
-        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
+        catch (Exception e) when (e is (IOException and not GroupException) or TimeoutException)
         {
-            return 0;
+            // Another site may lead by the next attempt.
         }
-        catch (Exception e) when (e is QuorumUnreachableException or MemberUnavailableException or NotLeaderException or ObjectDisposedException)
-        {
-            return await _node.PauseAsync(cancellation);
-        }
+
+        return await _node.PauseAsync(cancellation);
     }
 
     private string NoLeaderReason() => Problem is { Length: > 0 } problem ? problem : "an election takes too long";

@@ -29,7 +29,17 @@ internal sealed class GroupSleep(
         if (node.Leader is not null) _node.Owes = false;
         if (!IsIdle() || (_node.Owes && _members.ReachesMajority)) return;
         if (node.Leader is null) await _node.StopAsync(node);
-        else if (node.IsLeader && !_members.HasStrangers() && GroupNode.IsLive(node) && await AllSleepAsync()) await FallAsleepAsync(node);
+        if (node.Leadership is not { IsEstablished: true, IsFallingAsleep: false } leadership || _members.HasStrangers()) return;
+        if (!_members.Others.All(other => !_members.IsReachable(other) || leadership.FeedOf(other)?.MatchIndex == _log.LastIndex)) return;
+        leadership.IsFallingAsleep = true;
+        try
+        {
+            if (await AllSleepAsync()) await FallAsleepAsync(node);
+        }
+        finally
+        {
+            leadership.IsFallingAsleep = false;
+        }
     }
 
     /// <summary>Another member stands elsewhere: whoever has more campaigns, and gives it to the other.</summary>

@@ -23,7 +23,7 @@ internal sealed class ReplicaGroup : IReplicaGroup
     private readonly GroupLead _lead;
     private readonly GroupSleep _sleep;
     private readonly SnapshotIntake _snapshots;
-    private readonly CommitNotices _notices;
+    private readonly GroupFollower _follower;
 
     /// <summary>Makes a group that is asleep.</summary>
     /// <param name="site">What it shares with others.</param>
@@ -50,7 +50,7 @@ internal sealed class ReplicaGroup : IReplicaGroup
         _lead = new GroupLead(site, _members, _node, _proposals, _changes, _log, choice);
         _sleep = new GroupSleep(site, _members, _node, _proposals, _changes, _log, _applier);
         _snapshots = new SnapshotIntake(site, _members, _node, _log, _applier);
-        _notices = new CommitNotices(site, _members, _node, _log);
+        _follower = new GroupFollower(site, _members, _node, _lead, _log, _applier);
         _applier.RosterChanged = _changes.OnRosterChangedAsync;
         if (record.Since > 0) _applier.Forgot(record.Index);
         if (site.Copy.IsDoubted) _applier.Forgot(Math.Max(_log.LastIndex, site.Copy.NewestOf(founding.Id).LastIndex));
@@ -101,6 +101,7 @@ internal sealed class ReplicaGroup : IReplicaGroup
             {
                 Removed = _members.IsRemoved ? [.. _members.Record.Removed.Remove(_site.Name), _site.Name] : _members.Record.Removed,
                 Dispute = _members.Dispute,
+                IsCaughtUp = _follower.IsCaughtUp,
             };
         }
     }
@@ -109,7 +110,11 @@ internal sealed class ReplicaGroup : IReplicaGroup
 
     /// <inheritdoc/>
     public ValueTask<long> ProposeAsync(ReadOnlyMemory<byte> entry, bool drawsLead, CancellationToken cancellation = default) =>
-        _proposals.ProposeAsync(entry, drawsLead, cancellation);
+        _proposals.ProposeAsync(entry, drawsLead ? ProposalKind.Request : ProposalKind.Record, cancellation);
+
+    /// <inheritdoc/>
+    public ValueTask<long> ReportAsync(ReadOnlyMemory<byte> entry, CancellationToken cancellation = default) =>
+        _proposals.ProposeAsync(entry, ProposalKind.Report, cancellation);
 
     /// <inheritdoc/>
     public ValueTask BarrierAsync(CancellationToken cancellation = default) => _proposals.BarrierAsync(cancellation);
@@ -161,7 +166,7 @@ internal sealed class ReplicaGroup : IReplicaGroup
     /// <exception cref="GroupException">The members have not agreed in time; they may still.</exception>
     public async ValueTask ReadmitAsync(string site, Incarnation incarnation, CancellationToken cancellation)
     {
-        for (var deadline = new Deadline(_site.Time, _site.Options.ProposeTimeMax); !Record.Voters.Contains(site);)
+        for (var deadline = new Deadline(_site.Time, _members.ProposeTime); !Record.Voters.Contains(site);)
         {
             if (deadline.IsPast)
                 throw new GroupException(GroupError.Unknown, $"group {Id} has not agreed in time to take {site} back", false);
@@ -231,12 +236,12 @@ internal sealed class ReplicaGroup : IReplicaGroup
 
     private ValueTask AnswerMemberAsync(string from, GroupMessage question) => question.Frame.Kind switch
     {
-        GroupFrameKind.PreVote => AnswerPreVoteAsync(from, question.Frame),
-        GroupFrameKind.Vote => AnswerVoteAsync(from, question.Frame),
-        GroupFrameKind.Append => AnswerAppendAsync(from, question),
+        GroupFrameKind.PreVote => _follower.AnswerPreVoteAsync(from, question.Frame),
+        GroupFrameKind.Vote => _follower.AnswerVoteAsync(from, question.Frame),
+        GroupFrameKind.Append => _follower.AnswerAppendAsync(from, question),
         GroupFrameKind.Propose => _proposals.AnswerProposeAsync(from, question),
         GroupFrameKind.Barrier => _proposals.AnswerBarrierAsync(from, question.Frame),
-        GroupFrameKind.Committed => TakeCommittedAsync(question.Frame),
+        GroupFrameKind.Committed => _follower.TakeCommittedAsync(question.Frame),
         GroupFrameKind.Sleep => _sleep.AnswerSleepAsync(from, question.Frame),
         GroupFrameKind.Grant => _lead.AnswerGrantAsync(from, question.Frame),
         GroupFrameKind.Lead => _lead.AnswerLeadAsync(from, question),
@@ -244,44 +249,6 @@ internal sealed class ReplicaGroup : IReplicaGroup
         GroupFrameKind.Snapshot => _snapshots.AnswerSnapshotAsync(from, question),
         _ => _members.RefuseAsync(from, question.Frame, GroupRefusal.Unable),
     };
-
-    private async ValueTask AnswerPreVoteAsync(string from, GroupFrame question)
-    {
-        var (index, term) = _log.Last;
-        // Whoever asks lacks entries that this site has: it cannot win, but this one may.
-        var lacks = question.C < term || (question.C == term && question.B < index);
-        var node = await _node.WakeAsync(campaigns: lacks, _site.Closing);
-        // DotNext refuses a pre-vote for an earlier term, and the asker learns no term from the refusal. The vote that follows tells it.
-        var result = await node.TakePreVoteAsync(_node.IdOf(from), question with { A = Math.Max(question.A, _log.Term) }, _site.Closing);
-        await _members.ReplyAsync(from, question, result.Term, (long)result.Value);
-    }
-
-    private async ValueTask AnswerVoteAsync(string from, GroupFrame question)
-    {
-        var node = await _node.WakeAsync(campaigns: false, _site.Closing);
-        var result = await node.TakeVoteAsync(_node.IdOf(from), question, _site.Closing);
-        await _members.ReplyAsync(from, question, result.Term, result.Value ? 1 : 0);
-    }
-
-    private async ValueTask AnswerAppendAsync(string from, GroupMessage question)
-    {
-        if (EntryBatch.Read(question.Body) is not { } entries)
-        {
-            await _members.RefuseAsync(from, question.Frame, GroupRefusal.Unable);
-            return;
-        }
-
-        var node = await _node.WakeAsync(campaigns: false, _site.Closing);
-        if (entries.Count > 0) _node.Touch();
-        var result = await node.TakeEntriesAsync(_node.IdOf(from), question.Frame, entries, _site.Closing);
-        await _members.ReplyAsync(from, question.Frame, result.Term, (long)result.Value.Result, result.Value.LastIndex);
-    }
-
-    // Entries are alike up to one that has the same index and term.
-    private async ValueTask TakeCommittedAsync(GroupFrame notice)
-    {
-        if (_log.TermOf(notice.A) == notice.B) await _log.CommitAsync(notice.A);
-    }
 
     private static GroupRefusal RefusalOf(Exception e) => e switch
     {
@@ -291,9 +258,5 @@ internal sealed class ReplicaGroup : IReplicaGroup
         _ => GroupRefusal.Unable,
     };
 
-    private void OnCommitted(long index)
-    {
-        _applier.Signal();
-        _notices.TellCommitted(index);
-    }
+    private void OnCommitted(long index) => _applier.Signal();
 }

@@ -71,8 +71,8 @@ internal sealed class RosterChanges(GroupSite site, GroupMembers members, GroupN
             async _ =>
             {
                 var node = await _node.WakeAsync(campaigns: true, cancellation);
-                if (await _node.LeadingTermAsync(node, cancellation) is not null) return await ChangeAsync(node, record => record.WithWitness(site, incarnation), cancellation);
-                return node.Leader is { IsRemote: true } ? 1 : await GroupNode.WaitForLeaderAsync(node, cancellation);
+                if (await _node.EstablishedAsync(node, cancellation) is not null) return await ChangeAsync(node, record => record.WithWitness(site, incarnation), cancellation);
+                return node.Leader is { IsRemote: true } ? 1 : await _node.WaitForLeaderAsync(node, cancellation);
             },
             cancellation);
         return _members.Record.IncarnationOf(site) == incarnation;
@@ -92,7 +92,7 @@ internal sealed class RosterChanges(GroupSite site, GroupMembers members, GroupN
         if (_members.Record.Voters.Contains(site) && question.Frame.A == 1 && node.Leader is { IsRemote: true } leader)
         {
             // The leader will ask for the voters' consent, and take this site for the one that wants the removal.
-            var deadline = new Deadline(_site.Time, _site.Options.ElectionTimeMin);
+            var deadline = new Deadline(_site.Time, _node.ElectionTime);
             if (_site.Consents.WasGiven(site) || _site.Transport.Honours(from, site) || IsDismissal(from, site))
                 await AskToRemoveAsync(leader.Site, site, relays: false, deadline, _site.Closing);
         }
@@ -111,7 +111,7 @@ internal sealed class RosterChanges(GroupSite site, GroupMembers members, GroupN
         if (!_members.BelongsHere || Interlocked.Exchange(ref _isChanging, 1) != 0) return;
         try
         {
-            for (var deadline = new Deadline(_site.Time, _site.Options.ProposeTimeMax); _members.HasStrangers() && !deadline.IsPast;)
+            for (var deadline = new Deadline(_site.Time, _members.ProposeTime); _members.HasStrangers() && !deadline.IsPast;)
             {
                 var stranger = _members.Others.First(_members.IsStranger);
                 var incarnation = _site.IncarnationOf(stranger);
@@ -163,7 +163,7 @@ internal sealed class RosterChanges(GroupSite site, GroupMembers members, GroupN
         }
 
         var node = await _node.WakeAsync(campaigns: true, cancellation);
-        if (await _node.LeadingTermAsync(node, cancellation) is not null)
+        if (await _node.EstablishedAsync(node, cancellation) is not null)
         {
             await ChangeAsync(node, site, default, cancellation);
         }
@@ -174,7 +174,7 @@ internal sealed class RosterChanges(GroupSite site, GroupMembers members, GroupN
         else
         {
             // The others may follow a leader that this site must not hear, and then they give no vote.
-            await GroupNode.WaitForLeaderAsync(node, cancellation);
+            await _node.WaitForLeaderAsync(node, cancellation);
             if (!_members.Others.Any(_members.IsShutOut)) return;
             foreach (var other in _members.Others.Where(other => other != site && _members.IsReachable(other)))
                 await AskToRemoveAsync(other, site, relays: true, deadline, cancellation);
@@ -204,14 +204,14 @@ internal sealed class RosterChanges(GroupSite site, GroupMembers members, GroupN
     private async ValueTask<bool> LetInAsLeaderAsync(string stranger, Incarnation incarnation)
     {
         var node = await _node.WakeAsync(campaigns: !_members.IsWitness, _site.Closing);
-        if (await _node.LeadingTermAsync(node, _site.Closing) is not null)
+        if (await _node.EstablishedAsync(node, _site.Closing) is not null)
         {
             await ChangeAsync(node, stranger, incarnation, _site.Closing);
             return true;
         }
 
         if (node.Leader is { IsRemote: true }) return false;
-        await GroupNode.WaitForLeaderAsync(node, _site.Closing);
+        await _node.WaitForLeaderAsync(node, _site.Closing);
         return true;
     }
 
@@ -221,15 +221,16 @@ internal sealed class RosterChanges(GroupSite site, GroupMembers members, GroupN
     // 1 when the change is applied here, or is none; 0 when it has to be tried again.
     private async ValueTask<long> ChangeAsync(RaftNode node, Func<FoundingRecord, FoundingRecord?> change, CancellationToken cancellation)
     {
-        if (await _node.LeadingTermAsync(node, cancellation) is not { } term) return await _node.PauseAsync(cancellation);
+        if (await _node.EstablishedAsync(node, cancellation) is not { Term: var term } leadership)
+            return await _node.PauseAsync(cancellation);
         // One change after the other: each is made of the one before.
-        await _applier.WaitAsync(_log.CommitIndex).WaitAsync(_site.Options.ProposeTimeMax, _site.Time, cancellation);
+        await _applier.WaitAsync(_log.CommitIndex).WaitAsync(_members.ProposeTime, _site.Time, cancellation);
         if (_log.RosterAfter(_applier.Index) is not null) return await _node.PauseAsync(cancellation);
         if (change(_members.Record) is not { } next) return 1;
         var index = await _log.TryAppendAsync(term, EntryKind.Roster, next.ToBytes(), cancellation: cancellation);
         if (index == 0) return 0;
-        _node.Pump();
-        return await _proposals.AppliedAsync(index, term, new Deadline(_site.Time, _site.Options.ProposeTimeMax), cancellation) > 0 ? 1 : 0;
+        leadership.Replicate(index);
+        return await _proposals.AppliedAsync(index, term, new Deadline(_site.Time, _members.ProposeTime), cancellation) > 0 ? 1 : 0;
     }
 
     // Of two voters the one that is left holds all that was ever committed, and is all that is left to agree.

@@ -37,7 +37,7 @@ internal sealed class SnapshotIntake(GroupSite site, GroupMembers members, Group
         var isLast = (frame.D & 1) != 0;
         var isTaken = isLast ? await restore.CompleteAsync() : await restore.TakeAsync(question.Body, _site.Closing);
         if (isLast || !isTaken) Forget(restore);
-        await _members.ReplyAsync(from, frame, _log.Term, (long)(isTaken ? HeartbeatResult.Replicated : HeartbeatResult.Rejected));
+        await _members.ReplyAsync(from, frame, _log.Term, (long)(isTaken ? HeartbeatResult.Replicated : HeartbeatResult.Rejected), c: 1);
     }
 
     // The first piece begins a restore; what does not follow the one before ends it.

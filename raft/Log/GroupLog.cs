@@ -20,7 +20,6 @@ internal sealed class GroupLog
     // Held while a record is given its place, so that entries lie in the order of their indices.
     private readonly SemaphoreSlim _appending = new(1, 1);
 
-    private long _candidateTerm;
     private long _recordedCommit;
     private FoundingRecord? _founding;
     private (long Index, long Term)? _restoring;
@@ -45,9 +44,6 @@ internal sealed class GroupLog
 
     /// <summary>The term.</summary>
     public long Term => _state.Vote.Term;
-
-    /// <summary>The last term in which this site campaigned: the only one in which it can lead.</summary>
-    public long CandidateTerm => Volatile.Read(ref _candidateTerm);
 
     /// <summary>Whom this site has voted for in the term; null for nobody.</summary>
     public string? VotedFor => _state.Vote.VotedFor;
@@ -94,7 +90,6 @@ internal sealed class GroupLog
     public async ValueTask<long> CampaignAsync(string site)
     {
         var term = Term + 1;
-        Volatile.Write(ref _candidateTerm, term);
         await VoteAsync(term, site);
         return term;
     }
@@ -140,7 +135,7 @@ internal sealed class GroupLog
 
     /// <summary>
     /// At a follower: takes entries from the leader. An entry that is there with the same term is passed over; one with
-    /// another term is dropped with all after it, unless it is committed. Durable when it completes.
+    /// another term is dropped with all after it, unless it is committed. Not durable when it completes.
     /// </summary>
     /// <param name="start">Index of the first of them; not past the end of the log.</param>
     /// <param name="entries">The entries.</param>
@@ -150,7 +145,6 @@ internal sealed class GroupLog
         if (entries.Count == 0) return;
         var last = start + entries.Count - 1;
         await _appending.WaitAsync(cancellation);
-        long? position;
         try
         {
             for (var index = start; index <= last; index++)
@@ -158,16 +152,16 @@ internal sealed class GroupLog
                 var entry = entries[(int)(index - start)];
                 if (!_state.Has(index, entry.Term)) await AppendAsync(index, entry, RoomFor.Record, cancellation);
             }
-
-            position = _state.PositionOf(last);
         }
         finally
         {
             _appending.Release();
         }
-
-        if (position >= _log.DurableUntil) await WaitDurableAsync(position.Value);
     }
+
+    /// <summary>Completes when the entries up to an index are durable, as far as the log holds them.</summary>
+    public ValueTask WaitEntryDurableAsync(long index) =>
+        _state.Uncommitted(index) is { } entry && entry.Position >= _log.DurableUntil ? WaitDurableAsync(entry.Position) : default;
 
     /// <summary>
     /// What is committed is known; completes when this site's own entries up to there are durable. Never goes back.

@@ -78,12 +78,6 @@ internal sealed class GroupLogState
         lock (_gate) return _entries.TermOf(index);
     }
 
-    /// <summary>The position of an entry in the site's log; null when the entry was dropped.</summary>
-    public long? PositionOf(long index)
-    {
-        lock (_gate) return index < _entries.First ? null : _entries.PositionOf(index);
-    }
-
     /// <summary>An entry itself if it is in memory; else its position and term.</summary>
     /// <exception cref="OperationLogException">The log does not have the entry.</exception>
     public (LoggedEntry? Held, long Position, long Term) Locate(long index)

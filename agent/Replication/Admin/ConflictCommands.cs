@@ -144,7 +144,7 @@ internal sealed class ConflictCommands(ReplicationContext context, GroupRegistry
 
     private async Task<string?> WhyNotRestoredAsync(List<Conflict> conflicts, MergeGroup group)
     {
-        using var deadline = context.DeadlineIn(Bounds.OperationWaitMaxMs);
+        using var deadline = context.GroupDeadlineIn(Bounds.OperationWaitMaxMs);
         try
         {
             using var pass = index.Handovers.TryEnter(conflicts[0].Key) ?? throw new IOException("it is being moved; repeat this");

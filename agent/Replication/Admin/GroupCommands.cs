@@ -34,7 +34,7 @@ internal sealed class GroupCommands(
             return ApiAnswer.Failure(_site, 404, "no-group", "There is no such group here", $"no group {id}; 'cheops groups' lists them");
         if (!found.Sites.Contains(leader)) return ApiRequests.NoMember(_site, leader, found.Sites);
 
-        using var deadline = context.DeadlineIn(Bounds.ApiTimeMaxMs);
+        using var deadline = context.GroupDeadlineIn(Bounds.ApiTimeMaxMs);
         try
         {
             await administration.LeadAsync(found.Id, leader, deadline.Token);

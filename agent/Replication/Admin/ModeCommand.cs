@@ -34,7 +34,7 @@ internal sealed class ModeCommand(
         var record = finder.Find(name, request.Parameter("service"));
         if (WhyNot(record, wanted) is { } refusal) throw new CommandException(422, refusal);
 
-        using var deadline = context.DeadlineIn(ReplicantCommands.ServiceWaitMs);
+        using var deadline = context.GroupDeadlineIn(ReplicantCommands.ServiceWaitMs);
         var (sites, current, parts, problem) = (SitesFor(record, wanted), record, 0, "");
         try
         {

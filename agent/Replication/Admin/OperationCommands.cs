@@ -53,7 +53,7 @@ internal sealed class OperationCommands(
     public async Task<ApiAnswer> ResolveAsync(string text, Resolve how, ApiRequest request)
     {
         if (!OperationId.TryParse(text, out var id)) return Unknown(text);
-        using var deadline = context.DeadlineIn(Bounds.ApiTimeMaxMs);
+        using var deadline = context.GroupDeadlineIn(Bounds.ApiTimeMaxMs);
         if (status.FindMove(id) is { } move)
         {
             return how == Resolve.Skip

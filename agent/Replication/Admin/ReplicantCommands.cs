@@ -46,7 +46,7 @@ internal sealed class ReplicantCommands(
         var records = request.Parameter("name") is { Length: > 0 } name
             ? new Listing<ReplicantRecord>([Find(name, request)], HasMore: false)
             : status.Records(request.Parameter("service"), request.Limit());
-        using var deadline = context.DeadlineIn(Bounds.CheckTimeMaxMs);
+        using var deadline = context.GroupDeadlineIn(Bounds.CheckTimeMaxMs);
         var (results, isComplete) = await checks.CheckAsync(records.Items, deadline.Token, withData: true);
         var forgotten = new List<ReplicantRecord>();
         foreach (var (record, sites) in results)
@@ -68,7 +68,7 @@ internal sealed class ReplicantCommands(
         {
             Recreates = request.Parameter("stuck") == "recreate",
         };
-        using var deadline = context.DeadlineIn(ServiceWaitMs);
+        using var deadline = context.GroupDeadlineIn(ServiceWaitMs);
         var first = await outcomes.RunAsync(command, deadline.Token);
         if (first.Observations.IsDefault)
         {
@@ -99,7 +99,7 @@ internal sealed class ReplicantCommands(
     public async Task<ApiAnswer> ConfirmAsync(string name, ApiRequest request)
     {
         var record = Find(name, request);
-        using var deadline = context.DeadlineIn(ServiceWaitMs);
+        using var deadline = context.GroupDeadlineIn(ServiceWaitMs);
         if (await confirmation.ConfirmAsync(record, deadline.Token) is { } problem)
             return ApiAnswer.Failure(_site, 409, "not-confirmed", "It is not taken for the replica", problem);
 
@@ -123,7 +123,7 @@ internal sealed class ReplicantCommands(
         }
 
         var record = Find(name, request);
-        using var deadline = context.DeadlineIn(MoveWaitMs);
+        using var deadline = context.GroupDeadlineIn(MoveWaitMs);
         var division = await divider.SetWeightsAsync(record, weights, deadline.Token);
         return ApiAnswer.Json(200, json =>
         {

@@ -20,7 +20,7 @@ internal sealed class RetryAllCommand(ReplicationContext context, GroupRegistry 
         if (!context.Mesh.Sites.Any(known => known.Name == site))
             return ApiAnswer.Failure(context.Site, 422, "no-member", "The site has no part in it", $"no site '{site}' is known here");
 
-        using var deadline = context.DeadlineIn(Bounds.OperationWaitMaxMs);
+        using var deadline = context.GroupDeadlineIn(Bounds.OperationWaitMaxMs);
         var tally = new Tally();
         foreach (var group in groups.All.ToArray())
         {

@@ -58,7 +58,7 @@ internal sealed class SiteCommands(
         if (!isAdoption && added.Contains(',', StringComparison.Ordinal))
             throw new CommandException(422, $"{name} is a replicant already: add one site after the other");
         var replication = isAdoption ? ReplicationOperator.Eventual : (ReplicationOperator)finder.Find(name, service).Operator;
-        using var deadline = context.DeadlineIn(isAdoption || request.Flag("wait") ? ServiceWaitMs : MoveWaitMs);
+        using var deadline = context.GroupDeadlineIn(isAdoption || request.Flag("wait") ? ServiceWaitMs : MoveWaitMs);
         var change = added.Length > 0
             ? await AddAsync(name, service, [.. added.Split(',')], request.Parameter("taken") == "replace", ofNew: 0, deadline.Token)
             : await RemoveAsync(finder.Find(name, service), removed, deletesReplica: replica == "delete");
@@ -132,7 +132,7 @@ internal sealed class SiteCommands(
         if (result.IsNew && lacking.Count > 0 && lacking.All(site => site.IsFinal)
             && index.Find(group.Id, record.Key) is { LocalIds.Count: 1 } alone && group.MembersLacking(PeerFeature.Forgetting).Length == 0)
         {
-            using var deadline = context.DeadlineIn(MoveWaitMs, CancellationToken.None);
+            using var deadline = context.GroupDeadlineIn(MoveWaitMs, CancellationToken.None);
             await SettleAsync(group, record.Key, deadline.Token);
             await Reconciler.ForgetAsync(group, alone, deadline.Token);
             throw new CommandException(409, $"{Describe(lacking)}. {path} stays a resource of {_site} alone");
@@ -231,7 +231,7 @@ internal sealed class SiteCommands(
         await SettleAsync(group, key, cancellation);
         if (hasOwn) return await CompleteAsync(request with { Group = group }, added, cancellation);
 
-        using var deadline = context.DeadlineIn(MoveWaitMs, CancellationToken.None);
+        using var deadline = context.GroupDeadlineIn(MoveWaitMs, CancellationToken.None);
         await Reconciler.SkipFailedAsync(group, key, [added], deadline.Token);
         var back = await MoveAsync(now, group, from.Sites, MoveOptions.None, deadline.Token);
         var where = $"{(back.IsDone ? "stays at" : "moves back to")} {string.Join(" & ", from.Sites)}";
@@ -288,7 +288,7 @@ internal sealed class SiteCommands(
         // The parts leave first, since a site finds them only by its replica of their parent.
         var left = new HashSet<string>(StringComparer.Ordinal);
         await RemovePartsAsync(record, removed, left);
-        using var deadline = context.DeadlineIn(MoveWaitMs);
+        using var deadline = context.GroupDeadlineIn(MoveWaitMs);
         var options = deletesReplica ? MoveOptions.DeleteReplica : MoveOptions.None;
         var change = await MoveAsync(record, group, group.Sites.Remove(removed), options, deadline.Token);
         return change.IsDone ? await FinishRemovalAsync(change, record, removed, deletesReplica, left) : change;
@@ -306,7 +306,7 @@ internal sealed class SiteCommands(
     // The site keeps its replicas of the parts, since they go when their parent goes.
     private async Task RemovePartsAsync(ReplicantRecord parent, string removed, HashSet<string> left)
     {
-        using var patience = context.DeadlineIn(ServiceWaitMs - (4 * MoveWaitMs));
+        using var patience = context.GroupDeadlineIn(ServiceWaitMs - (4 * MoveWaitMs));
         foreach (var part in _parts.Below(parent).OrderByDescending(part => part.Key.Collection, StringComparer.Ordinal))
         {
             if (groups.Find(part.Group) is not { Sites.Length: > 1 } group || !group.Sites.Contains(removed)) continue;
@@ -333,7 +333,7 @@ internal sealed class SiteCommands(
         if (group is null || deletion is null) return "";
         if (context.Mesh.Sites.Any(known => known.Name == site && (known.IsSelf || known.State == SiteState.Up)))
         {
-            using var deadline = context.DeadlineIn(MoveWaitMs);
+            using var deadline = context.GroupDeadlineIn(MoveWaitMs);
             deletion = await group.WaitAsync(deletion, now => now.StepAt(site) != SiteStep.Pending, deadline.Token);
         }
 
@@ -352,7 +352,7 @@ internal sealed class SiteCommands(
     // Empty when the sites do not respond in time.
     private async Task<ImmutableArray<ReplicaCheck>> QuickCheckAsync(ReplicantRecord record)
     {
-        using var deadline = context.DeadlineIn(Bounds.ListProbeWaitMs);
+        using var deadline = context.DeadlineIn(context.TimeoutMs(Bounds.ListProbeWaitMs, 4));
         var check = checks.CheckAsync([record]);
         await check.OrCancelled(deadline.Token).IgnoringErrors();
         return check.IsCompletedSuccessfully ? [.. await check] : [];
@@ -395,7 +395,7 @@ internal sealed class SiteCommands(
 
     private async Task<bool> HasMajorityAsync(ISiteGroup group)
     {
-        using var deadline = context.DeadlineIn(Bounds.NarrowingWaitMaxMs);
+        using var deadline = context.GroupDeadlineIn(Bounds.NarrowingWaitMaxMs);
         var barrier = group.BarrierAsync(deadline.Token);
         await barrier.IgnoringErrors();
         return barrier.IsCompletedSuccessfully;
@@ -404,7 +404,7 @@ internal sealed class SiteCommands(
     // The sites are as the command wants them, unless this site has not heard of a move yet.
     private async Task RequireSettledSitesAsync(ISiteGroup group, ReplicantKey key)
     {
-        using var deadline = context.DeadlineIn(MoveWaitMs);
+        using var deadline = context.GroupDeadlineIn(MoveWaitMs);
         await group.BarrierAsync(deadline.Token);
         if (moves.IsLeaving(group.Id, key))
             throw new CommandException(503, $"the sites of {key} have just changed; try again");

@@ -49,7 +49,7 @@ internal sealed class MeshGroupTransport : IGroupTransport
             // Until an idle site has been heard, it is not known whether it still has the same data.
             var isUp = known.State is SiteState.Up or SiteState.Draining && !(known.IsIdle && known.Incarnation.Length == 0);
             var isAway = known.State is SiteState.Down or SiteState.Incompatible;
-            return new GroupPeer(isUp, known.Incarnation, known.RoundTrip) { IsAway = isAway };
+            return new GroupPeer(isUp, known.Incarnation, known.RoundTrip) { IsAway = isAway, Delay = known.Delay };
         }
 
         return null;

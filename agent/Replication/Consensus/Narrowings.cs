@@ -106,7 +106,7 @@ internal sealed class Narrowings
             if (to.IsEmpty || runner.Read(state => state.LastMarkOf(record.Key)) is { Kind: MoveMarkKind.Closed }) continue;
             try
             {
-                using var deadline = _parts.Shared.Context.DeadlineIn(Bounds.OperationWaitMaxMs, _parts.Closing);
+                using var deadline = _parts.Shared.Context.GroupDeadlineIn(Bounds.OperationWaitMaxMs, _parts.Closing);
                 await _mover.MoveAsync(record, to, MoveOptions.None, deadline.Token);
             }
             catch (Exception e) when (e is CommandException or GroupException)

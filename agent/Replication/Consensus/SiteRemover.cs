@@ -46,7 +46,7 @@ internal sealed class SiteRemover
     /// <param name="evenIfUp">Whether other sites are to remove it although they hear it.</param>
     public async Task<SiteRemovalReport> RemoveAsync(string site, bool evenIfUp)
     {
-        using var deadline = _context.DeadlineIn(Bounds.SiteRemovalTimeMaxMs);
+        using var deadline = _context.GroupDeadlineIn(Bounds.SiteRemovalTimeMaxMs);
         var removals = (await _groups.Host.Result.RemoveSiteAsync(site, deadline.Token)).ToList();
 
         // An idle site has no link now. It belongs to a mesh of invited sites, all of which hear of the removal by gossip.
@@ -119,7 +119,7 @@ internal sealed class SiteRemover
 
     private async Task<WorkResult> RemoveGoneAsync(string site)
     {
-        using var deadline = _context.DeadlineIn(Bounds.SiteRemovalTimeMaxMs);
+        using var deadline = _context.GroupDeadlineIn(Bounds.SiteRemovalTimeMaxMs);
         await _groups.Host.Result.RemoveGoneAsync(site, deadline.Token);
         return WorkResult.Done;
     }

@@ -25,6 +25,7 @@ internal sealed class Journal
     private readonly LogRetention _retention;
     private readonly Lock _gate = new();
     private long _heldFrom = long.MaxValue;
+    private long _lastPosition = -1;
 
     /// <summary>The journal's state of one operation.</summary>
     /// <param name="Group">The operation's group.</param>
@@ -117,6 +118,20 @@ internal sealed class Journal
         }
     }
 
+    /// <summary>Makes the notes so far durable; false when the log has failed.</summary>
+    public async ValueTask<bool> TrySyncAsync()
+    {
+        try
+        {
+            if (Volatile.Read(ref _lastPosition) is var last && last >= _log.DurableUntil) await _log.WaitDurableAsync(last);
+            return true;
+        }
+        catch (OperationLogException)
+        {
+            return false;
+        }
+    }
+
     private async ValueTask<long> AppendAsync(byte kind, OperationId id, Note note)
     {
         var position = await _log.AppendAsync(new LogRecord { Group = Owner, Kind = kind, Payload = Encode(id, note) });
@@ -125,6 +140,7 @@ internal sealed class Journal
         // Until now the group has held the log, by the operation's own entry, which lies before this record.
         lock (_gate)
         {
+            _lastPosition = Math.Max(_lastPosition, position);
             if (position < _heldFrom) _retention.Keep(Owner, _heldFrom = position);
         }
 

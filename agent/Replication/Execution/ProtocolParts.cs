@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
@@ -26,6 +27,10 @@ internal sealed record ProtocolParts
     public Func<IEnumerable<string>> GoneSites { get; init; } = static () => [];
 
     public required Journal Journal { get; init; }
+
+    /// <summary>Runs the preflight of an optimistic operation at some sites. The result is why one would refuse it, or null.</summary>
+    public Func<Operation, ImmutableArray<string>, Task<string?>> FindObjection { get; init; } =
+        static (_, _) => Task.FromResult<string?>(null);
 
     public required SilentSites Silent { get; init; }
 

@@ -67,7 +67,9 @@ internal sealed class ReplicaIdentityCheck(
         var hasReplica = job.Replicant?.LocalIds.ContainsKey(_site) == true;
         if (operation.Kind == OperationKind.Create)
         {
-            var mayOverwrite = !job.Decides && !hasReplica && operation.Method != "POST";
+            // No preflight may have reached a site that decides in the origin's place.
+            var isOthers = !job.Decides || (job.View.IsTakenOver && operation.IsOptimistic());
+            var mayOverwrite = isOthers && !hasReplica && operation.Method != "POST";
             return mayOverwrite ? new(CheckNameIsFreeAsync(attempt)) : new(IdentityCheckResult.Here);
         }
 

@@ -18,7 +18,7 @@ internal sealed class HandoverSite(ProtocolParts parts, GroupRegistry groups)
         // The command before may have returned a moment before its end has reached this site.
         if (_gate.Find(handover.Key) is { Phase: HandoverPhase.Arrived } last)
         {
-            using var deadline = parts.Context.DeadlineIn(2 * Bounds.HeartbeatMs);
+            using var deadline = parts.Context.DeadlineIn(parts.Context.TimeoutMs(2 * Bounds.HeartbeatMs, 4));
             await last.Ended.Task.OrCancelled(deadline.Token).IgnoringErrors();
         }
 

@@ -30,6 +30,10 @@ internal static class OperationHeaders
     private const string Done = "Cheops-Done";
     private const string Ties = "Cheops-Ties";
     private const string Author = "Cheops-Author";
+    private const string Asks = "Cheops-Asks";
+
+    /// <summary>The status of an optimistic operation that was not executed, since a site has objected.</summary>
+    public const int Objected = 424;
 
     /// <summary>The header with the sites that a request had passed before its operation's origin (<see cref="Mesh.Via"/>).</summary>
     public const string Via = "Cheops-Via";
@@ -76,6 +80,11 @@ internal static class OperationHeaders
         operation.WithHeader(Ties, string.Join(',', sites));
 
     public static bool TiesAt(this Operation operation, string site) => operation.Header(Ties).Split(',').Contains(site);
+
+    /// <summary>Records that an operation is proposed before the other sites have answered its preflight.</summary>
+    public static Operation AsOptimistic(this Operation operation) => operation.WithHeader(Asks, "sites");
+
+    public static bool IsOptimistic(this Operation operation) => operation.Header(Asks).Length > 0;
 
     /// <summary>An operation in another agent's question. Its origin is the site that the link proves, whatever it says.</summary>
     public static Operation SentBy(this Operation operation, string site) => operation with { Origin = site, IsOriginProven = true };

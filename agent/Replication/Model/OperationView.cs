@@ -84,6 +84,9 @@ public sealed record OperationView
     /// <summary>The result at each of <see cref="Sites"/>; null where none is known.</summary>
     public ImmutableArray<ServiceResult?> Results { get; init; }
 
+    /// <summary>The sites known to have executed the operation without a remark, before their reports are committed.</summary>
+    public ImmutableArray<string> Reported { get; init; } = [];
+
     /// <summary>Whether the decision is that no site executes the operation.</summary>
     public bool IsRefused => Decision is Proto.Operations.Decision.Refused or Proto.Operations.Decision.NotExecuted;
 
@@ -104,6 +107,22 @@ public sealed record OperationView
 
     /// <summary>Whether later operations on the replicant wait for this one at a site.</summary>
     public bool IsOpenAt(string site) => StepAt(site) is SiteStep.Pending or SiteStep.InDoubt or SiteStep.Replaced;
+
+    /// <summary>Whether a site's service may still lack the operation.</summary>
+    public bool IsLeftAt(string site) => IsOpenAt(site) && !Reported.Contains(site);
+
+    /// <summary>The view for a client, in which <see cref="Reported"/> counts as applied. The index does not know that yet.</summary>
+    public OperationView AsReported()
+    {
+        var view = this;
+        foreach (var site in Reported)
+        {
+            if (Decision == Proto.Operations.Decision.Accepted && StepAt(site) == SiteStep.Pending)
+                view = view.With(site, SiteStep.Applied, null);
+        }
+
+        return view;
+    }
 
     /// <summary>The result at a site; null when none is known.</summary>
     public ServiceResult? ResultAt(string site) => Sites.IndexOf(site) is >= 0 and var at ? Results[at] : null;

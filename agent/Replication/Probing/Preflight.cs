@@ -11,11 +11,12 @@ using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Json;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
+using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Replication.Probing;
 
 /// <summary>
-/// Asks the other sites, before a create is proposed, whether they would accept it. Each has its service dry-run the request as the same
+/// Asks the other sites, before a create is executed, whether they would accept it. Each has its service dry-run the request as the same
 /// user, or checks that the name is free where the service has no dry runs. Before any change with
 /// <see cref="NumberedReferences"/>, each compares what those name.
 /// </summary>
@@ -53,7 +54,7 @@ internal sealed class Preflight(
         // A 403 does not count from a site that has yet to execute what may grant the permission.
         var profile = context.ProfileOf(create.Replicant);
         return refusals.FirstOrDefault(refusal => refusal is not null && (refusal.Status != 403
-            || groups.All.All(group => group.Open(open => open.IsOpenAt(refusal.Site) && MayGrant(open.Key)).IsEmpty)));
+            || groups.All.All(group => group.Open(open => IsLeftBeside(create, open, refusal.Site) && MayGrant(open.Key)).IsEmpty)));
 
         bool MayGrant(ReplicantKey key) => key.Service == create.Replicant.Service && (profile.Governs.IsEmpty || profile.IsGoverning(key));
     }
@@ -67,6 +68,17 @@ internal sealed class Preflight(
         var request = new ProposedEntry(change.WithBody(default) with { Kind = OperationKind.Update }).Encode();
         var refusals = await Task.WhenAll(Askable(change, sites).Select(site => AskAsync(site.Name, ReferencesPath, request)));
         return refusals.FirstOrDefault(refusal => refusal is not null);
+    }
+
+    /// <summary>Asks both questions of an optimistic operation at once; null when no site objects.</summary>
+    public async Task<string?> FindObjectionAsync(Operation operation, ImmutableArray<string> sites)
+    {
+        var (isCreate, isOrigin) = (operation.Kind == OperationKind.Create, operation.Origin == context.Site);
+        var ofReferences = AskOfReferencesAsync(operation, sites);
+        var refusal = (isCreate ? await AskAsync(operation, sites) : null) ?? await ofReferences;
+
+        // A site judges a question by the rights of the site that sends it.
+        return refusal is null || (!isOrigin && refusal.Status is 401 or 403) ? null : $"{refusal.Site} would refuse it ({refusal.Status})";
     }
 
     private IEnumerable<SiteStatus> Askable(Operation operation, ImmutableArray<string> sites) => context.Mesh.Sites.Where(site =>
@@ -96,8 +108,14 @@ internal sealed class Preflight(
     private bool HasPrerequisiteLeft(string site, Operation create) => groups.All.Any(group =>
         group.Sites.Contains(site)
         && (group.OpenCount > Bounds.PreflightOpenMax
-            || group.Open(open => open.IsOpenAt(site)).Any(earlier =>
+            || group.Open(open => IsLeftBeside(create, open, site)).Any(earlier =>
                 MayNeed(context.ProfileOf(create.Replicant), create, earlier.Key) || MayFreeName(earlier, create))));
+
+    private static bool IsLeftBeside(Operation asked, OperationView open, string site) => !IsAttempt(asked, open) && open.IsLeftAt(site);
+
+    // An optimistic operation is in the log while it is asked about. So may be an earlier attempt, to which this site has objected.
+    private static bool IsAttempt(Operation asked, OperationView open) => open.Decision is null && open.Key == asked.Replicant
+        && open.Kind != OperationKind.Delete && open.Operator == (byte)ReplicationOperator.Eventual;
 
     private bool MayFreeName(OperationView earlier, Operation create) =>
         earlier.Kind != OperationKind.Create && earlier.Key.Service == create.Replicant.Service
@@ -145,7 +163,8 @@ internal sealed class Preflight(
             return null;
         }
 
-        bool IsUnderWay(OperationView open) => open.Key.Service == change.Replicant.Service && open.Steps.Contains(SiteStep.Pending);
+        bool IsUnderWay(OperationView open) =>
+            !IsAttempt(change, open) && open.Key.Service == change.Replicant.Service && open.Steps.Contains(SiteStep.Pending);
     }
 
     private async Task<PreflightRefusal?> CheckAsync(Operation create)

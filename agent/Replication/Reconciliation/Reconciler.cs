@@ -398,7 +398,7 @@ internal sealed class Reconciler(
         lease.Complete();
 
         // A site that is slow executes it later.
-        using var deadline = context.DeadlineIn(waitMs, cancellation);
+        using var deadline = context.GroupDeadlineIn(waitMs, cancellation);
         return await group.WaitAsync(submitted, now => sites.All(site => now.StepAt(site.Site) != SiteStep.Pending), deadline.Token);
     }
 

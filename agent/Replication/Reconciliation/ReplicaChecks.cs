@@ -39,7 +39,7 @@ internal sealed class ReplicaChecks(ReplicationContext context, GroupRegistry gr
                select record,
         ];
         if (due.Length == 0) return;
-        using var deadline = context.DeadlineIn(Bounds.ListProbeWaitMs);
+        using var deadline = context.DeadlineIn(Math.Min(context.TimeoutMs(Bounds.ListProbeWaitMs, 2), Bounds.ApiTimeMaxMs - 1_000));
         try
         {
             await CheckAsync(due.Take(Bounds.ListProbesMax)).OrCancelled(deadline.Token);

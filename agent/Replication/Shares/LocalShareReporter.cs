@@ -50,7 +50,7 @@ internal sealed class LocalShareReporter
     private async Task<WorkResult> ReportAsync((GroupId Group, ReplicantKey Key) item)
     {
         if (_groups.Find(item.Group) is not { IsReady: true } group) return WorkResult.Done;
-        using var deadline = _context.DeadlineIn(Bounds.OperationWaitMaxMs, _context.Closing);
+        using var deadline = _context.GroupDeadlineIn(Bounds.OperationWaitMaxMs, _context.Closing);
 
         // The number is the site's own doing only if the site has executed everything that the group has ordered.
         var site = _context.Site;

@@ -29,7 +29,7 @@ internal sealed class ShareDivider(ReplicationContext context, GroupRegistry gro
         var operation = await ChangeAsync(record, changed.Since(division), cancellation);
 
         // A site that is away takes its share when it is back.
-        using var deadline = context.DeadlineIn(Bounds.ShareTakenWaitMaxMs, cancellation);
+        using var deadline = context.GroupDeadlineIn(Bounds.ShareTakenWaitMaxMs, cancellation);
         operation = await groups.Require(record).WaitAsync(operation, now => Lacking(now, SiteStep.Pending) is null, deadline.Token);
         return (Lacking(operation, SiteStep.Failed) ?? Lacking(operation, SiteStep.Pending)) is not { } lacking ? changed
             : throw new CommandException(
@@ -67,7 +67,7 @@ internal sealed class ShareDivider(ReplicationContext context, GroupRegistry gro
     public async Task RestoreAsync(ReplicantRecord record)
     {
         if (Division.Parse(record.Shares) is not { } division || context.ResourceOf(record) is not { Divisible: [_] }) return;
-        using var deadline = context.DeadlineIn(Bounds.OperationWaitMaxMs, context.Closing);
+        using var deadline = context.GroupDeadlineIn(Bounds.OperationWaitMaxMs, context.Closing);
         await ChangeAsync(record, division.Since(division), deadline.Token);
     }
 

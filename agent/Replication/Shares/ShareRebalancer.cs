@@ -83,7 +83,7 @@ internal sealed class ShareRebalancer
             return isWatched ? WorkResult.Poll : WorkResult.Done;
         }
 
-        using var deadline = _context.DeadlineIn(Bounds.OperationWaitMaxMs, _context.Closing);
+        using var deadline = _context.GroupDeadlineIn(Bounds.OperationWaitMaxMs, _context.Closing);
         if (await IsResponsibleAsync(group, known, deadline.Token) && PlanFor(group, item.Key) is { } plan)
         {
             var (record, before, after) = plan;

@@ -20,7 +20,7 @@ internal sealed class CurrentReplicas(
     /// <exception cref="GroupException">There is no majority, or it has taken too long.</exception>
     public async Task<ReplicaHold> HoldAsync(ReplicantKey key, ImmutableArray<string> sites)
     {
-        using var deadline = context.DeadlineIn(Bounds.StrongReadWaitMaxMs, context.Closing);
+        using var deadline = context.GroupDeadlineIn(Bounds.StrongReadWaitMaxMs, context.Closing);
         try
         {
             for (var hops = 0; ; hops++)

@@ -20,6 +20,7 @@ internal sealed class WritePipeline
     private readonly WriteResponder _responder;
     private readonly IBodyStore _bodies;
     private readonly Places _places;
+    private readonly OperationCapture _operations;
 
     // Makes one operation of a request, and finds its sites.
     private readonly Step[] _capture;
@@ -32,7 +33,7 @@ internal sealed class WritePipeline
     public WritePipeline(WriteParts parts, VerbatimParts verbatim, WriteResponder responder, IBodyStore bodies)
     {
         var (context, site, instance, deletions) = (parts.Context, parts.Context.Site, parts.Instance, parts.Deletions);
-        var capture = new OperationCapture(context, parts.Credentials, instance);
+        var capture = _operations = new OperationCapture(context, parts.Credentials, instance);
         var own = new OwnResources(context, instance.Reader, parts.Reconciler);
         var repair = new ScopedRepair(parts.Reconciler, parts.Credentials);
         var moves = new MovesAndLocks(parts.Index);
@@ -89,6 +90,7 @@ internal sealed class WritePipeline
             When(Always, openGroup),
             new(Always, w => w.Policy.AdmitAsync(w)),
             When(w => w.Replicant is not null, RefuseUnfitRevision),
+            When(w => w.Policy.MayBeOptimistic && !w.WasObjected && !IsDeletion(w), new ChooseOptimism(context, parts.Index, instance)),
             When(w => !IsDeletion(w), new CheckReferences(site, parts.Index, parts.Groups, instance.References, parts.Preflight)),
             When(
                 w => NamesItem(w) && w.NamesSites && w.MayAdopt && !IsDeletion(w),
@@ -108,6 +110,7 @@ internal sealed class WritePipeline
             When(Always, new Submit(capture, instance.Client)),
 
             // After the decision.
+            When(IsObjected, w => w.Result),
             Then(w => IsAccepted(w) && IsDeletion(w), RememberDeletion),
             Then(w => IsAccepted(w) && !w.IsPlanned && !IsDeletion(w), w => deletions.Remove(w.Operation.Replicant, w.NameAddress)),
             Then(IsAccepted, siteBound.NoteResponse),
@@ -157,6 +160,15 @@ internal sealed class WritePipeline
     {
         try
         {
+            var captured = write.Operation;
+            var outcome = await RunAsync(_commit, write) ?? write.Result;
+            if (!IsObjected(write)) return outcome;
+
+            // No site has executed it. The steps that ask first know what the objection means for the client.
+            write.Pass?.Dispose();
+            (write.WasObjected, write.Pass, write.Result) = (true, null, null!);
+            write.Operation = captured with { Operator = (byte)write.Policy.Operator };
+            await _operations.ReissueAsync(write, write.Sites);
             return await RunAsync(_commit, write) ?? write.Result;
         }
         finally
@@ -200,4 +212,8 @@ internal sealed class WritePipeline
     private static bool IsDeletion(WriteContext write) => write.Operation.Kind == OperationKind.Delete;
 
     private static bool IsAccepted(WriteContext write) => write.Progress.Decision == Decision.Accepted;
+
+    private static bool IsObjected(WriteContext write) =>
+        write.Result?.Submission.Operation is { Decision: Decision.NotExecuted, IsFinished: true } operation
+        && operation.ResultAt(operation.Decider)?.Status == OperationHeaders.Objected;
 }

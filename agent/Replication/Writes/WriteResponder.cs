@@ -111,8 +111,8 @@ internal sealed class WriteResponder(
     private ValueTask RespondDecidedAsync(WriteContext write, WriteOutcome.Decided decided)
     {
         var (exchange, submission) = (write.Request.Exchange, decided.Submission);
-        var operation = submission.Group.Find(submission.Operation.Id) ?? submission.Operation;
-        var shown = decided.Copy ?? operation;
+        var operation = (submission.Group.Find(submission.Operation.Id) ?? submission.Operation).AsReported();
+        var shown = decided.Copy?.AsReported() ?? operation;
         exchange.ResponseEdits.Added.Add("Cheops-Operation"u8, operation.Id.ToString());
         exchange.ForAdmitted
             .Add("Cheops-Replicas"u8, shown.Describe())

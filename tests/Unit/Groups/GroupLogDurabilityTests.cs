@@ -16,11 +16,11 @@ public sealed class GroupLogDurabilityTests
     public GroupLogDurabilityTests() => _group = new GroupLog(new GroupId(1), _disk, new RecoveredGroup(), new RecentBudget(), 0);
 
     [Fact]
-    public Task A_follower_acknowledges_an_entry_only_after_the_sync() => CompletesOnlyAfterSyncAsync(_group.TakeAsync(1, One).AsTask());
+    public Task A_follower_acknowledges_an_entry_only_after_the_sync() => CompletesOnlyAfterSyncAsync(TakeAsync());
 
     [Fact]
     public Task An_entry_that_is_sent_again_waits_for_the_sync_too() =>
-        CompletesOnlyAfterSyncAsync(_group.TakeAsync(1, One).AsTask(), _group.TakeAsync(1, One).AsTask());
+        CompletesOnlyAfterSyncAsync(TakeAsync(), TakeAsync());
 
     [Fact]
     public Task A_vote_is_given_only_after_the_sync() => CompletesOnlyAfterSyncAsync(_group.VoteAsync(1, "A").AsTask());
@@ -42,5 +42,11 @@ public sealed class GroupLogDurabilityTests
         Assert.All(calls, call => Assert.False(call.IsCompleted));
         _disk.Sync();
         await Task.WhenAll(calls).WaitAsync(TimeSpan.FromMinutes(1));
+    }
+
+    private async Task TakeAsync()
+    {
+        await _group.TakeAsync(1, One);
+        await _group.WaitEntryDurableAsync(1);
     }
 }

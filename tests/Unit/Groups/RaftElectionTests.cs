@@ -108,10 +108,22 @@ public sealed class RaftElectionTests : IAsyncLifetime
         {
             using var node = new RaftNode(new RaftSettings { ElectionTimeout = times, Standby = false }) { AuditTrail = new ConsensusOnlyState() };
             var drawn = node.ElectionTimeout;
-            var granting = new[] { node.GrantAsync(TimeSpan.Zero, CancellationToken.None), node.GrantAsync(TimeSpan.FromMilliseconds(1), CancellationToken.None) };
-            await Task.WhenAll(granting);
+            node.ForgetLeader();
+            await node.CampaignAsync(CancellationToken.None);
             Assert.Equal(drawn, node.ElectionTimeout);
         }
+    }
+
+    [Fact]
+    public void The_election_time_of_a_running_node_follows_its_links()
+    {
+        var settings = new RaftSettings { ElectionTimeout = new() { LowerValue = 1_000, UpperValue = 2_000 }, Standby = false };
+        using var node = new RaftNode(settings) { AuditTrail = new ConsensusOnlyState() };
+        var drawn = node.ElectionTimeout.TotalMilliseconds;
+        node.SetElectionTime(TimeSpan.FromSeconds(6));
+        Assert.Equal(6 * drawn, node.ElectionTimeout.TotalMilliseconds, tolerance: 1);
+        node.SetElectionTime(TimeSpan.FromSeconds(1));
+        Assert.Equal(drawn, node.ElectionTimeout.TotalMilliseconds, tolerance: 1);
     }
 
     [Fact]
@@ -127,12 +139,6 @@ public sealed class RaftElectionTests : IAsyncLifetime
         _cluster.Network.RoundTrips["B"] = TimeSpan.FromMilliseconds(600);
         Assert.Equal((6000.0, 6000.0), (TimeOf(near), TimeOf(far)));
 
-        // In milliseconds: a member may take as long to answer as a leader may be silent, and half of it to vote.
-        static double TimeOf(IReplicaGroup group)
-        {
-            IMemberContext context = ((ReplicaGroup)group).Node;
-            Assert.Equal(context.AppendTimeout, 2 * context.VoteTimeout);
-            return context.AppendTimeout.TotalMilliseconds;
-        }
+        static double TimeOf(IReplicaGroup group) => ((ReplicaGroup)group).Node.ElectionTime.TotalMilliseconds;
     }
 }

@@ -5,70 +5,37 @@ using Cheops.Proto.Operations;
 
 namespace Cheops.Tests.Unit.Replication;
 
-/// <summary>What a site has carried out is told, whatever the clock does.</summary>
+/// <summary>What a site has carried out is reported without a pause.</summary>
 [InSimulatedTime]
 public sealed class AppliedReportsTests
 {
-    [Fact]
-    public async Task What_is_added_is_proposed_also_when_the_time_of_gathering_is_over_at_once()
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public async Task Results_leave_at_once_until_the_window_is_full_and_then_share_an_entry(int window)
     {
-        var proposed = new ConcurrentQueue<OperationId>();
-        var reports = new AppliedReports("Site1", ProposeAsync, new HastyTime());
-        for (var number = 1; number <= 3; number++) await reports.AddAsync(new OperationId((UInt128)number), new ServiceResult(200, "", ""));
-        Assert.Equal([1, 2, 3], proposed.Select(id => (int)id.Value));
-
-        Task ProposeAsync(AppliedManyEntry entry)
+        var (proposed, recorded) = (new ConcurrentQueue<int[]>(), new TaskCompletionSource());
+        var reports = new AppliedReports("Site1", ProposeAsync, () => window);
+        var added = new List<Task>();
+        for (var number = 0; number < window + Bounds.AppliedManyMax + 1; number++)
         {
-            foreach (var (id, _) in entry.Applied) proposed.Enqueue(id);
-            return Task.CompletedTask;
+            added.Add(reports.AddAsync(new OperationId((UInt128)number), new ServiceResult(200, "", "")));
+            if (number < window) await SimulatedTime.SettleAsync(() => proposed.Count == number + 1, "it is proposed");
         }
-    }
 
-    [Fact]
-    public async Task Few_are_told_one_entry_after_the_other_and_many_are_gathered()
-    {
-        var proposed = new List<int>();
-        var recorded = new TaskCompletionSource();
-        var reports = new AppliedReports("Site1", ProposeAsync, SimulatedTime.NewClock());
-        var first = AddAsync(1);
-        await SimulatedTime.SettleAsync(() => proposed.Count == 1, "the first is proposed");
-        var next = AddAsync(Bounds.AppliedAtOnceMax + 1);
-        recorded.SetResult();
-        await Task.WhenAll(first, next);
-        Assert.Equal([1, Bounds.AppliedAtOnceMax + 1], proposed);
-
-        // The clock stands still, so the moment in which more may come is never over.
-        _ = AddAsync(1);
         await SimulatedTime.IdleAsync();
-        Assert.Equal(2, proposed.Count);
+        Assert.Equal(window, proposed.Count);
+        Assert.DoesNotContain(added, task => task.IsCompleted);
 
-        Task AddAsync(int count) => Task.WhenAll(Enumerable.Range(1, count).Select(number => reports.AddAsync(new OperationId((UInt128)number), new ServiceResult(200, "", ""))));
+        recorded.SetResult();
+        await Task.WhenAll(added);
+        Assert.Equal([.. Enumerable.Repeat(1, window), Bounds.AppliedManyMax, 1], proposed.Select(ids => ids.Length));
+        Assert.Equal(Enumerable.Range(0, added.Count), proposed.SelectMany(ids => ids));
 
         Task ProposeAsync(AppliedManyEntry entry)
         {
-            lock (proposed) proposed.Add(entry.Applied.Length);
+            proposed.Enqueue([.. entry.Applied.Select(applied => (int)applied.Id.Value)]);
             return recorded.Task;
-        }
-    }
-
-    // Its timers are due before whoever sets one goes on, as on a machine that stands still for a while.
-    private sealed class HastyTime : TimeProvider
-    {
-        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
-        {
-            callback(state);
-            return new Fired();
-        }
-
-        private sealed class Fired : ITimer
-        {
-            public bool Change(TimeSpan dueTime, TimeSpan period) => true;
-
-            public void Dispose()
-            {
-            }
-
-            public ValueTask DisposeAsync() => default;
         }
     }
 }

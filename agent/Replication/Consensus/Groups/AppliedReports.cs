@@ -6,20 +6,18 @@ namespace Cheops.Agent.Replication.Consensus.Groups;
 
 /// <summary>Reports to a group which operations this site has executed.</summary>
 /// <remarks>
-/// A client may wait for a report, so a few operations are reported at once, one entry after the other. Under load, the operations of a
-/// moment share one entry, since each entry costs every member a record and a share of a sync.
+/// A client may wait for a report, so none waits for a timer. Results that come while the window is full share the next entry, since each
+/// entry costs every member a record and a share of a sync.
 /// </remarks>
 /// <param name="site">This site.</param>
 /// <param name="propose">Proposes an entry until it is recorded.</param>
-/// <param name="time">Measures the moment for which a batch is gathered.</param>
-internal sealed class AppliedReports(string site, Func<AppliedManyEntry, Task> propose, TimeProvider time)
+/// <param name="window">How many reports may be in flight.</param>
+internal sealed class AppliedReports(string site, Func<AppliedManyEntry, Task> propose, Func<int> window)
 {
     private readonly Lock _gate = new();
+    private readonly Queue<Task> _inFlight = new();
     private List<(OperationId, ServiceResult)> _batch = [];
     private Task? _nextReport;
-    private Task _lastReport = Task.CompletedTask;
-    private long _lastReportedAt;
-    private int _lastBatchSize;
 
     /// <summary>Completes when the operation's result is recorded.</summary>
     public Task AddAsync(OperationId id, ServiceResult result)
@@ -27,38 +25,20 @@ internal sealed class AppliedReports(string site, Func<AppliedManyEntry, Task> p
         lock (_gate)
         {
             _batch.Add((id, result));
-            return _nextReport ??= GatherAsync();
+            if (_nextReport is not null) return _nextReport;
+            while (_inFlight.TryPeek(out var oldest) && oldest.IsCompleted) _inFlight.Dequeue();
+            _inFlight.Enqueue(_nextReport = ReportAsync(_inFlight.Count < window() ? Task.CompletedTask : _inFlight.Dequeue()));
+            return _nextReport;
         }
     }
 
-    private async Task GatherAsync()
+    private async Task ReportAsync(Task before)
     {
-        // The caller must store this task before the batch is taken. On a busy machine the pause may be over at once.
+        // The caller holds the lock, and must store this task before the batch is taken.
         await Scheduling.Yield();
-        if (_lastBatchSize <= Bounds.AppliedAtOnceMax)
-        {
-            await _lastReport.IgnoringErrors();
-        }
-        else
-        {
-            var pause = TimeSpan.FromMilliseconds(Bounds.AppliedGatherMs) - time.GetElapsedTime(_lastReportedAt);
-            if (pause > TimeSpan.Zero) await Task.Delay(pause, time);
-        }
-
-        Task report;
-        lock (_gate)
-        {
-            report = _lastReport = ReportAsync(_batch);
-            (_batch, _nextReport, _lastReportedAt, _lastBatchSize) = ([], null, time.GetTimestamp(), _batch.Count);
-        }
-
-        await report;
-    }
-
-    private async Task ReportAsync(List<(OperationId, ServiceResult)> batch)
-    {
-        // The caller holds the lock, and proposing must not.
-        await Scheduling.Yield();
+        await before.IgnoringErrors();
+        List<(OperationId, ServiceResult)> batch;
+        lock (_gate) (batch, _batch, _nextReport) = (_batch, [], null);
         await Task.WhenAll(batch.Chunk(Bounds.AppliedManyMax).Select(chunk => propose(new AppliedManyEntry(site, [.. chunk]))));
     }
 }

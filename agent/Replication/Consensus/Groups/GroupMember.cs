@@ -16,6 +16,7 @@ internal sealed class GroupMember(GroupFounding founding, GroupRunnerParts parts
     private volatile string? _whyBehind;
     private IReplicaGroup? _group;
     private Task? _caughtUp;
+    private bool _hasFallenBehind;
 
     /// <summary>The Raft group; null before it is open.</summary>
     public IReplicaGroup? Group => _group ??= parts.Groups.Host.IsCompletedSuccessfully ? parts.Groups.Host.Result.Find(founding.Id) : null;
@@ -55,14 +56,16 @@ internal sealed class GroupMember(GroupFounding founding, GroupRunnerParts parts
     /// <summary>Proposes an entry, with backoff, until it is recorded.</summary>
     /// <param name="entry">It may reach the log twice, so it must be idempotent.</param>
     /// <param name="isRecorded">Whether the state shows the entry. It is called under the group's lock.</param>
-    public async Task RecordAsync(GroupEntry entry, Func<bool> isRecorded)
+    /// <param name="isReport">Whether the leader may tell a client of it before it is committed.</param>
+    public async Task RecordAsync(GroupEntry entry, Func<bool> isRecorded, bool isReport = false)
     {
         var bytes = Encode(entry);
         for (var pause = Retries.After(0); ; pause = Retries.After(pause))
         {
             try
             {
-                await (await GroupAsync()).ProposeAsync(bytes, parts.Closing);
+                var raft = await GroupAsync();
+                await (isReport ? raft.ReportAsync(bytes, parts.Closing) : raft.ProposeAsync(bytes, parts.Closing));
                 return;
             }
             catch (GroupException) when (!parts.Closing.IsCancellationRequested)
@@ -97,7 +100,7 @@ internal sealed class GroupMember(GroupFounding founding, GroupRunnerParts parts
     public void NoteCaughtUp() => _caughtUp ??= Task.CompletedTask;
 
     /// <summary>Makes the next <see cref="CaughtUpAsync"/> ask a quorum anew. The caller holds the group's lock.</summary>
-    public void FallBehind() => _caughtUp = null;
+    public void FallBehind() => (_caughtUp, _hasFallenBehind) = (null, true);
 
     private async Task CatchUpAsync()
     {
@@ -105,7 +108,7 @@ internal sealed class GroupMember(GroupFounding founding, GroupRunnerParts parts
         {
             try
             {
-                await BarrierAsync(parts.Closing);
+                if (_hasFallenBehind || Group?.Status.IsCaughtUp != true) await BarrierAsync(parts.Closing);
                 CaughtUpAt = Group!.Status.AppliedIndex;
                 _whyBehind = null;
                 return;

@@ -34,6 +34,7 @@ internal sealed class GroupProposer(
         dispatcher.Await(operation.Id);
         try
         {
+            dispatcher.Objections.Ask(operation, founding);
             await ProposeOnceAsync(operation, cancellation);
             var state = await group.WaitAsync(
                 operation.Id, static state => state.Decision is not null || state.Steps.Contains(SiteStep.InDoubt), cancellation);
@@ -42,6 +43,7 @@ internal sealed class GroupProposer(
         finally
         {
             dispatcher.StopAwaiting(operation.Id);
+            dispatcher.Objections.Forget(operation.Id);
         }
     }
 

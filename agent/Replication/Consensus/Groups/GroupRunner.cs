@@ -129,6 +129,12 @@ internal sealed class GroupRunner : IGroupMachine
         return default;
     }
 
+    public void Reported(string site, ReadOnlyMemory<byte> entry)
+    {
+        if (GroupEntry.Decode(entry) is not AppliedManyEntry report || report.Site != site) return;
+        foreach (var (id, _) in report.Applied) _state.NoteReported(id, site);
+    }
+
     private void ApplyToState(long index, GroupEntry? entry)
     {
         (_stateIndex, _effectsDone) = (index, 0);

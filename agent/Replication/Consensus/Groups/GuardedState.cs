@@ -58,6 +58,16 @@ internal sealed class GuardedState(GroupState initial)
         }
     }
 
+    /// <summary>Notes that a site has executed an operation, before its report is committed.</summary>
+    public void NoteReported(OperationId id, string site)
+    {
+        lock (Gate)
+        {
+            if (Now.TryFind(id, out var operation)) operation.NoteReported(site);
+            Wake(id);
+        }
+    }
+
     // ---- called under the lock ----
 
     /// <summary>Replaces the state by that of a snapshot.</summary>

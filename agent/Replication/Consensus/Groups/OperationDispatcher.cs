@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Consensus.State;
@@ -18,6 +19,7 @@ namespace Cheops.Agent.Replication.Consensus.Groups;
 internal sealed class OperationDispatcher
 {
     private readonly GroupId _groupId;
+    private readonly ImmutableArray<string> _sites;
     private readonly GroupRunnerParts _parts;
     private readonly GuardedState _group;
     private readonly GroupMember _member;
@@ -53,12 +55,14 @@ internal sealed class OperationDispatcher
         (_groupId, _parts, _group, _member, _payloads, _replicas) = (founding.Id, parts, group, member, payloads, replicas);
         Reads = new ReadHolds(founding.Id, parts, group, replicas, WhyWaiting);
         _earlier = new EarlierOperations(parts, group, payloads);
-        _reports = new AppliedReports(
-            parts.Site, entry => member.RecordAsync(entry, () => !entry.Applied.Any(applied => IsPendingHere(applied.Id))), parts.Time);
+        (_sites, Objections) = (founding.Sites, new Objections(parts));
+        _reports = new AppliedReports(parts.Site, ReportAsync, () => IsFar ? Bounds.GroupPipelineMax : 1);
     }
 
     /// <summary>The reads for which operations wait.</summary>
     public ReadHolds Reads { get; }
+
+    public Objections Objections { get; }
 
     /// <summary>The exception that interrupted an open operation, for a person; empty when there is none.</summary>
     public string Problem => _problems.Values.FirstOrDefault("");
@@ -174,6 +178,8 @@ internal sealed class OperationDispatcher
         _ = RunAsync(new Run(this, next.Operation, next.Decides, mayBeExecuted));
     }
 
+    private bool IsFar => _parts.Shared.Context.IsAnyFar(_sites);
+
     private bool IsPendingHere(OperationId id) => _group.Now.TryFind(id, out var found) && found.StepAt(_parts.Site) == SiteStep.Pending;
 
     // ---- running ----
@@ -255,6 +261,12 @@ internal sealed class OperationDispatcher
         if (!run.Decides && !IsRetried(id) && _replicas.WhyInConflict(run.Operation) is { } conflict) return Refuse(run, conflict, 0);
         var mayDecline = run is { Decides: true, State.View: { Operator: Operation.Strong, IsRepair: false } };
         if (mayDecline && await DeclineAsync(run) is { } declined) return declined;
+        if (run.Decides && await _payloads.ReadAsync(run.State) is var operation && operation.IsOptimistic()
+            && await Objections.FindAsync(run, operation, _replicas.Of(run.State)) is { } objected)
+        {
+            return objected;
+        }
+
         await Reads.PassAsync(run.State);
         var outcome = await _parts.Shared.Executor.RunAsync(run);
         if (outcome.Response is not null && _awaited.ContainsKey(id)) _awaited[id] = outcome.Response;
@@ -324,8 +336,11 @@ internal sealed class OperationDispatcher
     private Task RecordAsync(OperationState state, bool decides, ExecutionOutcome outcome, long claim)
     {
         // A plain success is batched with others, unless the replicant's next operation waits for it.
-        if (!decides && outcome is { Kind: OutcomeKind.Done, Result.Excerpt: "" } && _group.Read(now => now.QueueOf(state.Key).Count <= 1))
+        if (!decides && outcome is { Kind: OutcomeKind.Done, Result.Excerpt: "" }
+            && (IsFar || _group.Read(now => now.QueueOf(state.Key).Count <= 1)))
+        {
             return _reports.AddAsync(state.Id, outcome.Result);
+        }
 
         var site = _parts.Site;
         GroupEntry entry = decides && outcome.Decision is { } decision
@@ -333,6 +348,18 @@ internal sealed class OperationDispatcher
             : new AppliedEntry(state.Id, site, outcome.SiteResult, outcome.Result);
         return _member.RecordAsync(
             entry, () => decides ? state.Decision is not null || state.Decider != site : state.StepAt(site) != SiteStep.Pending);
+    }
+
+    // Between far sites a client hears of a report before it is committed. Only the journal then keeps a crash from leaving it in doubt.
+    private async Task ReportAsync(AppliedManyEntry entry)
+    {
+        var isEarly = IsFar && await _parts.Journal.TrySyncAsync();
+        if (isEarly)
+        {
+            foreach (var (id, _) in entry.Applied) _group.NoteReported(id, _parts.Site);
+        }
+
+        await _member.RecordAsync(entry, () => !entry.Applied.Any(applied => IsPendingHere(applied.Id)), isEarly);
     }
 
     /// <summary>One operation as the executor sees it.</summary>

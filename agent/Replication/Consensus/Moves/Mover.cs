@@ -225,7 +225,8 @@ internal sealed class Mover
     {
         if (!move.Staying.Contains(_parts.Site)) return false;
         var age = _parts.Time.GetElapsedTime(_firstSeen.GetOrAdd(move.Id, _ => _parts.Time.GetTimestamp()));
-        return age > TimeSpan.FromMilliseconds(Bounds.MoverSilentMaxMs) || ResponsibleFor(from, move) == _parts.Site;
+        return age > TimeSpan.FromMilliseconds(_parts.Shared.Context.TimeoutMs(Bounds.MoverSilentMaxMs, LinkDelays.GroupRoundTrips))
+            || ResponsibleFor(from, move) == _parts.Site;
     }
 
     // The copy is read at that site, so a site whose replica is intact is preferred.

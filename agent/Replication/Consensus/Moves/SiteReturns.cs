@@ -87,7 +87,7 @@ internal sealed class SiteReturns
             _parts.Index.Visit(record => !(isTooOld |= record.Group == runner.Founding.Id && record.Operator == Operation.Strong));
         if (isTooOld) return ReplicationProblems.LacksOperator([site], ReplicationOperator.Strong);
 
-        using var deadline = context.DeadlineIn(Bounds.ReturnTimeMaxMs, cancellation);
+        using var deadline = context.GroupDeadlineIn(Bounds.ReturnTimeMaxMs, cancellation);
         try
         {
             if (runner.Group!.Status.Removed.Contains(site)) await AddToRosterAsync(runner, site, deadline.Token);

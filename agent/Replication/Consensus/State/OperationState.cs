@@ -108,6 +108,12 @@ public sealed class OperationState
         View = View.With(site, step, result);
     }
 
+    /// <summary>Notes what this site has heard ahead of the log. No transition depends on it.</summary>
+    internal void NoteReported(string site)
+    {
+        if (View.IsLeftAt(site)) View = View with { Reported = View.Reported.Add(site) };
+    }
+
     internal void SetAll(SiteStep step) => SetEach(_ => step);
 
     // A replaced deciding site may have executed the operation, so a refusal stays open until that site has reported.

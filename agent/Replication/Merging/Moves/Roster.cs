@@ -146,7 +146,8 @@ internal sealed class Roster(ReplicationContext context, RecordStore store, Immu
         var seen = store.Seen;
         for (var waitedMs = 0; !to.Any(peer => peer.Seen.Covers(seen)); waitedMs += Bounds.FollowPauseMinMs)
         {
-            if (waitedMs >= Bounds.MergeFlushMaxMs || !to.Any(peer => StatusIfUp(peer.Site) is not null)) return false;
+            if (waitedMs >= context.TimeoutMs(Bounds.MergeFlushMaxMs, 4) || !to.Any(peer => StatusIfUp(peer.Site) is not null))
+                return false;
             lock (store.Gate)
             {
                 foreach (var peer in to) peer.Hasten();

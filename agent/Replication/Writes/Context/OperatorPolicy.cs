@@ -29,6 +29,9 @@ internal class OperatorPolicy(ReplicationOperator replicationOperator, IReplicat
     /// <summary>Whether a write asks no other site and waits for none, unless it makes a replicant of an existing resource.</summary>
     public virtual bool IsLocalFirst => false;
 
+    /// <summary>Whether a write may be proposed beside its preflight. That needs steps that can run twice, and no barrier.</summary>
+    public bool MayBeOptimistic { get; init; }
+
     /// <summary>Runs before any other step, while the body is unread.</summary>
     public virtual WriteOutcome? Route(WriteContext write) => null;
 

@@ -120,6 +120,9 @@ internal sealed class WriteContext(PlannedRequest request, AllPlan plan, Operato
     /// <summary>Cancelled when the client has waited long enough for a decision.</summary>
     public CancellationToken Cancellation => _deadline?.Token ?? default;
 
+    /// <summary>Whether a site has objected to an optimistic operation of this write, so that the next one asks first.</summary>
+    public bool WasObjected { get; set; }
+
     /// <summary>Whether the write repeats an earlier change that was reverted since.</summary>
     public bool RepeatsRevertedChange { get; set; }
 

@@ -39,7 +39,8 @@ internal sealed class AdmitSites(ReplicationContext context, GroupRegistry group
             }
 
             var outcome = write.Source == SiteSource.Collection ? AdmitMembers(write) : Admit(write);
-            if (outcome is not WriteOutcome.Reject { Problem.Status: 503 } || waitedMs >= Bounds.NarrowingWaitMaxMs) return outcome;
+            if (outcome is not WriteOutcome.Reject { Problem.Status: 503 } || waitedMs >= context.TimeoutMs(Bounds.NarrowingWaitMaxMs, 10))
+                return outcome;
             await Task.Delay(TimeSpan.FromMilliseconds(Bounds.FollowPauseMinMs), context.Time, context.Closing);
         }
     }

@@ -25,7 +25,7 @@ internal sealed class AdoptExisting(
 
         // For other changes of a replicant an extra round trip is not worth it. RepairMissing follows them where a site reports a loss.
         if (write.Plan.Replicant is not null && (!AppliesManifest(write) || write.Policy.IsLocalFirst)) return null;
-        if (!write.Group.Sites.Contains(site)) return null;
+        if (!write.Group.Sites.Contains(site) || write.Operation.IsOptimistic()) return null;
 
         RepairResult result;
         var verdict = new WriteVerdict(context, instance, dryRuns, sender, write);
@@ -60,6 +60,6 @@ internal sealed class AdoptExisting(
         return null;
     }
 
-    private static bool AppliesManifest(WriteContext write) =>
+    public static bool AppliesManifest(WriteContext write) =>
         write.Operation.IsDeclarative() && write.Request.Profile.Apply?.IsBy(write.Request.Exchange.Request) == true;
 }

@@ -20,7 +20,7 @@ internal sealed class AwaitHandover(ReplicationContext context, ResourceIndex in
         while ((write.Pass = gate.TryEnter(key)) is null)
         {
             if (gate.Find(key) is not { } open) continue;
-            using var deadline = context.DeadlineIn(Bounds.HandoverWriteWaitMaxMs, context.Closing);
+            using var deadline = context.GroupDeadlineIn(Bounds.HandoverWriteWaitMaxMs, context.Closing);
             await open.Ended.Task.OrCancelled(deadline.Token).IgnoringErrors();
             if (open.Ended.Task.IsCompleted) continue;
             throw new GroupException(

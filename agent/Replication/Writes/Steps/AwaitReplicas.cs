@@ -7,6 +7,9 @@ namespace Cheops.Agent.Replication.Writes.Steps;
 /// <summary>Waits a moment for the other sites to execute the operation, so that the client's next read finds it at any of them.</summary>
 internal sealed class AwaitReplicas(ReplicationContext context) : IWriteStep
 {
+    // A follower among five sites needs three, and a site that has just started first passes a barrier of two.
+    private const int RoundTrips = 5;
+
     /// <inheritdoc/>
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
@@ -14,7 +17,7 @@ internal sealed class AwaitReplicas(ReplicationContext context) : IWriteStep
         return null;
     }
 
-    /// <summary>Waits for each site that is up, whose service responds, and that has no earlier operation on the replicant.</summary>
+    /// <summary>Waits for each site that is up, whose service responds, and that is not held up by an earlier operation.</summary>
     public async Task<OperationView> WaitAsync(WriteContext write, OperationView operation)
     {
         if (operation.IsFinished || operation.Decision is null || write.Policy.IsLocalFirst) return operation;
@@ -22,11 +25,20 @@ internal sealed class AwaitReplicas(ReplicationContext context) : IWriteStep
             .Where(site => site.State == SiteState.Up && !site.Troubles.ContainsKey(operation.Key.Service))
             .Select(site => site.Name)
             .ToHashSet();
-        foreach (var earlier in write.Group.BacklogOf(operation.Key).Queue.Where(queued => queued.Position < operation.Position))
-            awaited.RemoveWhere(earlier.IsOpenAt);
 
-        using var deadline = context.DeadlineIn(write.Policy.ReplicaWaitMs);
+        // At a far site an earlier operation is open for a round trip, although nothing is wrong.
+        var isFar = context.IsAnyFar(operation.Sites);
+        var waitMs = context.TimeoutMs(write.Policy.ReplicaWaitMs, RoundTrips, operation.Sites);
+        foreach (var earlier in write.Group.BacklogOf(operation.Key).Queue.Where(queued => queued.Position < operation.Position))
+        {
+            var isOnItsWay = isFar && operation.AtUnixMs - earlier.AtUnixMs < waitMs && !earlier.Steps.Contains(SiteStep.InDoubt);
+            if (!isOnItsWay) awaited.RemoveWhere(earlier.IsLeftAt);
+        }
+
+        using var deadline = context.DeadlineIn(waitMs);
         return await write.Group.WaitAsync(
-            operation, now => !now.Sites.Any(site => now.StepAt(site) == SiteStep.Pending && awaited.Contains(site)), deadline.Token);
+            operation,
+            now => !now.Sites.Any(site => now.StepAt(site) == SiteStep.Pending && now.IsLeftAt(site) && awaited.Contains(site)),
+            deadline.Token);
     }
 }

@@ -40,7 +40,7 @@ internal sealed class CheckReferences(
         }
 
         write.Operation = recorded;
-        if (write.Policy.IsLocalFirst) return null;
+        if (write.Policy.IsLocalFirst || recorded.IsOptimistic()) return null;
 
         return await preflight.AskOfReferencesAsync(recorded, sites) is { } refusal ? ReplicationProblems.OtherReferent(refusal) : null;
 

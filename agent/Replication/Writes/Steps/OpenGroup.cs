@@ -14,7 +14,8 @@ internal sealed class OpenGroup(ReplicationContext context, GroupRegistry groups
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
         write.Request.Exchange.WatchClient();
-        write.StartDeadline(context.DeadlineIn(Bounds.OperationWaitMaxMs));
+        var carryingMs = context.IsAnyFar(write.Sites) ? write.Operation.Body.Length / (Bounds.LineRateMin / 1000) : 0;
+        write.StartDeadline(context.GroupDeadlineIn(Bounds.OperationWaitMaxMs + carryingMs));
         write.Group = write.Replicant is not { } record ? await write.Policy.Protocol.OpenAsync(write.Sites, write.Cancellation)
             : groups.Find(record.Group) is { IsReady: true } group ? group
             : throw new GroupException(

@@ -23,7 +23,8 @@ internal sealed class PreflightCreate(Preflight preflight, DryRuns dryRuns, Reco
             && write.Shape.Resource.Copy.Refused.Length == 0 && write.Group.MembersLacking(PeerFeature.Adoption).Length == 0;
         if (adoptsEqual) write.Operation = write.Operation.With(NameConflictPolicy.AdoptIfEqual);
 
-        if (write.Policy.IsLocalFirst || await preflight.AskAsync(write.Operation, sites) is not { } refusal) return null;
+        if (write.Policy.IsLocalFirst || write.Operation.IsOptimistic()) return null;
+        if (await preflight.AskAsync(write.Operation, sites) is not { } refusal) return null;
         var problem = adoptsEqual && refusal is { Status: 409, HasAnotherId: false }
             ? await reconciler.WhyNotEqualAsync(write.Operation, sites)
             : ReplicationProblems.RefusedInPreflight(refusal);

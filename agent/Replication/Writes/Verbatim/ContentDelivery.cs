@@ -107,7 +107,7 @@ internal sealed class ContentDelivery(VerbatimParts parts, WriteContext write)
     public async Task<WriteOutcome?> SubmitAsync(Operation operation)
     {
         if (operation.ExceededLimit() is { } limit) return ReplicationProblems.NotReplicable($"{operation.Target}: {limit}");
-        using var deadline = _context.DeadlineIn(Bounds.OperationWaitMaxMs);
+        using var deadline = _context.GroupDeadlineIn(Bounds.OperationWaitMaxMs);
         Submission submission;
         try
         {
@@ -168,7 +168,7 @@ internal sealed class ContentDelivery(VerbatimParts parts, WriteContext write)
     // A site that has the whole resource now need not make up for an earlier failure, and a retry of that would bring back older bytes.
     private async Task SkipOutdatedAsync(OperationView done)
     {
-        using var deadline = _context.DeadlineIn(Bounds.ProbeTimeMaxMs);
+        using var deadline = _context.DeadlineIn(_context.TimeoutMs(Bounds.ProbeTimeMaxMs, 4));
         try
         {
             foreach (var failed in write.Group.Open(open => open.Key == done.Key && open.IsDiverged && open.Position < done.Position))

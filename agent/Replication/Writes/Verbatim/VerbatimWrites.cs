@@ -44,7 +44,7 @@ internal sealed class VerbatimWrites(VerbatimParts parts, IWriteStep openGroup, 
             if (await delivery.AwaitAllAsync() is { } missing) return missing;
 
             // The transfer does not count against the time for the decision.
-            write.StartDeadline(_context.DeadlineIn(Bounds.OperationWaitMaxMs));
+            write.StartDeadline(_context.GroupDeadlineIn(Bounds.OperationWaitMaxMs));
         }
 
         await submit.RunAsync(write);

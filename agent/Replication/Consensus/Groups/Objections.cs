@@ -1,0 +1,37 @@
+using System.Collections.Concurrent;
+using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Model;
+using Cheops.Proto.Operations;
+using Cheops.Raft;
+
+namespace Cheops.Agent.Replication.Consensus.Groups;
+
+/// <summary>Keeps a deciding site from executing an optimistic operation to which a site objects.</summary>
+/// <remarks>The origin asks beside its proposal. A site that decides after a crash, or in the origin's place, asks again.</remarks>
+internal sealed class Objections(GroupRunnerParts parts)
+{
+    private readonly ConcurrentDictionary<OperationId, Task<string?>> _asked = new();
+
+    /// <summary>Sends the questions of an operation that is about to be proposed, if it has any.</summary>
+    public void Ask(Operation operation, GroupFounding founding)
+    {
+        if (operation.IsOptimistic()) _asked[operation.Id] = parts.Shared.FindObjection(operation, founding.Sites);
+    }
+
+    public void Forget(OperationId id) => _asked.TryRemove(id, out _);
+
+    /// <returns>The outcome of an operation that must not be executed; null for any other.</returns>
+    /// <exception cref="IOException">The service cannot be asked now.</exception>
+    public async Task<ExecutionOutcome?> FindAsync(IExecutionContext run, Operation operation, ReplicantRecord? replicant)
+    {
+        // A site that was replaced may have executed the operation, and would object to its own work.
+        var view = run.Operation;
+        var reason = operation.Kind == OperationKind.Create && replicant is { LocalIds.IsEmpty: false } && replicant.CreatedBy != view.Id
+            ? "a replicant of that name was made a moment before"
+            : await (_asked.GetValueOrDefault(view.Id)
+                ?? parts.Shared.FindObjection(operation, view.Sites.RemoveAll(site => view.StepAt(site) != SiteStep.Pending)));
+        return reason is null || (run.MayBeExecuted && await parts.Shared.Executor.FindExecutedAsync(run, null) is not null)
+            ? null
+            : ExecutionOutcome.Without(OutcomeKind.NotExecuted, OperationHeaders.Objected, reason);
+    }
+}

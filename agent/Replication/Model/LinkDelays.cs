@@ -1,0 +1,41 @@
+using System.Collections.Immutable;
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Support;
+using Cheops.Proto;
+
+namespace Cheops.Agent.Replication.Model;
+
+/// <summary>What the links to some sites mean for replication: whether round trips are dear, and how long a wait may take.</summary>
+internal static class LinkDelays
+{
+    /// <summary>The round trips that a wait for a group allows for: a failed election, another one, and the entries.</summary>
+    public const int GroupRoundTrips = 30;
+
+    /// <summary>Whether one of the sites is up, and at least <see cref="Bounds.FarRoundTripMs"/> away.</summary>
+    public static bool IsAnyFar(this ReplicationContext context, ImmutableArray<string> sites)
+    {
+        foreach (var site in context.Mesh.Sites)
+        {
+            if (site is { State: SiteState.Up, RoundTrip.TotalMilliseconds: >= Bounds.FarRoundTripMs } && sites.Contains(site.Name))
+                return true;
+        }
+
+        return false;
+    }
+
+    /// <summary>A time-out, grown by some round trips to the slowest of the sites that are up. Without sites, all count.</summary>
+    public static int TimeoutMs(this ReplicationContext context, int leastMs, int roundTrips, ImmutableArray<string> sites = default)
+    {
+        var longest = TimeSpan.Zero;
+        foreach (var site in context.Mesh.Sites)
+        {
+            if (site.State == SiteState.Up && site.Delay > longest && (sites.IsDefault || sites.Contains(site.Name))) longest = site.Delay;
+        }
+
+        return leastMs + (int)Math.Min(roundTrips * longest.TotalMilliseconds, Bounds.LinkAllowanceMaxMs);
+    }
+
+    /// <summary>The deadline of a wait for groups, which is <paramref name="leastMs"/> where all links are fast.</summary>
+    public static DeadlineScope GroupDeadlineIn(this ReplicationContext context, int leastMs, CancellationToken cancellation = default) =>
+        context.DeadlineIn(context.TimeoutMs(leastMs, GroupRoundTrips), cancellation);
+}

@@ -1,0 +1,88 @@
+using Cheops.Raft.Log;
+using Cheops.Raft.Protocol;
+using Cheops.Store.Log;
+using DotNext.Net.Cluster.Consensus.Raft;
+
+namespace Cheops.Raft.Groups;
+
+/// <summary>This site as a voter and a follower: it responds to candidates, and takes the leader's entries.</summary>
+internal sealed class GroupFollower(GroupSite site, GroupMembers members, GroupNode node, GroupLead lead, GroupLog log, Applier applier)
+{
+    private long _votedTerm;
+    private long _electedTerm = long.MaxValue;
+
+    /// <inheritdoc cref="GroupStatus.IsCaughtUp"/>
+    public bool IsCaughtUp => log.TermOf(applier.Index) >= Volatile.Read(ref _electedTerm);
+
+    public async ValueTask AnswerPreVoteAsync(string from, GroupFrame question)
+    {
+        var (index, term) = log.Last;
+
+        // Whoever asks lacks entries that this site has: it cannot win, but this one may.
+        var lacks = question.C < term || (question.C == term && question.B < index);
+        var awake = await node.WakeAsync(campaigns: lacks, site.Closing);
+        var isVacant = lead.IsVacant;
+        if (isVacant) awake.ForgetLeader();
+
+        // DotNext refuses a pre-vote for an earlier term, and the asker learns no term from the refusal. The vote that follows tells it.
+        var result = await awake.TakePreVoteAsync(node.IdOf(from), question with { A = Math.Max(question.A, log.Term) }, site.Closing);
+        await members.ReplyAsync(from, question, result.Term, (long)result.Value);
+        if (lacks && isVacant) await awake.CampaignAsync(site.Closing);
+    }
+
+    public async ValueTask AnswerVoteAsync(string from, GroupFrame question)
+    {
+        var awake = await node.WakeAsync(campaigns: false, site.Closing);
+        if (lead.IsVacant) awake.ForgetLeader();
+        var result = await awake.TakeVoteAsync(node.IdOf(from), question, site.Closing);
+        if (result.Value) Volatile.Write(ref _votedTerm, question.A);
+        await members.ReplyAsync(from, question, result.Term, result.Value ? 1 : 0);
+    }
+
+    /// <summary>Completes when the entries are in the log. The response follows when they are durable, so appends share syncs.</summary>
+    public async ValueTask AnswerAppendAsync(string from, GroupMessage question)
+    {
+        var append = question.Frame;
+        if (EntryBatch.Read(question.Body) is not { } entries)
+        {
+            await members.RefuseAsync(from, append, GroupRefusal.Unable);
+            return;
+        }
+
+        var awake = await node.WakeAsync(campaigns: false, site.Closing);
+        if (entries.Count > 0) node.Touch();
+        var result = await awake.TakeEntriesAsync(node.IdOf(from), append, entries, site.Closing);
+        if (result.Value.Result is not (HeartbeatResult.Replicated or HeartbeatResult.ReplicatedWithLeaderTerm))
+        {
+            await members.ReplyAsync(from, append, result.Term, (long)result.Value.Result, result.Value.LastIndex);
+            return;
+        }
+
+        if (append.A == Volatile.Read(ref _votedTerm) && log.VotedFor == from && log.Term == append.A)
+            Volatile.Write(ref _electedTerm, Math.Min(_electedTerm, append.A));
+        _ = AcknowledgeAsync(from, append, result.Value, entries.Count > 0 ? entries[^1].Term : append.C);
+    }
+
+    /// <summary>Takes a commit notice. Entries are alike up to one that has the same index and term.</summary>
+    public ValueTask TakeCommittedAsync(GroupFrame notice) => log.TermOf(notice.A) == notice.B ? CommitAsync(notice.A) : default;
+
+    private async ValueTask CommitAsync(long index) => await log.CommitAsync(index);
+
+    private async Task AcknowledgeAsync(string from, GroupFrame append, ReplicationStatus taken, long lastTerm)
+    {
+        try
+        {
+            var committing = log.CommitAsync(Math.Min(append.D, taken.LastIndex));
+            await log.WaitEntryDurableAsync(taken.LastIndex);
+
+            // A later leader may have replaced the entries during the sync.
+            var isKept = log.Term == append.A || log.TermOf(taken.LastIndex) == lastTerm;
+            await members.ReplyAsync(from, append, log.Term, (long)(isKept ? taken.Result : HeartbeatResult.Rejected), taken.LastIndex);
+            await committing;
+        }
+        catch (Exception e) when (e is OperationLogException or ObjectDisposedException)
+        {
+            await members.RefuseAsync(from, append, GroupRefusal.Unable);
+        }
+    }
+}

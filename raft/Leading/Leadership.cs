@@ -1,0 +1,154 @@
+using Cheops.Raft.Groups;
+using Cheops.Raft.Log;
+using Cheops.Store.Log;
+
+namespace Cheops.Raft.Leading;
+
+/// <summary>One term in which this site leads a group. It feeds each follower, commits what a majority holds, and confirms reads.</summary>
+/// <remarks>DotNext replicates in rounds, one at a time, which costs an entry up to a round trip more. So it only elects here.</remarks>
+internal sealed class Leadership
+{
+    private readonly FollowerFeed[] _feeds;
+    private readonly Queue<Confirmation> _confirmations = new();
+    private readonly long _firstIndex;
+    private long _agreed;
+
+    /// <summary>Begins a term whose first entry is the last one of the log.</summary>
+    public Leadership(
+        GroupSite site, GroupMembers members, GroupLog log, Applier applier, IEnumerable<string> followers, CancellationToken ended)
+    {
+        (Site, Members, Log, Applier, Ended) = (site, members, log, applier, ended);
+        (Term, _firstIndex, AwaitedIndex) = (log.Term, log.LastIndex, log.LastIndex);
+        _feeds = [.. followers.Select(follower => new FollowerFeed(this, follower, _firstIndex))];
+    }
+
+    public GroupSite Site { get; }
+
+    public GroupMembers Members { get; }
+
+    public GroupLog Log { get; }
+
+    public Applier Applier { get; }
+
+    public long Term { get; }
+
+    /// <summary>Cancelled when the node steps down or stops.</summary>
+    public CancellationToken Ended { get; }
+
+    /// <summary>Told when the log cannot be written.</summary>
+    public required Action<Exception> Failed { get; init; }
+
+    /// <summary>Whether proposals wait, so that the next leader can catch up.</summary>
+    public bool IsHandingOver { get; set; }
+
+    /// <summary>Whether the timer sends no heartbeats, which would wake the followers that have just fallen asleep.</summary>
+    public bool IsFallingAsleep { get; set; }
+
+    /// <summary>Guards this class and its feeds.</summary>
+    public Lock Gate { get; } = new();
+
+    /// <summary>The number of the last confirmation that was asked for. Each message carries it to its response.</summary>
+    public long Round { get; private set; }
+
+    /// <summary>The last index of whose commit the followers are told at once.</summary>
+    public long AwaitedIndex { get; private set; }
+
+    /// <summary>Whether the log is still this term's. The term changes before another leader replaces any entry.</summary>
+    public bool IsCurrent => !Ended.IsCancellationRequested && Log.Term == Term;
+
+    /// <summary>Whether an entry of this term is committed, and so all of earlier terms.</summary>
+    public bool IsEstablished => Log.CommitIndex >= _firstIndex && IsCurrent;
+
+    /// <summary>Whether this site and any one follower are a majority, and no change of the roster is under way.</summary>
+    public bool NeedsOneFollower => Log.RosterAfter(Applier.Index) is null && _feeds.Length <= 2 && Members.Others.Length <= 2;
+
+    /// <summary>The bytes of entries that wait for an acknowledgement.</summary>
+    public int BytesInFlight => _feeds.Sum(static feed => feed.BytesInFlight);
+
+    public FollowerFeed? FeedOf(string site) => Array.Find(_feeds, feed => feed.Follower == site);
+
+    /// <summary>Sends the entries that were appended.</summary>
+    /// <param name="awaitedIndex">An index whose commit no later entry may come to announce; 0 for none.</param>
+    public void Replicate(long awaitedIndex)
+    {
+        lock (Gate) AwaitedIndex = Math.Max(AwaitedIndex, awaitedIndex);
+        if (_feeds.Length == 0) _ = CommitAsync(Log.LastIndex);
+        PumpAll();
+    }
+
+    /// <summary>Confirms that this site still leads, by a majority's responses to messages that leave from now on.</summary>
+    /// <returns>A committed index that covers all that any member had applied at the call; -1 when the term has ended.</returns>
+    /// <exception cref="TimeoutException">No majority has responded.</exception>
+    public async Task<long> ConfirmAsync(TimeSpan timeout, CancellationToken cancellation)
+    {
+        // A follower may know an entry as committed before this site does.
+        var index = Log.LastIndex;
+        Confirmation confirmation;
+        lock (Gate) _confirmations.Enqueue(confirmation = new Confirmation(++Round));
+        Replicate(index);
+        Count();
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation, Ended);
+        try
+        {
+            await confirmation.Task.WaitAsync(timeout, Site.Time, ending.Token);
+            await Log.WaitCommittedAsync(index).WaitAsync(timeout, Site.Time, ending.Token);
+            return IsCurrent ? index : -1;
+        }
+        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
+        {
+            return -1;
+        }
+    }
+
+    /// <summary>Counts the followers' responses.</summary>
+    public void Count()
+    {
+        long index;
+        lock (Gate)
+        {
+            var round = ReachedByMajority(static feed => feed.ConfirmedRound);
+            while (_confirmations.TryPeek(out var next) && next.Round <= round) _confirmations.Dequeue().SetResult();
+            index = Math.Min(ReachedByMajority(static feed => feed.MatchIndex), Log.LastIndex);
+
+            // A majority commits only entries of the leader's own term, and with them all before.
+            if (index <= _agreed || index < _firstIndex) return;
+            _agreed = index;
+        }
+
+        _ = CommitAsync(index);
+    }
+
+    // This site is one of the majority.
+    private long ReachedByMajority(Func<FollowerFeed, long> progress)
+    {
+        Span<long> reached = stackalloc long[_feeds.Length + 1];
+        for (var i = 0; i < _feeds.Length; i++) reached[i] = progress(_feeds[i]);
+        reached[^1] = long.MaxValue;
+        reached.Sort();
+        return reached[_feeds.Length / 2];
+    }
+
+    private async Task CommitAsync(long index)
+    {
+        try
+        {
+            if (!IsCurrent) return;
+            await Log.CommitAsync(index);
+            PumpAll();
+        }
+        catch (OperationLogException e)
+        {
+            Failed(e);
+        }
+    }
+
+    private void PumpAll()
+    {
+        foreach (var feed in _feeds) feed.Pump();
+    }
+
+    private sealed class Confirmation(long round) : TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)
+    {
+        public long Round => round;
+    }
+}
