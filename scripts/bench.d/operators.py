@@ -12,7 +12,7 @@ import tempfile
 import time
 import urllib.request
 
-from lines import Lines
+from relays import Lines
 from replication import Etcd
 from shops import ITEMS, NAMES, Load, Shops, request
 from sites import API, MESH, get, rss, spread, stop, wait

@@ -148,7 +148,7 @@ def main():
     parser.add_argument('--tools', required=True, help='the benchmarks\' program')
     parser.add_argument('--directory', required=True, help='where data are kept')
     parser.add_argument('--rounds', type=int, default=3)
-    parser.add_argument('--kills', type=int, default=10)
+    parser.add_argument('--kills', type=int, default=20)
     parser.add_argument('--updates', type=int, default=20_000)
     parser.add_argument('--seed', type=int, default=random.randrange(1 << 30))
     parser.add_argument('--only', choices=['recovery', 'groups', 'failover', 'updates'])

@@ -8,6 +8,7 @@ TITLES = {
                  'worker, Cheops and YARP as they come; {of}:',
     'footprint': 'Before it does anything; {of}, of one start with a link:',
     'links': 'Through two agents to another site (loopback), beside programs with the NATS client that the agent uses; {of}:',
+    'lines': 'Sites that are 100 ms apart. A figure without a unit is the round trips of a write with `&`; {of}:',
     'lists': 'One list of 10,000 elements of 1 KB (`everywhere`), from sites with the same number each, whose services answer at a fixed pace; beside '
              'asking each site and joining the answers with jq; {of}:',
     'replication': 'Creates of 256 bytes replicated to three sites, carried out by three services that do nothing, beside etcd with three members on the same disk '
