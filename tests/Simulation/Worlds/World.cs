@@ -122,8 +122,9 @@ internal sealed partial class World
 
     public Places Places { get; }
 
-    private static Profile ProfileIn(string text) => ProfileLoader.TryRead(Encoding.UTF8.GetBytes(text), out var profile, out var mistakes)
-        ? profile! : throw new InvalidOperationException(string.Join("; ", mistakes));
+    public static Profile ProfileIn(string text) =>
+        ProfileLoader.TryRead(Encoding.UTF8.GetBytes(text), out var profile, out var mistakes)
+            ? profile! : throw new InvalidOperationException(string.Join("; ", mistakes));
 
     private bool AreQuiet => _clients.AreQuiet && _depotClients is not { AreQuiet: false } && _herders is not { AreQuiet: false }
         && TallyClients is not { AreQuiet: false }

@@ -1,0 +1,113 @@
+using System.Globalization;
+
+namespace Cheops.Tests.Simulation.Counting;
+
+/// <summary>A mesh, of whose sites the first <paramref name="Members"/> replicate.</summary>
+internal sealed record Setting(string Name, int Sites, int Members, int RoundTripMs = 100, bool IsSite2Near = false)
+{
+    public TimeSpan RoundTripOf(string one, string other) =>
+        TimeSpan.FromMilliseconds(IsSite2Near && (one, other) is ("Site1", "Site2") or ("Site2", "Site1") ? 4 : RoundTripMs);
+}
+
+/// <summary>A kind of write.</summary>
+internal sealed record Write(string What, string Method, string Collection)
+{
+    /// <summary>The creates come first. The last two need what the second has made.</summary>
+    public static readonly Write[] All =
+    [
+        new("create", "POST", "/things"), new("named create", "POST", "/items"), new("create by PUT", "PUT", "/keys"),
+        new("change", "PUT", "/items"), new("deletion", "DELETE", "/items"),
+    ];
+}
+
+/// <summary>Counts the round trips of writes with <c>&amp;</c> through real Raft, and holds them against their limits.</summary>
+internal static class RoundTrips
+{
+    // A real timer that is late only ever adds to a count, so a count that is too high is taken again with more patience.
+    private static readonly int[] PatiencesMs = [25, 100, 500];
+
+    private static readonly Setting Three = new("three sites", 3, 3);
+    private static readonly Setting Pair = new("a pair with a witness", 3, 2);
+
+    private sealed record Count(string What, double Trips, double Limit)
+    {
+        // No answer can know of a far site in less than one.
+        public bool Holds => Trips >= 1 && Trips <= Limit;
+    }
+
+    /// <summary>Prints each count; false when one is beyond its limit.</summary>
+    public static bool Judge()
+    {
+        bool[] verdicts =
+        [
+            Judge(Three, mesh => Awake(mesh, 2.4, 3.4)),
+            Judge(Three with { Name = "three sites at 600 ms", RoundTripMs = 600 }, mesh => Awake(mesh, 2.4, 3.4)),
+            Judge(Pair, mesh => Awake(mesh, 2.4, 3.4)),
+            Judge(new("two sites", 2, 2), mesh => Awake(mesh, 2.4, 3.4)),
+            Judge(new("five sites", 5, 5), mesh => Awake(mesh, 3.4, 5.4)),
+            Judge(Three with { Name = "a near and a far follower", IsSite2Near = true }, Uneven),
+            Judge(Three, Slept),
+            .. new[] { Three, Pair }.SelectMany(setting => Write.All[..3].Select(write =>
+                Judge(setting, mesh => [new($"first {write.What}", mesh.Count(2, write), 4.4)]))),
+        ];
+        return !verdicts.Contains(false);
+    }
+
+    private static IEnumerable<Count> Awake(SteppedMesh mesh, double atLeader, double atFollower)
+    {
+        mesh.Found();
+        foreach (var write in Write.All)
+        {
+            yield return new($"{write.What} at the leader", mesh.Count(1, write, each: 2), atLeader);
+            yield return new($"{write.What} at a follower", mesh.Count(2, write, each: 2), atFollower);
+        }
+    }
+
+    private static IEnumerable<Count> Uneven(SteppedMesh mesh)
+    {
+        mesh.Found();
+        yield return new("create", mesh.Count(1, Write.All[0], each: 2), 1.4);
+        yield return new("creates of 8 clients", mesh.Count(1, Write.All[0], clients: 8, each: 8), 2.4);
+    }
+
+    private static IEnumerable<Count> Slept(SteppedMesh mesh)
+    {
+        mesh.Found();
+        foreach (var write in Write.All)
+        {
+            mesh.Sleep();
+            yield return new($"{write.What} after sleep, at the former leader", mesh.Count(1, write), 3.4);
+            mesh.Sleep();
+            yield return new($"{write.What} after sleep, elsewhere", mesh.Count(2, write), 3.4);
+        }
+    }
+
+    private static bool Judge(Setting setting, Func<SteppedMesh, IEnumerable<Count>> measure)
+    {
+        var counts = new List<Count>();
+        foreach (var patience in PatiencesMs)
+        {
+            counts.Clear();
+            try
+            {
+                foreach (var count in measure(new SteppedMesh(setting, patience))) counts.Add(count);
+            }
+            catch (Exception e) when (e is InvalidOperationException or IOException)
+            {
+                counts.Add(new(e.Message, double.NaN, 0));
+                break;
+            }
+
+            if (counts.All(count => count.Holds)) break;
+        }
+
+        foreach (var count in counts)
+        {
+            Console.WriteLine(string.Create(
+                CultureInfo.InvariantCulture,
+                $"{(count.Holds ? "ok" : "FAILED"),-6} {count.Trips,5:0.00} of {count.Limit:0.0}  {setting.Name}: {count.What}"));
+        }
+
+        return counts.All(count => count.Holds);
+    }
+}

@@ -1,0 +1,125 @@
+using Cheops.Agent.Mesh.Node;
+using Cheops.Tests.Simulation.Worlds;
+using Microsoft.Extensions.Time.Testing;
+
+namespace Cheops.Tests.Simulation.Counting;
+
+/// <summary>
+/// Agents on the thread pool, whose clock moves only while no thread of the pool has work. So only lines and pauses take time, however
+/// busy the machine is. It needs a process of its own, and a caller that is no thread of the pool.
+/// </summary>
+internal sealed class SteppedMesh
+{
+    private const int StepsMax = 60_000;
+
+    private readonly FakeTimeProvider _time = new();
+    private readonly SteppedSite[] _sites;
+    private readonly Setting _setting;
+    private readonly int _patienceMs;
+    private int _writes;
+    private int _leaderless;
+
+    /// <param name="setting">The sites and their lines.</param>
+    /// <param name="patienceMs">How long the real timer may take with which DotNext begins a campaign.</param>
+    public SteppedMesh(Setting setting, int patienceMs)
+    {
+        (_setting, _patienceMs) = (setting, patienceMs);
+        _sites = [.. Enumerable.Range(1, setting.Sites).Select(number => new SteppedSite(number))];
+        var links = new MemoryLinks(_time, new Random(1));
+        foreach (var site in _sites)
+        {
+            var others = _sites.Where(other => other != site).Select(other => other.Name).ToArray();
+            foreach (var other in others) links.Way(site.Name, other).Delay = setting.RoundTripOf(site.Name, other) / 2;
+            Run(() => site.StartAsync(others, links, _time));
+        }
+
+        Pass(8_000);
+        foreach (var site in _sites) site.Warnings.Clear();
+    }
+
+    private IEnumerable<Raft.GroupStatus> Groups => _sites.SelectMany(site => site.Host?.Groups ?? []).Select(group => group.Status);
+
+    /// <summary>The round trips of the slowest write, when each client sends its writes without a pause.</summary>
+    /// <exception cref="InvalidOperationException">A write has failed, or was answered before every site had executed it.</exception>
+    public double Count(int site, Write write, int clients = 1, int each = 1)
+    {
+        var trips = new double[clients * each];
+        Run(() => Task.WhenAll(Enumerable.Range(0, clients).Select(async client =>
+        {
+            for (var at = client * each; at < (client + 1) * each; at++) trips[at] = await CountAsync(site, write, $"n{site}-{at}");
+        })));
+        if (_sites.Take(_setting.Members).Any(member => member.Executed != _writes))
+            throw Failure($"of {_writes} writes, {string.Join(", ", _sites.Select(one => one.Executed))} are executed");
+        Pass(3 * _setting.RoundTripMs);
+        return trips.Max();
+    }
+
+    /// <summary>Founds the group at Site1, which then keeps the lead.</summary>
+    public void Found()
+    {
+        Count(1, Write.All[0]);
+        Lead();
+    }
+
+    /// <summary>Lets the group fall asleep with Site1 as its last leader.</summary>
+    public void Sleep()
+    {
+        Lead();
+        Until("the group sleeps", () => !Groups.Any(group => group.IsAwake));
+    }
+
+    private void Lead() => Run(() => _sites[0].Host!.Groups.Single().LeadAsync("Site1").AsTask());
+
+    private async Task<double> CountAsync(int site, Write write, string name)
+    {
+        var (begun, value) = (_time.GetTimestamp(), Interlocked.Increment(ref _writes));
+        var members = _sites[.._setting.Members].Select(member => member.Name).ToArray();
+        var answer = await _sites[site - 1].AskAsync(Message.Encode(
+            $"{write.Method} {write.Collection}{(write.Method == "POST" ? "" : $"/{name}")} HTTP/1.1",
+            write.Method == "DELETE" ? "" : $$"""{"name":"{{name}}","value":{{value}}}""",
+            ("Host", World.Service), ("Content-Type", "application/json"), ("Scope", string.Join(" & ", members))));
+        return answer is { Status: < 300 } && answer.Field("Cheops-Replicas") == string.Join("; ", members.Select(one => $"{one}=applied"))
+            ? _time.GetElapsedTime(begun).TotalMilliseconds / _setting.RoundTripMs
+            : throw Failure($"{write.What}: the client {Clients.Describe(answer)}");
+    }
+
+    private InvalidOperationException Failure(string what) =>
+        new(string.Join("\n  ", _sites.SelectMany(site => site.Warnings).Prepend(what)));
+
+    private void Run(Func<Task> begin)
+    {
+        var task = Task.Run(begin);
+        Until("it is done", () => task.IsCompleted);
+        task.GetAwaiter().GetResult();
+    }
+
+    private void Pass(int ms) => Until("time has passed", () => ms-- == 0);
+
+    private void Until(string what, Func<bool> holds)
+    {
+        for (var step = 0; step < StepsMax; step++)
+        {
+            WaitForThePool();
+            var before = _leaderless;
+            _leaderless = Groups.Count(group => group is { IsAwake: true, Leader: null });
+            if (_leaderless > before) Thread.Sleep(_patienceMs);
+            WaitForThePool();
+            if (holds()) return;
+            _time.Advance(TimeSpan.FromMilliseconds(1));
+        }
+
+        throw Failure($"not within a simulated minute: {what}; {string.Join("; ", Groups)}");
+    }
+
+    private static void WaitForThePool()
+    {
+        if (!SpinWait.SpinUntil(IsIdle, TimeSpan.FromMinutes(1))) throw new InvalidOperationException("a thread is busy without end");
+
+        static bool IsIdle()
+        {
+            ThreadPool.GetMaxThreads(out var all, out _);
+            ThreadPool.GetAvailableThreads(out var available, out _);
+            return available == all && ThreadPool.PendingWorkItemCount == 0;
+        }
+    }
+}

@@ -1,0 +1,163 @@
+using System.Collections.Concurrent;
+using System.Collections.Frozen;
+using System.Collections.Immutable;
+using System.Text;
+using System.Text.Json.Nodes;
+using Cheops.Agent.Calls;
+using Cheops.Agent.Hosting;
+using Cheops.Agent.Identity;
+using Cheops.Agent.Interception;
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Mesh.Node;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication;
+using Cheops.Agent.Replication.Bodies;
+using Cheops.Agent.Replication.Consensus;
+using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Transport;
+using Cheops.Agent.Workflows;
+using Cheops.Proto.Operations;
+using Cheops.Raft;
+using Cheops.Raft.Log;
+using Cheops.Store.Bodies;
+using Cheops.Store.Contents;
+using Cheops.Store.Log;
+using Cheops.Store.Table;
+using Cheops.Tests.Simulation.Worlds;
+
+namespace Cheops.Tests.Simulation.Counting;
+
+/// <summary>An agent with real link sessions and real Raft, and a service that keeps documents. Disk and service take no time.</summary>
+internal sealed class SteppedSite(int number) : IRequestLog
+{
+    private const string ProfileText = """
+        { "profile": "p", "services": { "shop": { "resources": {
+          "things": { "collection": "/things", "naturalKey": ["name"] },
+          "items": { "collection": "/items", "id": "name", "idChosenBy": "client" },
+          "keys": { "collection": "/keys", "id": "name", "idChosenBy": "client",
+                    "operations": { "put": { "method": "PUT", "creates": true, "idempotent": true } } } } } } }
+        """;
+
+    // DotNext's timers are real. They must neither depose a leader on a busy machine, nor help a protocol that waits for them.
+    private static readonly GroupOptions Options = new() { ElectionTimeMin = TimeSpan.FromMinutes(2) };
+
+    private readonly ConcurrentDictionary<string, string> _kept = new();
+    private ServerContext _context = null!;
+    private int _executed;
+
+    public string Name { get; } = $"Site{number}";
+
+    public ConcurrentQueue<string> Warnings { get; } = new();
+
+    public GroupHost? Host { get; private set; }
+
+    /// <summary>The writes that the service has executed.</summary>
+    public int Executed => Volatile.Read(ref _executed);
+
+    public async Task StartAsync(IEnumerable<string> others, MemoryLinks links, TimeProvider time)
+    {
+        var profiles = ProfileLoader.Combine([World.ProfileIn(ProfileText)], out _);
+        var (deadlines, seal, log, retention) = (new Deadlines(time), Seals.Of(number), new MemoryOperationLog(), new LogRetention());
+        var options = new MeshOptions
+        {
+            Site = Name,
+            Peers = [.. others.Select(other => new MeshPeer(other, null, 0))],
+            Directory = "",
+            AgentVersion = "1.0.0",
+            Incarnation = $"of {Name}",
+            Services = ImmutableDictionary<string, string>.Empty.Add(World.Service, ""),
+        };
+        var mesh = new MeshNode(options, peer => links.Connect(Name, peer), () => (uint)number, new Random(number), time, Warn)
+        {
+            StreamHandler = inbound => ServeAsync(inbound.Channel, inbound.Opening.Service, inbound),
+        };
+        mesh.SetData(options.Incarnation, seal.PublicKey);
+        var transport = new MeshGroupTransport(Name, options.Incarnation, mesh, static () => []);
+        var pool = new UpstreamPool((_, _) => new(Dial()), deadlines, time);
+        var services = new[] { new LocalService(World.Service, profiles.For(World.Service), pool) }.ToFrozenDictionary(one => one.Name);
+        var replication = await SiteReplication.OpenAsync(new SiteReplicationParts
+        {
+            Site = Name,
+            Profiles = profiles,
+            Mesh = mesh,
+            Table = new MemoryReplicantTable(),
+            Journal = new Journal.Recovery().Open(log, retention),
+            MergeStorage = new(_ => new MemoryOperationLog(), Exists: false),
+            Blobs = new BlobStore(Name, new MemoryContentStore(time), mesh, deadlines, time),
+            Service = new PooledReplicaService(Name, services),
+            Seal = seal,
+            Credentials = NoServiceCredentials.Instance,
+            SiteKeys = SiteKeys.InMemory(),
+            Deadlines = deadlines,
+            Time = time,
+            Random = bytes => Random.Shared.NextBytes(bytes),
+            Protocol = parts => new RaftProtocol(
+                parts,
+                machines => new(Host = new GroupHost(log, new GroupLogRecovery(), transport, machines, retention, time, new(1), Options)),
+                static () => []),
+            Warn = Warn,
+        });
+        var handler = RequestComposition.Compose(new RequestParts
+        {
+            Site = Name,
+            Services = services,
+            Profiles = profiles,
+            Mesh = mesh,
+            Workflows = new WorkflowTable(time, () => WorkflowId.FromBytes(Guid.NewGuid().ToByteArray()), profiles),
+            Bodies = new MemoryBodyStore(),
+            Tokens = new TokenUsers(new LocalServiceClient(Name, services), time),
+            Calls = new CallCounters(time),
+            Replication = replication,
+        });
+        var fields = Encoding.ASCII.GetBytes($"Cheops-Site: {Name}\r\n");
+        _context = new ServerContext(handler, deadlines, new InterceptionCounters(), time, Name, fields, this);
+        mesh.HoldsReplicants = () => replication.Index.Any;
+        mesh.Start();
+    }
+
+    public async Task<Message?> AskAsync(byte[] request)
+    {
+        var (client, server) = MemoryTransport.Pair();
+        await using var closing = client;
+        _ = ServeAsync(server, World.Service, null);
+        await client.Output.WriteAsync(request);
+        return await Message.ReadAsync(client);
+    }
+
+    public void Failed(Exchange exchange) => Warn($"{exchange.Failure?.Detail}");
+
+    public void Unexpected(Exchange exchange, Exception error) => Warn($"{error}");
+
+    private void Warn(string message) => Warnings.Enqueue($"{Name}: {message}");
+
+    private Task ServeAsync(Channel channel, string service, InboundStream? link) => new ServerConnection(
+        channel, new ExchangeOrigin { Service = service, Scheme = "http", ClientAddress = "192.0.2.1", Link = link }, _context).RunAsync();
+
+    private Channel Dial()
+    {
+        var (ours, theirs) = MemoryTransport.Pair();
+        _ = AnswerAsync(theirs);
+        return ours;
+    }
+
+    private async Task AnswerAsync(Channel channel)
+    {
+        while (await Message.ReadAsync(channel) is { } request)
+        {
+            var (status, body) = Execute(request.First.Split(' ')[0], request.First.Split(' ')[1], request.Body);
+            await channel.Output.WriteAsync(Message.Encode($"HTTP/1.1 {status} Said", body, ("Content-Type", "application/json")));
+        }
+    }
+
+    private (int Status, string Body) Execute(string method, string path, string body)
+    {
+        if (method == "GET") return _kept.TryGetValue(path, out var found) ? (200, found) : (404, "{}");
+        Interlocked.Increment(ref _executed);
+        if (method == "DELETE") return (_kept.TryRemove(path, out _) ? 200 : 404, "{}");
+        var document = JsonNode.Parse(body)!;
+        if (path == "/things") document["id"] = Guid.NewGuid().ToString();
+        if (method == "POST") path += $"/{document["id"] ?? document["name"]}";
+        return (_kept.ContainsKey(path) ? 200 : 201, _kept[path] = document.ToJsonString());
+    }
+}
