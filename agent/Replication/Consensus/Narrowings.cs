@@ -23,8 +23,8 @@ internal sealed class Narrowings
     private readonly WorkQueue<GroupId> _moves;
     private readonly WorkQueue<GroupId> _returning;
 
-    // The groups that have a removed site while it is barred. A restart forgets those whose site is allowed again by then.
-    private readonly HashSet<GroupId> _shortOfSite = [];
+    // When each site of a group was last seen barred. A restart forgets those that are allowed again by then.
+    private readonly Dictionary<string, long> _barredAt = [];
     private HashSet<string> _seen = [];
 
     public Narrowings(GroupRunnerParts parts, Mover mover, SiteReturns returns)
@@ -39,7 +39,7 @@ internal sealed class Narrowings
 
     public void Tick()
     {
-        if (_seen.Count + _shortOfSite.Count > 0 || Mesh.IsNarrowed()) Look();
+        if (_seen.Count + _barredAt.Count > 0 || Mesh.IsNarrowed()) Look();
         _moves.Tick();
         _returning.Tick();
     }
@@ -60,16 +60,29 @@ internal sealed class Narrowings
                 if (Note($"{id} {service} {string.Join(' ', SitesFor(runner, service))}")) _moves.Add(id, 3 * Bounds.HeartbeatMs / 2);
             }
 
-            var isBarred = sites.Length > 2 && sites.Any(site =>
-                !members.Contains(site) && _parts.Groups.IsInMesh(site) && Mesh.WhyNotAmong(null, site, members) is not null);
-            if (isBarred) _shortOfSite.Add(id);
-            else if (_shortOfSite.Remove(id)) _returning.Add(id);
+            foreach (var site in sites.Length > 2 ? sites : []) WatchBar(id, site, members);
         }
 
         _seen = seen;
         if (isNew) Report();
 
         bool Note(string fact) => seen.Add(fact) && !_seen.Contains(fact);
+    }
+
+    // The removal that a bar has begun may come just before the bar's end, or after it. No tick then sees both at once.
+    private void WatchBar(GroupId id, string site, ImmutableArray<string> members)
+    {
+        var (key, isOut) = ($"{id} {site}", !members.Contains(site));
+        if (_parts.Groups.IsInMesh(site) && Mesh.WhyNotAmong(null, site, members) is not null)
+        {
+            _barredAt[key] = _parts.Time.GetTimestamp();
+        }
+        else if (_barredAt.TryGetValue(key, out var at)
+            && (isOut || _parts.Time.GetElapsedTime(at).TotalMilliseconds > Bounds.SiteRemovalTimeMaxMs))
+        {
+            _barredAt.Remove(key);
+            if (isOut) _returning.Add(id);
+        }
     }
 
     // A site that has left the mesh matches no rule, and is nobody's concern.

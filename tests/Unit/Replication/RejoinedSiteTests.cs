@@ -1,3 +1,4 @@
+using Cheops.Agent.Mesh;
 using static Cheops.Tests.Unit.Replication.RestorableShops;
 
 namespace Cheops.Tests.Unit.Replication;
@@ -57,6 +58,31 @@ public sealed class RejoinedSiteTests
         var changed = await shops.ChangeAsync("PATCH", Old, """{"n":2}""");
         Assert.Equal("Site1=applied; Site2=applied; Site3=applied", changed.Field("Cheops-Replicas"));
         Assert.Equal(["POST /v1/names", $"PATCH {Old}"], shops["Site2"].Changes);
+    }
+
+    [Theory]
+    [InlineData(0, 2_000, "behind")]
+    [InlineData(0, 0, "behind")]
+    [InlineData(2_000, 0, "behind")]
+    [InlineData(60_000, 0, "removed")]
+    public async Task A_barred_site_comes_back_however_close_its_removal_is_to_the_end_of_the_bar(int lateMs, int earlyMs, string state)
+    {
+        await using var shops = await StartAsync();
+        var site1 = shops.Sites["Site1"];
+        await shops.ChangeAsync("POST", "/v1/names", """{"name":"old","n":0}""", All);
+        site1.Policy = SitePolicy.ReadRules($"{Grant.Others}:Site2=read,Site3=write");
+        await shops.Sites.PassAsync(2_000);
+        if (lateMs > 0) site1.Policy = SitePolicy.Open;
+        await shops.Sites.PassAsync(lateMs);
+
+        // The real host does this by itself, after an election if the barred site has led. A minute later it is a person's doing.
+        await shops.Sites.WithTimeAsync(site1.Host!.RemoveSiteAsync("Site2").AsTask());
+        await shops.Sites.PassAsync(earlyMs);
+        site1.Policy = SitePolicy.Open;
+        await shops.ChangeAsync("PATCH", Old, """{"n":1}""");
+
+        await shops.Sites.PassAsync(10_000);
+        Assert.Equal($"Site1=applied; Site2={state}; Site3=applied", await shops.ReplicasAsync("Site1", Old));
     }
 
     [Fact]
