@@ -438,8 +438,8 @@ public static class Bounds
     /// <summary>How long a line's rate and distance are believed without being measured again.</summary>
     public const int LineMeasureKeptMs = 30_000;
 
-    /// <summary>Bytes a second that any line is taken to carry.</summary>
-    public const int LineRateMin = 8_000;
+    /// <summary>Bytes a second that any line carries beside bodies without building a queue.</summary>
+    public const int SmallTrafficRate = 8_000;
 
     /// <summary>How long an opening is worth carrying out.</summary>
     public const int OpenTimeMaxMs = 5_000;

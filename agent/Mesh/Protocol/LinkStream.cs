@@ -160,7 +160,7 @@ internal sealed class LinkStream : ByteTransport, ILine
     private void Queue(ReadOnlyMemory<byte> data, bool isEnd)
     {
         var (now, headSize) = (_link.NowUs, _opening?.Length ?? 0);
-        _burst = Math.Max(0, Math.Min(_burst, Bounds.SmallWriteSizeMax) - ((now - _sentUs) / 1000 * Bounds.LineRateMin / 1000));
+        _burst = Math.Max(0, Math.Min(_burst, Bounds.SmallWriteSizeMax) - ((now - _sentUs) / 1000 * Bounds.SmallTrafficRate / 1000));
         _burst += headSize + data.Length;
         var isSmall = _burst <= Bounds.SmallWriteSizeMax;
 

@@ -133,7 +133,7 @@ internal sealed class SendQueues(LinkSession link)
     private Frame LastOfWhole(Outgoing outgoing, long now)
     {
         var ahead = Math.Min(Window.InFlight + _unasked, 2 * Bounds.LinkWindowStartSize) + outgoing.Whole.Length;
-        var queueMs = (ahead * 1000 / Bounds.LineRateMin) + (2 * link.DelayUs(now) / 1000);
+        var queueMs = (ahead * 1000 / Bounds.SmallTrafficRate) + (2 * link.DelayUs(now) / 1000);
         return new Frame
         {
             Kind = outgoing.Kind,
@@ -155,7 +155,7 @@ internal sealed class SendQueues(LinkSession link)
     // Small frames are acknowledged several at once, and not at all while they are too few to fill any line.
     private int GatherSmall(int cost, long now)
     {
-        var sum = cost + (int)Math.Max(0, _unasked - ((now - _unaskedAtUs) / 1000 * Bounds.LineRateMin / 1000));
+        var sum = cost + (int)Math.Max(0, _unasked - ((now - _unaskedAtUs) / 1000 * Bounds.SmallTrafficRate / 1000));
         var asks = sum > Math.Max(Bounds.SmallWriteSizeMax, Window.PieceSize);
         (_unasked, _unaskedAtUs) = (asks ? 0 : sum, now);
         return asks ? sum : 0;
