@@ -39,8 +39,8 @@ public interface IReplicaGroup
     ValueTask<long> ProposeAsync(ReadOnlyMemory<byte> entry, bool drawsLead, CancellationToken cancellation = default);
 
     /// <summary>
-    /// Proposes an entry that tells what this site has done for good, and so is true whether or not it is committed. A leader at another
-    /// site shows it to its machine at once (<see cref="IGroupMachine.Reported"/>).
+    /// Proposes an entry that tells what this site has done for good, and so is true whether or not it is committed. The machines of
+    /// the leader, and of sites with clients, see it as soon as it reaches them (<see cref="IGroupMachine.Reported"/>).
     /// </summary>
     /// <exception cref="GroupException">As of a proposal.</exception>
     ValueTask<long> ReportAsync(ReadOnlyMemory<byte> entry, CancellationToken cancellation = default) => ProposeAsync(entry, cancellation);

@@ -142,6 +142,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         var (outcomes, gone) = (new RepairOutcomes(context, Index, reconciler), new GoneReplicants(groups, Index, checks));
         Api = new ReplicationApi(
             parts.Site,
+            () => Task.WhenAll(Protocol.Groups.Select(group => context.AwaitReportsAsync(group))),
             new ReplicantCommands(context, groups, finder, Status, checks, reconciler, outcomes, gone, confirmation, divider),
             new SiteCommands(context, groups, administration, finder, Index, checks, reconciler, outcomes),
             new ModeCommand(context, groups, finder, Index, instance, handovers),

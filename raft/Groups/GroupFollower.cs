@@ -66,6 +66,14 @@ internal sealed class GroupFollower(GroupSite site, GroupMembers members, GroupN
     /// <summary>Takes a commit notice. Entries are alike up to one that has the same index and term.</summary>
     public ValueTask TakeCommittedAsync(GroupFrame notice) => log.TermOf(notice.A) == notice.B ? CommitAsync(notice.A) : default;
 
+    /// <summary>Takes another site's report from the leader.</summary>
+    public ValueTask TakeReportedAsync(string from, GroupMessage notice)
+    {
+        if (members.Founding.Sites is var sites && notice.Frame.A < sites.Length && node.Current?.Leader?.Site == from)
+            applier.Reported(sites[(int)notice.Frame.A], notice.Body);
+        return default;
+    }
+
     private async ValueTask CommitAsync(long index) => await log.CommitAsync(index);
 
     private async Task AcknowledgeAsync(string from, GroupFrame append, ReplicationStatus taken, long lastTerm)

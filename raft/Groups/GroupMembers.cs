@@ -181,12 +181,12 @@ internal sealed class GroupMembers
     // ---- questions and answers ------------------------------------------------------------------------------------------
 
     /// <summary>Tells a member something that it also learns otherwise, should the message be lost.</summary>
-    public async Task TellAsync(string site, GroupFrame notice)
+    public async Task TellAsync(string site, GroupFrame notice, ReadOnlyMemory<byte> body = default)
     {
         try
         {
             notice = notice with { Group = Id, Generation = (uint)Record.Generation };
-            if (IsReachable(site)) await _site.Post.SendAsync(site, notice, default, _site.Options.ProposeTimeMax);
+            if (IsReachable(site)) await _site.Post.SendAsync(site, notice, body, _site.Options.ProposeTimeMax);
         }
         catch (IOException)
         {

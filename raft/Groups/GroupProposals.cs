@@ -109,14 +109,17 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
 
     // 0 when the term has passed. The entry need not wait for the term's first one to be committed.
     private async ValueTask<long> AppendHereAsync(
-        Leadership leadership, string from, ReadOnlyMemory<byte> entry, bool isRequest, CancellationToken cancellation)
+        Leadership leadership, string from, ReadOnlyMemory<byte> entry, ProposalKind kind, CancellationToken cancellation)
     {
         try
         {
+            var isRequest = kind == ProposalKind.Request;
             var room = isRequest ? RoomFor.Beginning : RoomFor.Record;
             var index = await _log.TryAppendAsync(leadership.Term, EntryKind.Proposed, entry, room, cancellation);
             if (index == 0) return 0;
             if (isRequest) _choice.Count(from, _site.Now);
+            if (isRequest) leadership.FeedOf(from)?.HasClients = true;
+            if (kind == ProposalKind.Report) leadership.Announce(from, entry);
 
             // The followers hear of the commit of this site's own request with its record.
             leadership.Replicate(isRequest && _site.IsHere(from) ? 0 : index);
@@ -154,14 +157,14 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
             return;
         }
 
-        var index = await AppendHereAsync(leadership, from, question.Body, question.Frame.A == 1, _site.Closing);
+        var kind = question.Frame.A == 1 ? ProposalKind.Request : question.Frame.B == 1 ? ProposalKind.Report : ProposalKind.Record;
+        var index = await AppendHereAsync(leadership, from, question.Body, kind, _site.Closing);
         if (index == 0)
         {
             await _members.RefuseAsync(from, question.Frame, GroupRefusal.NotLeader);
             return;
         }
 
-        if (question.Frame.B == 1) _applier.Reported(from, question.Body);
         var isCommitted = true;
         try
         {
@@ -193,7 +196,7 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
         {
             // What is appended while no majority is there may be committed long after whoever proposed it was told.
             if (!_members.ReachesMajority || leadership.IsHandingOver) return await _node.PauseAsync(cancellation);
-            var index = await AppendHereAsync(leadership, _site.Name, entry, kind == ProposalKind.Request, cancellation);
+            var index = await AppendHereAsync(leadership, _site.Name, entry, kind, cancellation);
 
             // The entry waits behind those that are on the line.
             deadline = deadline with { Bound = deadline.Bound + GroupPeer.TimeToCarry(leadership.BytesInFlight / 2) };

@@ -242,6 +242,7 @@ internal sealed class ReplicaGroup : IReplicaGroup
         GroupFrameKind.Propose => _proposals.AnswerProposeAsync(from, question),
         GroupFrameKind.Barrier => _proposals.AnswerBarrierAsync(from, question.Frame),
         GroupFrameKind.Committed => _follower.TakeCommittedAsync(question.Frame),
+        GroupFrameKind.Reported => _follower.TakeReportedAsync(from, question),
         GroupFrameKind.Sleep => _sleep.AnswerSleepAsync(from, question.Frame),
         GroupFrameKind.Grant => _lead.AnswerGrantAsync(from, question.Frame),
         GroupFrameKind.Lead => _lead.AnswerLeadAsync(from, question),

@@ -36,6 +36,9 @@ internal sealed class FollowerFeed(Leadership leader, string follower, long firs
     /// <summary>The latest term that the follower has named.</summary>
     public long TermThere { get; private set; }
 
+    /// <summary>Whether a client's request has entered at the follower in this term.</summary>
+    public bool HasClients { get; set; }
+
     private bool IsFar => _peer is { IsFar: true };
 
     // Near sites gain more from batches than from not waiting.

@@ -1,5 +1,6 @@
 using Cheops.Raft.Groups;
 using Cheops.Raft.Log;
+using Cheops.Raft.Protocol;
 using Cheops.Store.Log;
 
 namespace Cheops.Raft.Leading;
@@ -74,6 +75,15 @@ internal sealed class Leadership
         lock (Gate) AwaitedIndex = Math.Max(AwaitedIndex, awaitedIndex);
         if (_feeds.Length == 0) _ = CommitAsync(Log.LastIndex);
         PumpAll();
+    }
+
+    /// <summary>Shows a report to the sites where a client may wait for it, and whose logs would bring it a round trip later.</summary>
+    public void Announce(string from, ReadOnlyMemory<byte> report)
+    {
+        if (!Site.IsHere(from)) Applier.Reported(from, report);
+        if (NeedsOneFollower || Members.Founding.Sites.IndexOf(from) is not (>= 0 and var place)) return;
+        foreach (var feed in _feeds.Where(feed => feed.HasClients && feed.Follower != from))
+            _ = Members.TellAsync(feed.Follower, new GroupFrame { Kind = GroupFrameKind.Reported, A = place }, report);
     }
 
     /// <summary>Confirms that this site still leads, by a majority's responses to messages that leave from now on.</summary>

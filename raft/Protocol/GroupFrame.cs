@@ -33,6 +33,9 @@ internal enum GroupFrameKind : byte
     Compare = 12,
     /// <summary>Remove a member.</summary>
     Remove = 14,
+
+    /// <summary>A site has reported this entry, which is not committed yet. Not answered.</summary>
+    Reported = 20,
     /// <summary>Remove a site from all groups of the asked.</summary>
     RemoveSite = 15,
     /// <summary>Have you met this site, with these data? Or: do you honour this removal?</summary>

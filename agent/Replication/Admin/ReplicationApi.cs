@@ -9,6 +9,7 @@ namespace Cheops.Agent.Replication.Admin;
 /// <summary>Routes the API's requests about replication, and turns exceptions into its errors.</summary>
 internal sealed class ReplicationApi(
     string site,
+    Func<Task> awaitReports,
     ReplicantCommands replicants,
     SiteCommands sites,
     ModeCommand mode,
@@ -25,6 +26,7 @@ internal sealed class ReplicationApi(
         var path = request.Path.Split('/', StringSplitOptions.RemoveEmptyEntries)[2..];
         try
         {
+            await awaitReports();
             return (path, request.Method is HttpMethod.Get or HttpMethod.Head) switch
             {
                 (["conflicts"], true) => conflicts.List(request),

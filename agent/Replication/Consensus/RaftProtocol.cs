@@ -47,7 +47,7 @@ internal sealed class RaftProtocol : IReplicationProtocol
         _remover = new SiteRemover(context, Runners, goneSites);
         _witnesses = new WitnessSearch(_parts);
         _narrowings = new Narrowings(_parts, Mover, _returns);
-        Recovery = new TableRecovery(parts.Index, Runners, context.Time, context.Closing);
+        Recovery = new TableRecovery(parts.Index, Runners, context);
         Administration = new RaftAdministration(context.Site, Runners, Mover, _remover);
     }
 

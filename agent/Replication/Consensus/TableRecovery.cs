@@ -1,5 +1,6 @@
 using Cheops.Agent.Replication.Consensus.Groups;
 using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Model;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Replication.Consensus;
@@ -10,7 +11,7 @@ namespace Cheops.Agent.Replication.Consensus;
 /// a kind that may be shared is held up. Then only the replicants in the rest of the logs are, until a quorum has reported how far those
 /// are committed. A request waits for <see cref="Bounds.RecoveryTimeMaxMs"/>, and then gets 503 with <c>Retry-After</c>.
 /// </remarks>
-internal sealed class TableRecovery(ResourceIndex index, ReplicaGroups groups, TimeProvider time, CancellationToken closing)
+internal sealed class TableRecovery(ResourceIndex index, ReplicaGroups groups, ReplicationContext context)
 {
     private static readonly TimeSpan Bound = TimeSpan.FromMilliseconds(Bounds.RecoveryTimeMaxMs);
 
@@ -38,9 +39,10 @@ internal sealed class TableRecovery(ResourceIndex index, ReplicaGroups groups, T
     {
         try
         {
-            await _replayed.OrCancelled(Bound, time, closing);
+            await _replayed.OrCancelled(Bound, context.Time, context.Closing);
             if (index.ExpectedAt(service, path.Span) is not { } expected || groups.Find(expected.Group) is not { } runner) return null;
-            var reason = await runner.WhyNotRecoveredAsync(Bound);
+            var waitMs = context.TimeoutMs(Bounds.RecoveryTimeMaxMs, 6, runner.Founding.Sites);
+            var reason = await runner.WhyNotRecoveredAsync(TimeSpan.FromMilliseconds(waitMs));
 
             // If the service knows the replica by another id than the path has, it would respond that the resource does not exist.
             var goesOn = isRead && (!expected.HasAnotherId || index.Find(service, path.Span) is not null);

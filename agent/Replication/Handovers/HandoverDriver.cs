@@ -83,8 +83,9 @@ internal sealed class HandoverDriver
         for (var pauseMs = Bounds.HandoverPauseMinMs; open.Phase != HandoverPhase.None; pauseMs *= 2)
         {
             var ageMs = _context.Time.GetElapsedTime(open.SeenAt ??= _context.Time.GetTimestamp()).TotalMilliseconds;
-            var late = $"its sites were not ready within {Bounds.HandoverTimeMaxMs / 1000} s: {open.Problem}";
-            if (ageMs > Bounds.HandoverTimeMaxMs && await TryCallOffAsync(open, late)) break;
+            var timeMaxMs = _context.TimeoutMs(Bounds.HandoverTimeMaxMs, LinkDelays.GroupRoundTrips);
+            var late = $"its sites were not ready within {timeMaxMs / 1000} s: {open.Problem}";
+            if (ageMs > timeMaxMs && await TryCallOffAsync(open, late)) break;
             var drives = open.Handover.Driver == _context.Site;
             try
             {

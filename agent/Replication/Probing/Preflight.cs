@@ -164,7 +164,8 @@ internal sealed class Preflight(
         }
 
         bool IsUnderWay(OperationView open) =>
-            !IsAttempt(change, open) && open.Key.Service == change.Replicant.Service && open.Steps.Contains(SiteStep.Pending);
+            !IsAttempt(change, open) && open.Key.Service == change.Replicant.Service
+            && open.AsReported().Steps.Contains(SiteStep.Pending);
     }
 
     private async Task<PreflightRefusal?> CheckAsync(Operation create)

@@ -30,6 +30,7 @@ internal sealed class Reconciler(
     public async Task<RepairResult> ReconcileAsync(RepairRequest request, CancellationToken cancellation)
     {
         var (group, policy) = (request.Group, RepairPolicy.Of(request.Trigger));
+        await context.AwaitReportsAsync(group, request.Key);
         using var pass = index.Handovers.TryEnter(request.Key);
         var known = FindReplicant(group, request.Key);
         if (pass is null || (known is null && index.Find(request.Key)?.Moves > request.Record?.Moves)) return new(known ?? request.Record);

@@ -87,7 +87,7 @@ internal static class ReplicaWarnings
             return null;
         }
 
-        return queue.Any(earlier => earlier.Position < operation.Position && earlier.IsOpenAt(site.Name))
+        return queue.Any(earlier => earlier.Position < operation.Position && earlier.IsLeftAt(site.Name))
             ? $"waits there for an earlier change of it; 'cheops operations' at {site.Name} tells why"
             : $"still under way there; 'cheops operations' at {site.Name} tells if its service refuses";
     }

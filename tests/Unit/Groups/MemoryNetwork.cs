@@ -24,6 +24,12 @@ public sealed class MemoryNetwork
     /// <summary>What is measured of the way to a site and back; nothing for one that is not named.</summary>
     public ConcurrentDictionary<string, TimeSpan> RoundTrips { get; } = new(StringComparer.Ordinal);
 
+    /// <summary>What is measured of the other sites.</summary>
+    public TimeSpan? RoundTrip { get; set; }
+
+    /// <summary>Whether a message is lost: from where, to where, and its header.</summary>
+    internal Func<string, string, GroupFrame, bool>? Drops { get; set; }
+
     /// <summary>Whether the first site allows the second to write nothing.</summary>
     public Func<string, string, bool> Bars { get; set; } = static (_, _) => false;
 
@@ -98,6 +104,8 @@ public sealed class MemoryNetwork
     private void Deliver(string from, string to, ReadOnlySpan<byte> message)
     {
         if (!IsUp(from, to)) throw new IOException($"{to} is not reached");
+        GroupFrame.Read(message, out var frame);
+        if (Drops?.Invoke(from, to, frame) == true) return;
         if (IsLost() || !_transports.TryGetValue(to, out var transport)) return;
         Delivered++;
         transport.Handler?.Invoke(from, message);
@@ -117,7 +125,7 @@ public sealed class MemoryNetwork
         {
             network.Looked?.Invoke();
             var isUp = network.IsUp(site, peer);
-            return new GroupPeer(isUp, network._transports.TryGetValue(peer, out var there) && isUp ? there.Incarnation : "", network.RoundTrips.TryGetValue(peer, out var roundTrip) ? roundTrip : null)
+            return new GroupPeer(isUp, network._transports.TryGetValue(peer, out var there) && isUp ? there.Incarnation : "", network.RoundTrips.TryGetValue(peer, out var roundTrip) ? roundTrip : network.RoundTrip)
             {
                 IsAway = network.KnowsWhoIsAway && !isUp,
                 IsBarred = network.Bars(site, peer),

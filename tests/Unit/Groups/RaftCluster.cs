@@ -24,6 +24,12 @@ public sealed class RaftCluster(int seed) : GroupCluster
     /// <summary>Whether links have heartbeats while a test waits.</summary>
     public bool HasHeartbeats { get; set; } = true;
 
+    /// <summary>Whether each record is durable at once. Otherwise logs are synced while a test waits, and a crash loses the rest.</summary>
+    public bool SyncsByItself { get; set; } = true;
+
+    /// <summary>A site whose syncs do not end.</summary>
+    public string? Unsynced { get; set; }
+
     public GroupOptions Options { get; set; } = new()
     {
         ElectionTimeMin = TimeSpan.FromMilliseconds(300),
@@ -40,7 +46,7 @@ public sealed class RaftCluster(int seed) : GroupCluster
     {
         if (_hosts.ContainsKey(site)) return Task.CompletedTask;
         var recovery = new GroupLogRecovery();
-        _logs[site] = _logs.TryGetValue(site, out var crashed) ? crashed.Crash(_chance, recovery.Visit) : new MemoryOperationLog();
+        _logs[site] = _logs.TryGetValue(site, out var crashed) ? crashed.Crash(_chance, recovery.Visit) : new(SyncsByItself);
         var incarnation = _incarnations.TryGetValue(site, out var known) ? known : _incarnations[site] = $"{site}-{_chance.Next()}";
         var transport = Network.Join(site, incarnation);
         _hosts[site] = new GroupHost(
@@ -91,11 +97,18 @@ public sealed class RaftCluster(int seed) : GroupCluster
             Network.Beat();
         }
 
+        if (!SyncsByItself) SyncAll();
         return Task.Delay(5);
     }
 
     public override async ValueTask DisposeAsync()
     {
+        if (!SyncsByItself) _logs.Values.ToList().ForEach(log => log.Fail());
         foreach (var host in _hosts.Values) await host.DisposeAsync();
+    }
+
+    private void SyncAll()
+    {
+        foreach (var (_, log) in _logs.Where(pair => pair.Key != Unsynced)) log.Sync();
     }
 }

@@ -4,12 +4,15 @@ namespace Cheops.Tests.Unit.Groups;
 
 /// <summary>The real host keeps the contract, over in-memory logs.</summary>
 [InRealTime]
-public sealed class RaftGroupTests : GroupContract
+public class RaftGroupTests : GroupContract
 {
-    protected override GroupCluster Make() => new RaftCluster(1);
+    protected virtual TimeSpan? RoundTrip => null;
+
+    protected override GroupCluster Make() => new RaftCluster(1) { Network = { RoundTrip = RoundTrip } };
 
     protected override GroupCluster MakePatient() => new RaftCluster(1)
     {
+        Network = { RoundTrip = RoundTrip },
         Options = new GroupOptions
         {
             ElectionTimeMin = TimeSpan.FromSeconds(3),
@@ -23,4 +26,11 @@ public sealed class RaftGroupTests : GroupContract
             ProposeTimeMax = TimeSpan.FromSeconds(30),
         },
     };
+}
+
+/// <summary>It keeps the contract also with the shortcuts that it takes for far sites.</summary>
+[InRealTime]
+public sealed class FarRaftGroupTests : RaftGroupTests
+{
+    protected override TimeSpan? RoundTrip => TimeSpan.FromMilliseconds(Proto.Bounds.FarRoundTripMs);
 }

@@ -35,10 +35,13 @@ public sealed class RaftHistoryTests(ITestOutputHelper output) : IAsyncLifetime
     public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task What_callers_see_under_faults_is_one_log(bool isThirdAddedAsWitness)
+    [InlineData(false, false)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    [InlineData(true, true)]
+    public async Task What_callers_see_under_faults_is_one_log(bool isThirdAddedAsWitness, bool isFar)
     {
+        if (isFar) (_cluster.Network.RoundTrip, _cluster.SyncsByItself) = (TimeSpan.FromMilliseconds(Proto.Bounds.FarRoundTripMs), false);
         var seed = SimulatedTime.Seed;
         output.WriteLine($"seed {seed}");
         var chance = new Random(seed);
@@ -60,7 +63,7 @@ public sealed class RaftHistoryTests(ITestOutputHelper output) : IAsyncLifetime
 
         _cluster.Network.LostPerMille = 0;
         _isOver = true;
-        await Task.WhenAll(callers);
+        await _cluster.RunAsync(Task.WhenAll(callers));
         await _cluster.InsistAsync(() => _members["A"].Group, "last");
         await _cluster.UntilAsync(() => Sites.All(site => _members[site].Machine.Entries.Contains("last")), "every site has the last entry");
 
@@ -96,7 +99,7 @@ public sealed class RaftHistoryTests(ITestOutputHelper output) : IAsyncLifetime
                 _cluster.Network.Cut(site, other, false);
                 break;
             default:
-                await LeadAsync(_members[site].Group, other);
+                await _cluster.RunAsync(LeadAsync(_members[site].Group, other));
                 break;
         }
 

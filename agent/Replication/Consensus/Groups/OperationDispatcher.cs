@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Consensus.State;
@@ -19,14 +18,13 @@ namespace Cheops.Agent.Replication.Consensus.Groups;
 internal sealed class OperationDispatcher
 {
     private readonly GroupId _groupId;
-    private readonly ImmutableArray<string> _sites;
     private readonly GroupRunnerParts _parts;
     private readonly GuardedState _group;
     private readonly GroupMember _member;
     private readonly OperationPayloadCache _payloads;
     private readonly GroupReplicas _replicas;
     private readonly EarlierOperations _earlier;
-    private readonly AppliedReports _reports;
+    private readonly SuccessReporter _reports;
 
     private readonly HashSet<OperationId> _running = [];
     private readonly HashSet<OperationId> _begun = [];
@@ -55,8 +53,8 @@ internal sealed class OperationDispatcher
         (_groupId, _parts, _group, _member, _payloads, _replicas) = (founding.Id, parts, group, member, payloads, replicas);
         Reads = new ReadHolds(founding.Id, parts, group, replicas, WhyWaiting);
         _earlier = new EarlierOperations(parts, group, payloads);
-        (_sites, Objections) = (founding.Sites, new Objections(parts));
-        _reports = new AppliedReports(parts.Site, ReportAsync, () => IsFar ? Bounds.GroupPipelineMax : 1);
+        Objections = new Objections(parts);
+        _reports = new SuccessReporter(founding, parts, group, member);
     }
 
     /// <summary>The reads for which operations wait.</summary>
@@ -177,8 +175,6 @@ internal sealed class OperationDispatcher
         var mayBeExecuted = !_begun.Add(id) || next.Operation.Index <= Math.Max(_seenUntil, _forgottenUntil);
         _ = RunAsync(new Run(this, next.Operation, next.Decides, mayBeExecuted));
     }
-
-    private bool IsFar => _parts.Shared.Context.IsAnyFar(_sites);
 
     private bool IsPendingHere(OperationId id) => _group.Now.TryFind(id, out var found) && found.StepAt(_parts.Site) == SiteStep.Pending;
 
@@ -337,7 +333,7 @@ internal sealed class OperationDispatcher
     {
         // A plain success is batched with others, unless the replicant's next operation waits for it.
         if (!decides && outcome is { Kind: OutcomeKind.Done, Result.Excerpt: "" }
-            && (IsFar || _group.Read(now => now.QueueOf(state.Key).Count <= 1)))
+            && (_reports.IsFar || _group.Read(now => now.QueueOf(state.Key).Count <= 1)))
         {
             return _reports.AddAsync(state.Id, outcome.Result);
         }
@@ -348,18 +344,6 @@ internal sealed class OperationDispatcher
             : new AppliedEntry(state.Id, site, outcome.SiteResult, outcome.Result);
         return _member.RecordAsync(
             entry, () => decides ? state.Decision is not null || state.Decider != site : state.StepAt(site) != SiteStep.Pending);
-    }
-
-    // Between far sites a client hears of a report before it is committed. Only the journal then keeps a crash from leaving it in doubt.
-    private async Task ReportAsync(AppliedManyEntry entry)
-    {
-        var isEarly = IsFar && await _parts.Journal.TrySyncAsync();
-        if (isEarly)
-        {
-            foreach (var (id, _) in entry.Applied) _group.NoteReported(id, _parts.Site);
-        }
-
-        await _member.RecordAsync(entry, () => !entry.Applied.Any(applied => IsPendingHere(applied.Id)), isEarly);
     }
 
     /// <summary>One operation as the executor sees it.</summary>
