@@ -60,7 +60,9 @@ internal sealed class NatsLinkTransport : ILinkTransport, IAsyncDisposable
         _peer = peer;
         _signIn = signIn;
         _time = time;
-        _nobody = "nobody." + self;
+
+        // Each message carries this subject, so it only tells the two ends apart.
+        _nobody = string.CompareOrdinal(self, peer) < 0 ? "a" : "b";
         _checkReply = _nobody + ".check";
         _probe = new BulkProbe(NatsNames.Inbox(peer, bulk: true), _nobody + ".probe", time);
         SharesBulk = sharesBulk;

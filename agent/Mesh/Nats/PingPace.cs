@@ -12,7 +12,9 @@ internal sealed record Pings(int Seconds, int Unanswered)
     {
         // As with heartbeats at rest, more links must not make more pings.
         var least = Math.Max(Bounds.NatsPingMinS, options.IsOfMembers ? 2 * (options.Peers.Length / Bounds.HeartbeatsAtRestMax) : 0);
-        var seconds = Math.Max(least, Math.Min((int)heartbeat.TotalSeconds, Bounds.NatsPingMaxS));
+
+        // The pings of two lanes cost more than the heartbeats do.
+        var seconds = Math.Max(least, Math.Min((int)heartbeat.TotalSeconds * 4 / 3, Bounds.NatsPingMaxS));
         return new Pings(seconds, isSlow ? (Bounds.NatsPatienceS + seconds - 1) / seconds : 1);
     }
 }

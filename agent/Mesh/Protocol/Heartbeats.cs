@@ -267,6 +267,12 @@ internal sealed class Heartbeats(
         if (here is not null) owner.Warn(here);
     }
 
+    /// <summary>Counts bytes that were sent. Without a connection they never leave this machine.</summary>
+    public void OnSent(int bytes)
+    {
+        if (liveness.State != SiteState.Down || liveness.IsLostInSilence) Counts.AddSent(bytes);
+    }
+
     /// <summary>The link has given up what was under way. Called with the lock held.</summary>
     public void OnEpoch()
     {

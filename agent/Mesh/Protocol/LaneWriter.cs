@@ -114,7 +114,7 @@ internal sealed class LaneWriter(LinkSession link, LinkLane lane, ILinkTransport
             try
             {
                 var message = packet.Buffer.AsMemory((packet.Frames > 1 ? 0 : Bundle.HeadSize + Bundle.PrefixSize)..packet.Length);
-                link.Beats.Counts.AddSent(message.Length);
+                link.Beats.OnSent(message.Length);
                 await transport.SendAsync(lane, message, packet.Token, CancellationToken.None);
             }
             catch (IOException e)

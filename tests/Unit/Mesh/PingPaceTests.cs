@@ -32,9 +32,9 @@ public sealed class PingPaceTests
     public void Pings_follow_the_other_end_and_are_quick_for_a_while_after_a_loss()
     {
         Assert.Equal(new Pings(5, 1), After(5, Plain));
-        Assert.Equal(new Pings(30, 1), After(5, Metered, Plain));
-        Assert.Equal(new Pings(5, 1), After(38, Lost, Plain));
-        Assert.Equal(new Pings(30, 1), After(10, Lost, Plain));
+        Assert.Equal(new Pings(40, 1), After(5, Metered, Plain));
+        Assert.Equal(new Pings(5, 1), After(48, Lost, Plain));
+        Assert.Equal(new Pings(40, 1), After(10, Lost, Plain));
         Assert.Equal(0, _restarts);
     }
 
@@ -44,7 +44,7 @@ public sealed class PingPaceTests
     public void A_server_whose_only_link_is_stuck_is_restarted_once(bool isSilent, int restarts)
     {
         After(5, Metered);
-        Assert.Equal(new Pings(30, 1), After(20, Lost with { IsSilent = isSilent }));
+        Assert.Equal(new Pings(40, 1), After(20, Lost with { IsSilent = isSilent }));
         Assert.Equal(restarts, _restarts);
     }
 
