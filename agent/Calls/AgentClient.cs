@@ -30,7 +30,7 @@ internal sealed class AgentClient(string service, CallLimits limits, IMesh mesh,
         string site, string path, ReadOnlyMemory<byte> body, TimeProvider time, CancellationToken cancellation)
     {
         var most = TimeSpan.FromMilliseconds(limits.TimeMaxMs) + mesh.Sites.ReachTime(site);
-        await mesh.ReachAsync(site).AsTask().OrCancelled(most, time, cancellation);
+        await mesh.WakeAsync(site).AsTask().OrCancelled(most, time, cancellation);
         var call = PostAsync(site, path, body);
         await call.OrCancelled(cancellation);
         return await call;

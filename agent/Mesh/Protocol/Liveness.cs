@@ -192,7 +192,7 @@ internal sealed class Liveness(uint session, BeatSchedule beats)
     /// <summary>The next frame of a lane has arrived: the peer is heard, though its heartbeats may wait behind other frames.</summary>
     public void OnFrame(uint sentMs, long now)
     {
-        if (IsUp && LatenessMs(sentMs, now) <= Bounds.BulkSilenceMaxMs) _frameUs = now;
+        if (IsUp && LatenessMs(sentMs, now) <= Bounds.LaneSilenceMaxMs) _frameUs = now;
     }
 
     /// <summary>The peer has acknowledged bytes that it had not acknowledged before: it hears this site.</summary>

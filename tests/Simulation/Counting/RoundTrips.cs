@@ -5,6 +5,9 @@ namespace Cheops.Tests.Simulation.Counting;
 /// <summary>A mesh, of whose sites the first <paramref name="Members"/> replicate.</summary>
 internal sealed record Setting(string Name, int Sites, int Members, int RoundTripMs = 100, bool IsSite2Near = false)
 {
+    /// <summary>The sites' <c>CHEOPS_HEARTBEAT</c>; zero for the default.</summary>
+    public TimeSpan Heartbeat { get; init; }
+
     public TimeSpan RoundTripOf(string one, string other) =>
         TimeSpan.FromMilliseconds(IsSite2Near && (one, other) is ("Site1", "Site2") or ("Site2", "Site1") ? 4 : RoundTripMs);
 }
@@ -47,6 +50,7 @@ internal static class RoundTrips
             Judge(new("five sites", 5, 5), mesh => Awake(mesh, 3.4, 5.4)),
             Judge(Three with { Name = "a near and a far follower", IsSite2Near = true }, Uneven),
             Judge(Three, Slept),
+            Judge(Three with { Name = "links at rest", Heartbeat = TimeSpan.FromSeconds(30) }, Slept),
             .. new[] { Three, Pair }.SelectMany(setting => Write.All[..3].Select(write =>
                 Judge(setting, mesh => [new($"first {write.What}", mesh.Count(2, write), 4.4)]))),
         ];

@@ -30,7 +30,7 @@ internal sealed class SteppedMesh
         {
             var others = _sites.Where(other => other != site).Select(other => other.Name).ToArray();
             foreach (var other in others) links.Way(site.Name, other).Delay = setting.RoundTripOf(site.Name, other) / 2;
-            Run(() => site.StartAsync(others, links, _time));
+            Run(() => site.StartAsync(others, links, _time, setting.Heartbeat));
         }
 
         Pass(8_000);
@@ -66,6 +66,7 @@ internal sealed class SteppedMesh
     {
         Lead();
         Until("the group sleeps", () => !Groups.Any(group => group.IsAwake));
+        if (_setting.Heartbeat > TimeSpan.Zero) Pass(8_000);
     }
 
     private void Lead() => Run(() => _sites[0].Host!.Groups.Single().LeadAsync("Site1").AsTask());

@@ -55,7 +55,7 @@ internal sealed class SteppedSite(int number) : IRequestLog
     /// <summary>The writes that the service has executed.</summary>
     public int Executed => Volatile.Read(ref _executed);
 
-    public async Task StartAsync(IEnumerable<string> others, MemoryLinks links, TimeProvider time)
+    public async Task StartAsync(IEnumerable<string> others, MemoryLinks links, TimeProvider time, TimeSpan heartbeat)
     {
         var profiles = ProfileLoader.Combine([World.ProfileIn(ProfileText)], out _);
         var (deadlines, seal, log, retention) = (new Deadlines(time), Seals.Of(number), new MemoryOperationLog(), new LogRetention());
@@ -64,6 +64,7 @@ internal sealed class SteppedSite(int number) : IRequestLog
             Site = Name,
             Peers = [.. others.Select(other => new MeshPeer(other, null, 0))],
             Directory = "",
+            Heartbeat = heartbeat,
             AgentVersion = "1.0.0",
             Incarnation = $"of {Name}",
             Services = ImmutableDictionary<string, string>.Empty.Add(World.Service, ""),

@@ -18,6 +18,7 @@ using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Spread.Known;
 using Cheops.Agent.Transport;
 using Cheops.Agent.Workflows;
+using Cheops.Proto.Links;
 using Cheops.Proto.Operations;
 using Cheops.Raft.Simulated;
 using Cheops.Store;
@@ -120,6 +121,8 @@ internal sealed class SimulatedSites : IAsyncDisposable
     public Task PassAsync(int ms) => SimulatedTime.PassAsync(Time, ms, StepMs);
 
     public FakeTimeProvider Time { get; } = SimulatedTime.NewClock();
+
+    public TimeSpan Heartbeat { get; set; }
 
     public Site this[string name] => _sites[name];
 
@@ -390,12 +393,18 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 SealingKey = _all.Unheard.Contains(site) || _all.Idle.Contains(site) ? "" : _all._sites[site]._sealingKey,
                 Grant = _all.HearsGrants ? _all._sites[site].GrantTo(Name) : Grant.All,
                 Policy = _all.HearsGrants && site != Name ? _all._sites[site].Policy : SitePolicy.Open,
+                Digests = _all._sites[site].Digests,
+                Heartbeat = _all.Heartbeat,
                 IsOccasional = _all.Idle.Contains(site),
                 EntryVersion = _all.Old.Contains(site) ? (byte)1 : _all.EntryVersion,
                 HoldsReplicants = _all._sites[site].Replication?.Index.Any == true,
                 Services = _pools.Keys.ToImmutableDictionary(service => service, _ => ""),
             }),
         ];
+
+        public Digests Digests { get; private set; } = Digests.None;
+
+        public void Announce(Func<Digests, Digests> change) => Digests = change(Digests);
 
         public Func<InboundStream, Task> StreamHandler
         {

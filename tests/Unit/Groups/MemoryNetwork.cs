@@ -136,6 +136,12 @@ public sealed class MemoryNetwork
         public bool IsNarrowed => network.UnfitWitness is not null
             || network._transports.Keys.Any(at => network._transports.Keys.Any(other => network.Bars(at, other)));
 
+        private Func<string, long>? DigestFor { get; set; }
+
+        public void Announce(Func<string, long> digestFor) => DigestFor = digestFor;
+
+        public long DigestAt(string peer) => network._transports.GetValueOrDefault(peer)?.DigestFor?.Invoke(site) ?? 0;
+
         public bool Bars(string at, string other) => network.Bars(at, other);
 
         public bool MayWitness(string witness, ImmutableArray<string> sites) => witness != network.UnfitWitness;

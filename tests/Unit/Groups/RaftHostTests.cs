@@ -105,6 +105,24 @@ public sealed class RaftHostTests : IAsyncLifetime
         await _cluster.UntilAsync(() => _cluster.Machine("C", group.Founding.Id).Entries.Contains("two"), "C catches up");
     }
 
+    [Fact]
+    public async Task Groups_that_stand_alike_are_not_compared_at_heartbeats()
+    {
+        var group = await _cluster.FoundAsync("A", "B", "C");
+        await _cluster.ProposeAsync(group, "one");
+        var isSilent = false;
+        for (var round = 0; round < 20 && !isSilent; round++)
+        {
+            await AsleepAsync("A", "B", "C");
+            var delivered = _cluster.Network.Delivered;
+            for (var beat = 0; beat < Proto.Bounds.MeetingPauseMax; beat++) _cluster.Network.Beat();
+            await Task.Delay(_cluster.Options.ElectionTimeMin);
+            isSilent = delivered == _cluster.Network.Delivered;
+        }
+
+        Assert.True(isSilent, "they are compared again and again");
+    }
+
     // Whoever has more is woken when the two meet, and must not fall asleep over it.
     [Fact]
     public async Task A_site_that_lacks_everything_is_given_it_although_votes_are_lost_for_longer_than_a_group_stays_awake()

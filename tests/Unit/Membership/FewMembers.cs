@@ -8,6 +8,7 @@ using Cheops.Agent.Membership.State;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Support;
 using Cheops.Agent.Transport;
+using Cheops.Proto.Links;
 using Cheops.Proto.Operations;
 using Microsoft.Extensions.Time.Testing;
 
@@ -218,7 +219,19 @@ internal sealed class FewMembers : IAsyncDisposable
             _parts.CallAsync(other, MemberCalls.NewsPath, new Telling { Digest = 0, News = Catalog.Empty.With(news) }.Write(0));
 
         public ImmutableArray<SiteStatus> Sites =>
-            [.. _all._members.Keys.Select(site => new SiteStatus { Name = site, IsSelf = site == _name, State = _all.Away.Contains(site) || _all.Away.Contains(_name) ? SiteState.Down : SiteState.Up })];
+            [
+                .. _all._members.Keys.Select(site => new SiteStatus
+                {
+                    Name = site,
+                    IsSelf = site == _name,
+                    State = _all.Away.Contains(site) || _all.Away.Contains(_name) ? SiteState.Down : SiteState.Up,
+                    Digests = _all._members[site].Digests,
+                }),
+            ];
+
+        public Digests Digests { get; private set; } = Digests.None;
+
+        public void Announce(Func<Digests, Digests> change) => Digests = change(Digests);
 
         public Func<InboundStream, Task> StreamHandler
         {

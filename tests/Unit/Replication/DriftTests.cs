@@ -75,4 +75,32 @@ public sealed class DriftTests : TwoClusters
         await Sites.UntilAsync("it is told", () => Sites["Site1"].Warnings.Any(warning => warning.Contains("of 3 compared with those at Site1: Site2: 1 missing, 1 different.", StringComparison.Ordinal)));
         Assert.DoesNotContain(Sites["Site2"].Warnings, warning => warning.Contains("compared", StringComparison.Ordinal));
     }
+
+    [Theory]
+    [InlineData(1, 2)]
+    [InlineData(30, 60)]
+    public async Task Cost_a_link_nothing_while_they_stay_as_they_are_and_are_still_noticed(int heartbeatS, int withinMinutes)
+    {
+        Sites.Heartbeat = TimeSpan.FromSeconds(heartbeatS);
+        await StatusAsync("Site1", "POST", Maps, Both + Json, MapCluster.Object("web", "both"));
+        await QuietAsync();
+        await PassAsync(3);
+        var calls = 0;
+        Sites["Site1"].Opening = Sites["Site2"].Opening = (_, _) => calls++;
+        await PassAsync(5);
+        Assert.Equal(0, calls);
+
+        Clusters["Site2"].Change("web", "earlier");
+        await PassAsync(withinMinutes);
+        Assert.Contains(Sites["Site1"].Warnings, warning => warning.Contains("1 different", StringComparison.Ordinal));
+
+        async Task PassAsync(int minutes)
+        {
+            for (; minutes > 0; minutes--)
+            {
+                Sites.Time.Advance(TimeSpan.FromMilliseconds(Bounds.SamplePauseMs));
+                await Sites.PassAsync(2_000);
+            }
+        }
+    }
 }

@@ -75,7 +75,7 @@ internal sealed class ReplicaGroups(string site, IMesh mesh, IReplicantTable tab
     public async Task<GroupRunner> FoundAsync(ImmutableArray<string> sites, CancellationToken cancellation)
     {
         if (Find(GroupId.Of(sites.AsSpan())) is { Group: not null } runner) return runner;
-        await mesh.ReachAllAsync(sites);
+        await mesh.WakeAllAsync(sites);
         if (mesh.WhyNotTogether(null, sites) is { } reason) throw new GroupException(GroupError.NotAllowed, reason);
         try
         {
