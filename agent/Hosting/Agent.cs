@@ -1,6 +1,5 @@
 using System.Collections.Frozen;
 using System.Collections.Immutable;
-using System.Security.Cryptography;
 using System.Text;
 using Cheops.Agent.Api;
 using Cheops.Agent.Calls;
@@ -90,7 +89,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
         _named.Show(_mesh.Node);
         _mesh.Node.IsProven = site => !_named.IsUnproven(site);
         _mesh.Node.SetPolicy(_settings.Policy);
-        _workflows = new WorkflowTable(context.Time, NewWorkflowId, _profiles);
+        _workflows = new WorkflowTable(context.Time, WorkflowIds.Next, _profiles);
         var sweep = TimeSpan.FromMilliseconds(Bounds.WorkflowSweepMs);
         _workflowSweep = context.Time.CreateTimer(static table => ((WorkflowTable)table!).Sweep(), _workflows, sweep, sweep);
         _loans = new LoanKeeper(context.Data, Warn);
@@ -161,8 +160,6 @@ public sealed partial class Agent : IAgent, IAgentStatus
 
         public ValueTask HandleAsync(Exchange exchange) => _current!.HandleAsync(exchange);
     }
-
-    private static WorkflowId NewWorkflowId() => WorkflowId.FromBytes(RandomNumberGenerator.GetBytes(16));
 
     // ---- life ---------------------------------------------------------------------------------------------------
 

@@ -24,8 +24,10 @@ internal static class MemberList
     /// <summary>The list with our member in front, in place of an older one of the key. Members that would pass a bound are dropped from the end.</summary>
     public static string Put(ReadOnlySpan<byte> list, string key, string value, int countMax, int lengthMax)
     {
-        var text = new StringBuilder(key).Append('=').Append(value);
-        var keyBytes = Encoding.ASCII.GetBytes(key);
+        if (list.IsEmpty) return key + "=" + value;
+        var text = new StringBuilder(key, key.Length + 1 + value.Length).Append('=').Append(value);
+        Span<byte> keyBytes = stackalloc byte[key.Length];
+        Encoding.ASCII.GetBytes(key, keyBytes);
         for (var count = 1; count < countMax && !list.IsEmpty;)
         {
             var member = Next(ref list);

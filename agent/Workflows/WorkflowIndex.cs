@@ -16,7 +16,14 @@ internal sealed class WorkflowIndex
 
     public Workflow? Find(WorkflowId id) => _byId.GetValueOrDefault(id.Value);
 
-    public Workflow[]? FindTrace(UInt128 trace) => _byTrace.GetValueOrDefault(trace);
+    // Most workflows begin their own trace, and are found by their id.
+    public Workflow[]? FindTrace(UInt128 trace)
+    {
+        var others = _byTrace.GetValueOrDefault(trace);
+        return !_byId.TryGetValue(trace, out var first) || first.TraceId != trace ? others
+            : others is null ? first.Alone
+            : [first, .. others];
+    }
 
     public Workflow[]? FindAlias(ReadOnlySpan<byte> alias)
     {
@@ -30,7 +37,7 @@ internal sealed class WorkflowIndex
     public void Add(Workflow workflow)
     {
         _byId[workflow.Id.Value] = workflow;
-        Add(_byTrace, workflow.TraceId, workflow);
+        if (workflow.TraceId != workflow.Id.Value) Add(_byTrace, workflow.TraceId, workflow);
     }
 
     public void AddAlias(Workflow workflow, string alias)
@@ -42,7 +49,7 @@ internal sealed class WorkflowIndex
     public void Remove(Workflow workflow)
     {
         _byId.TryRemove(workflow.Id.Value, out _);
-        Remove(_byTrace, workflow.TraceId, workflow);
+        if (workflow.TraceId != workflow.Id.Value) Remove(_byTrace, workflow.TraceId, workflow);
         foreach (var alias in workflow.Aliases)
             Remove(_byAlias, alias, workflow);
     }

@@ -8,6 +8,10 @@ namespace Cheops.Proto.Links;
 /// <summary>What opens a stream, as it travels in an Open frame.</summary>
 public sealed record StreamHead
 {
+    // The JSON writer asks for room in steps of 4 KiB.
+    [ThreadStatic]
+    private static ArrayBufferWriter<byte>? Scratch;
+
     /// <summary>The service.</summary>
     public required string Service { get; init; }
 
@@ -56,37 +60,39 @@ public sealed record StreamHead
     /// <summary>Encodes it.</summary>
     public ReadOnlyMemory<byte> Encode()
     {
-        var buffer = new ArrayBufferWriter<byte>(256);
+        var buffer = Scratch ?? new ArrayBufferWriter<byte>(Bounds.SmallBufferSize);
+        buffer.ResetWrittenCount();
         using var json = new Utf8JsonWriter(buffer, new() { Encoder = HasWideUser ? JavaScriptEncoder.UnsafeRelaxedJsonEscaping : null });
         json.WriteStartObject();
-        json.WriteString("service", Service);
-        if (WorkflowId.Length > 0) json.WriteString("workflow", WorkflowId);
-        if (Scope.Length > 0) json.WriteString("scope", Scope);
+        json.WriteString("service"u8, Service);
+        if (WorkflowId.Length > 0) json.WriteString("workflow"u8, WorkflowId);
+        if (Scope.Length > 0) json.WriteString("scope"u8, Scope);
         if (User.Length > 0)
         {
-            json.WriteString("user", User);
-            json.WriteStartArray("groups");
+            json.WriteString("user"u8, User);
+            json.WriteStartArray("groups"u8);
             foreach (var group in Groups) json.WriteStringValue(group);
             json.WriteEndArray();
-            if (Uid.Length > 0) json.WriteString("uid", Uid);
+            if (Uid.Length > 0) json.WriteString("uid"u8, Uid);
             WriteExtra(json);
         }
 
-        json.WriteString("client", ClientAddress);
-        json.WriteString("scheme", Scheme);
-        if (SignedIn.Length > 0) json.WriteString("signedIn", SignedIn);
-        if (Replicate) json.WriteBoolean("replicate", true);
-        if (Shared) json.WriteBoolean("shared", true);
-        if (Via.Length > 0) json.WriteString("via", Via);
+        json.WriteString("client"u8, ClientAddress);
+        json.WriteString("scheme"u8, Scheme);
+        if (SignedIn.Length > 0) json.WriteString("signedIn"u8, SignedIn);
+        if (Replicate) json.WriteBoolean("replicate"u8, true);
+        if (Shared) json.WriteBoolean("shared"u8, true);
+        if (Via.Length > 0) json.WriteString("via"u8, Via);
         json.WriteEndObject();
         json.Flush();
-        return buffer.WrittenMemory;
+        Scratch = buffer.Capacity <= Bounds.LargeBufferSize ? buffer : null;
+        return buffer.WrittenSpan.ToArray();
     }
 
     private void WriteExtra(Utf8JsonWriter json)
     {
         if (Extra.IsEmpty) return;
-        json.WriteStartArray("extra");
+        json.WriteStartArray("extra"u8);
         foreach (var (key, value) in Extra)
         {
             json.WriteStringValue(key);
@@ -106,19 +112,19 @@ public sealed record StreamHead
             var root = document.RootElement;
             var head = new StreamHead
             {
-                Service = Text(root, "service", Bounds.ServiceNameLengthMax),
-                WorkflowId = Text(root, "workflow", 32),
-                Scope = Text(root, "scope", Bounds.ScopeLengthMax),
-                User = root.TryGetProperty("user", out var user) ? NameOf(user) : "",
-                Groups = root.TryGetProperty("groups", out var groups) ? NamesOf(groups) : [],
-                Uid = root.TryGetProperty("uid", out var uid) ? NameOf(uid) : "",
-                Extra = root.TryGetProperty("extra", out var extra) ? ExtraIn(extra) : [],
-                ClientAddress = Text(root, "client", 64),
-                Scheme = Text(root, "scheme", 5),
-                SignedIn = Text(root, "signedIn", 64),
-                Replicate = root.TryGetProperty("replicate", out var replicate) && replicate.GetBoolean(),
-                Shared = root.TryGetProperty("shared", out var shared) && shared.GetBoolean(),
-                Via = Text(root, "via", Bounds.ViaLengthMax),
+                Service = Text(root, "service"u8, Bounds.ServiceNameLengthMax),
+                WorkflowId = Text(root, "workflow"u8, 32),
+                Scope = Text(root, "scope"u8, Bounds.ScopeLengthMax),
+                User = root.TryGetProperty("user"u8, out var user) ? NameOf(user) : "",
+                Groups = root.TryGetProperty("groups"u8, out var groups) ? NamesOf(groups) : [],
+                Uid = root.TryGetProperty("uid"u8, out var uid) ? NameOf(uid) : "",
+                Extra = root.TryGetProperty("extra"u8, out var extra) ? ExtraIn(extra) : [],
+                ClientAddress = Text(root, "client"u8, 64),
+                Scheme = Text(root, "scheme"u8, 5),
+                SignedIn = Text(root, "signedIn"u8, 64),
+                Replicate = root.TryGetProperty("replicate"u8, out var replicate) && replicate.GetBoolean(),
+                Shared = root.TryGetProperty("shared"u8, out var shared) && shared.GetBoolean(),
+                Via = Text(root, "via"u8, Bounds.ViaLengthMax),
             };
             var isUser = UserNames.SizeOf(head.User, head.Groups) <= Bounds.UserSizeMax && head.Uid.Length <= Bounds.UserUidLengthMax;
             return head.Service.Length > 0 && head.Scheme is "http" or "https" && isUser ? head : null;
@@ -148,7 +154,7 @@ public sealed record StreamHead
         return [.. words.Chunk(2).Select(pair => KeyValuePair.Create(pair[0], pair[1]))];
     }
 
-    private static string Text(JsonElement root, string name, int lengthMax) =>
+    private static string Text(JsonElement root, ReadOnlySpan<byte> name, int lengthMax) =>
         root.TryGetProperty(name, out var value) ? Checked(value.GetString(), lengthMax) : "";
 
     // All of these become field values or look-ups: what is no plain ASCII was not written by an agent.

@@ -23,6 +23,9 @@ public sealed record Scope(ImmutableArray<Binding> Bindings)
 {
     private string? _text;
 
+    // Each workflow keeps its scope for a minute. With this, the requests of one scope share it and its text.
+    private Scope? _bound;
+
     /// <summary>Whether the scope is a bare location, which binds only the service that was addressed.</summary>
     public bool IsBare => Bindings.Length == 1 && Bindings[0].Service.Length == 0;
 
@@ -76,7 +79,9 @@ public sealed record Scope(ImmutableArray<Binding> Bindings)
     public Scope Resolve(string addressedService, string here)
     {
         var scope = WithHere(here);
-        return scope.IsBare ? new Scope([scope.Bindings[0] with { Service = addressedService }]) : scope;
+        if (!scope.IsBare) return scope;
+        var binding = scope.Bindings[0] with { Service = addressedService };
+        return _bound is { } bound && bound.Bindings[0] == binding ? bound : _bound = new Scope([binding]);
     }
 
     /// <inheritdoc/>

@@ -479,6 +479,7 @@ internal sealed class LinkSession
     {
         // A peer that heard no acknowledgements would stop at the end of its window.
         _liveness.OnProgress(now);
+        Queues.Window.OnPeerLoad(now);
         var kind = lane == LinkLane.Bulk ? FrameKind.BulkAcknowledgement : FrameKind.ControlAcknowledgement;
         Write(LinkLane.Control, new Frame { Kind = kind, Offset = _received[(int)lane] }, now);
     }

@@ -162,7 +162,7 @@ internal sealed class LinkStream : ByteTransport, ILine
         var (now, headSize) = (_link.NowUs, _opening?.Length ?? 0);
         _burst = Math.Max(0, Math.Min(_burst, Bounds.SmallWriteSizeMax) - ((now - _sentUs) / 1000 * Bounds.SmallTrafficRate / 1000));
         _burst += headSize + data.Length;
-        var isSmall = _burst <= Bounds.SmallWriteSizeMax;
+        var isSmall = _burst <= Bounds.SmallWriteSizeMax || headSize + data.Length <= Bounds.FrameCost;
 
         // At the border the end goes with the bytes before it: on the control lane.
         var isBulk = _sent + data.Length > Bounds.StreamControlSizeMax;

@@ -91,8 +91,7 @@ internal sealed class ReceiveBuffer(WindowBudget budget)
     // Pieces in pooled arrays; small ones are gathered, so that many single bytes do not each cost an array.
     private sealed class Chain
     {
-        private readonly Queue<byte[]> _full = new();
-        private readonly Queue<int> _sizes = new();
+        private Queue<byte[]>? _full;
         private byte[]? _last;
         private int _lastSize;
         private int _taken;
@@ -110,8 +109,7 @@ internal sealed class ReceiveBuffer(WindowBudget budget)
                 _lastSize += fits;
                 piece = piece[fits..];
                 if (piece.Length == 0) return;
-                _full.Enqueue(_last);
-                _sizes.Enqueue(_lastSize);
+                (_full ??= new()).Enqueue(_last);
             }
 
             _last = ArrayPool<byte>.Shared.Rent(Math.Max(piece.Length, Bounds.StreamGatherSize));
@@ -124,9 +122,9 @@ internal sealed class ReceiveBuffer(WindowBudget budget)
             var total = 0;
             while (total < to.Length && Length > 0)
             {
-                var isLast = _full.Count == 0;
-                var array = isLast ? _last! : _full.Peek();
-                var size = isLast ? _lastSize : _sizes.Peek();
+                var isLast = _full is not { Count: > 0 };
+                var array = isLast ? _last! : _full!.Peek();
+                var size = isLast ? _lastSize : array.Length;
                 var count = Math.Min(size - _taken, to.Length - total);
                 array.AsSpan(_taken, count).CopyTo(to[total..]);
                 total += count;
@@ -149,13 +147,12 @@ internal sealed class ReceiveBuffer(WindowBudget budget)
                 return;
             }
 
-            ArrayPool<byte>.Shared.Return(_full.Dequeue());
-            _sizes.Dequeue();
+            ArrayPool<byte>.Shared.Return(_full!.Dequeue());
         }
 
         public void Clear()
         {
-            while (_full.Count > 0) Drop(isLast: false);
+            while (_full is { Count: > 0 }) Drop(isLast: false);
             if (_last is not null) Drop(isLast: true);
             Length = 0;
         }

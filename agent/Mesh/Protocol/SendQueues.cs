@@ -95,7 +95,9 @@ internal sealed class SendQueues(LinkSession link)
                 return true;
             }
 
-            if (next.Stream is { } stream) SendPiece(next, stream, Math.Min(size, next.Data.Length), now);
+            // A few bytes more are not worth another frame and another turn. The frames of a relayed link always leave some.
+            if (next.Data.Length <= size + Bounds.FrameCost) size = next.Data.Length;
+            if (next.Stream is { } stream) SendPiece(next, stream, size, now);
             else SendMessage(next, now);
         }
 

@@ -21,6 +21,7 @@ internal sealed class SendWindow
     private long _delivered;
     private long _lastUs;
     private long _lastAtUs;
+    private long _peerLoadedUs = -KeptUs;
 
     // The round trip of the empty line: of late, and the least of all.
     private long _emptyUs = int.MaxValue;
@@ -77,6 +78,9 @@ internal sealed class SendWindow
         if (_total == 0 && now - _lastAtUs >= KeptUs) Size = Math.Min(Size, Bounds.LinkWindowStartSize);
     }
 
+    /// <summary>The peer sends under its own window too.</summary>
+    public void OnPeerLoad(long now) => _peerLoadedUs = now;
+
     /// <summary>Notes a frame that the peer will acknowledge.</summary>
     public void OnSent(LinkLane lane, ulong sequence, TrafficClass kind, int bytes, long now)
     {
@@ -132,6 +136,9 @@ internal sealed class SendWindow
         var allowedUs = Math.Clamp(_emptyUs, QueueMinUs, QueueMaxUs);
         if (queuedUs < allowedUs / 4) (allowedUs, _emptyAtUs) = (Math.Max(QueueMaxUs, _emptyUs), now);
 
+        // The window makes up for a queue on the way back. If both ends did so for each other's queues, these would grow without end.
+        var backUs = now - _peerLoadedUs > 2 * _lastUs ? _lastUs - tookUs : Math.Min(_lastUs - tookUs, QueueMaxUs / 2);
+
         // A small window tolerates the longest queue, or jitter and other traffic would leave nothing of it.
         var fitting = Math.Max(DeliveredWith(allowedUs), Math.Min(Bounds.LinkWindowSmallSize, DeliveredWith(QueueMaxUs)));
 
@@ -139,6 +146,6 @@ internal sealed class SendWindow
         var size = fitting < delivered ? Math.Min(Size, fitting) : Math.Max(Size, Math.Min(fitting, GrowthMax * delivered));
         Size = Math.Clamp(size, Bounds.LinkWindowSizeMin, Bounds.LinkWindowSizeMax);
 
-        long DeliveredWith(long queueUs) => delivered * (_lastUs - queuedUs + queueUs) / _lastUs;
+        long DeliveredWith(long queueUs) => delivered * (_emptyUs + backUs + queueUs) / _lastUs;
     }
 }
