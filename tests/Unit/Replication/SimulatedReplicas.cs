@@ -187,7 +187,7 @@ internal sealed class SimulatedReplicas : IDisposable
             _log = _log?.Crash(all._chance, recovery.Visit) ?? new MemoryOperationLog();
             var parts = PartsOf(recovery.Open(_log, new LogRetention()), _running.Token);
             _ = _groups!.OpenAsync(machines => new(_host = all._groups.Join(name, machines)), parts);
-            Recovery = new TableRecovery(parts.Index, _groups, all._time, _running.Token);
+            Recovery = new TableRecovery(parts.Index, _groups, parts.Shared.Context);
             Recovery.Begin();
         }
 
