@@ -73,11 +73,11 @@ internal sealed class SimulatedGroup : IReplicaGroup
     {
         if (entry.Length > Bounds.GroupEntrySizeMax)
             throw new GroupException(GroupError.TooLarge, $"an entry has at most {Bounds.GroupEntrySizeMax} bytes, not {entry.Length}");
-        await ReachMajorityAsync(cancellation);
+        await ReachLeaderAsync(entry.Length, cancellation);
         long index;
         lock (_groups.Gate)
         {
-            if (Shared.Leader is null || !_groups.Reaches(Site, Shared.Leader)) Elect(Site);
+            EnsureLeader();
             if (_groups.IsLeaderLost())
             {
                 if (_groups.Tosses()) Shared.Commit(entry);
@@ -109,15 +109,16 @@ internal sealed class SimulatedGroup : IReplicaGroup
 
     public async ValueTask BarrierAsync(CancellationToken cancellation = default)
     {
-        await ReachMajorityAsync(cancellation);
+        await ReachLeaderAsync(0, cancellation);
         long index;
         lock (_groups.Gate)
         {
-            if (Shared.Leader is null || !_groups.Reaches(Site, Shared.Leader)) Elect(Site);
+            EnsureLeader();
             index = Shared.LastIndex;
         }
 
         _groups.CatchUp();
+        await _groups.TravelAsync(Shared, hops => Leader is { } at ? hops.RoundOf(at) + hops.Way(at, Site) : default, cancellation);
         await AppliedAsync(index, cancellation);
     }
 
@@ -137,8 +138,26 @@ internal sealed class SimulatedGroup : IReplicaGroup
 
     private TimeSpan Now => _groups.Time.GetElapsedTime(0);
 
+    // Null when this site has to campaign. Groups sleep only where there are lines, since nothing but time would show it.
+    private string? Leader =>
+        Shared.Leader is { } leader && _groups.Reaches(Site, leader) && !(Shared.Hops?.Unused > _groups.IdleTime) ? leader : null;
+
+    private void EnsureLeader()
+    {
+        if (Leader is null) Elect(Site);
+        Shared.Hops?.Touch();
+    }
+
+    // The way to the leader, or a round of votes.
+    private async ValueTask ReachLeaderAsync(int bytes, CancellationToken cancellation)
+    {
+        await _groups.TravelAsync(Shared, hops => Leader is { } leader ? hops.Way(Site, leader, bytes) : hops.RoundOf(Site), cancellation);
+        await ReachMajorityAsync(cancellation);
+    }
+
     private void Elect(string site)
     {
+        Shared.Hops?.Touch();
         Shared.Elect(site);
         Shared.Choice.Stay(Now);
     }

@@ -71,6 +71,7 @@ public sealed class SimulatedGroupHost : IGroupHost
         lock (_groups.Gate) group = _groups.FindOrFound(founding, Site);
         if (group is null) throw new GroupException(GroupError.NotFounded, $"the group of {string.Join(", ", sites)} is not founded: too few are reached");
         _groups.OpenEverywhere(group);
+        await _groups.TravelAsync(group, hops => hops.RoundOf(Site), cancellation);
         return Find(founding.Id)!;
     }
 

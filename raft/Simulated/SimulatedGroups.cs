@@ -48,6 +48,11 @@ public sealed class SimulatedGroups(TimeProvider time, Random chance, SimulatedF
     /// <summary>What goes wrong from now on.</summary>
     public SimulatedFaults Faults { get; set; } = faults ?? new SimulatedFaults();
 
+    /// <summary>The lines between the sites; null when only <see cref="SimulatedFaults.DelayMax"/> takes time.</summary>
+    public SimulatedLine? Line { get; init; }
+
+    internal TimeSpan IdleTime => _options.IdleTime;
+
     /// <summary>A site comes up: its host replays what the site knew before.</summary>
     /// <param name="site">Its name.</param>
     /// <param name="machines">Gives the machine of a group, once for each group at a start.</param>
@@ -144,6 +149,13 @@ public sealed class SimulatedGroups(TimeProvider time, Random chance, SimulatedF
 
     internal Task DelayAsync(CancellationToken cancellation) => Task.Delay(NextDelay(), time, cancellation);
 
+    /// <summary>Waits for some hops, if the group has lines.</summary>
+    internal Task TravelAsync(SharedGroup group, Func<SimulatedHops, TimeSpan> hops, CancellationToken cancellation)
+    {
+        lock (Gate)
+            return group.Hops is { } of && hops(of) is { Ticks: > 0 } way ? Task.Delay(way, time, cancellation) : Task.CompletedTask;
+    }
+
     internal bool Reaches(string a, string b) => string.Equals(a, b, StringComparison.Ordinal)
         ? _hosts.ContainsKey(a)
         : _hosts.ContainsKey(a) && _hosts.ContainsKey(b) && !_cutOff.Contains(a) && !_cutOff.Contains(b)
@@ -171,6 +183,7 @@ public sealed class SimulatedGroups(TimeProvider time, Random chance, SimulatedF
         if (there < (founding.Sites.Length == 2 ? 2 : (founding.Sites.Length / 2) + 1)) return null;
         if (founding.Witness is { } witness && !_everThere.Contains(witness)) return null;
         group = new SharedGroup(founding, new LeadChoice(_options));
+        if (Line is not null) group.Hops = new SimulatedHops(this, group, Line);
         foreach (var voter in founding.Voters) group.Known[voter] = 0;
         _groups.Add(founding.Id, group);
         return group;
@@ -286,6 +299,7 @@ public sealed class SimulatedGroups(TimeProvider time, Random chance, SimulatedF
 
     private async Task TellAsync(SimulatedGroup group, long index)
     {
+        await TravelAsync(group.Shared, hops => hops.UntilKnownAt(group.Site), CancellationToken.None);
         await DelayAsync(CancellationToken.None);
         bool isReached;
         lock (Gate) isReached = HasMajority(group.Shared, group.Site);
@@ -307,6 +321,9 @@ internal sealed class SharedGroup(GroupFounding founding, LeadChoice choice)
 
     /// <summary>Where its lead belongs.</summary>
     public LeadChoice Choice => choice;
+
+    /// <summary>Null without lines.</summary>
+    public SimulatedHops? Hops { get; set; }
 
     public ImmutableArray<string> Voters { get; private set; } = founding.Voters;
 
@@ -340,6 +357,7 @@ internal sealed class SharedGroup(GroupFounding founding, LeadChoice choice)
     public long Commit(ReadOnlyMemory<byte> entry)
     {
         _entries.Add(entry.ToArray());
+        Hops?.Append(Leader!, entry.Length);
         return LastIndex;
     }
 

@@ -61,6 +61,8 @@ internal static class RoundTrips
             yield return new($"{write.What} at the leader", mesh.Count(1, write, each: 2), atLeader);
             yield return new($"{write.What} at a follower", mesh.Count(2, write, each: 2), atFollower);
         }
+
+        yield return new("read at another site after a create", mesh.CountReadAfterCreate(1), atLeader - 1);
     }
 
     private static IEnumerable<Count> Uneven(SteppedMesh mesh)

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Cheops.Agent.Mesh.Node;
 using Cheops.Tests.Simulation.Worlds;
 using Microsoft.Extensions.Time.Testing;
@@ -46,12 +47,31 @@ internal sealed class SteppedMesh
         var trips = new double[clients * each];
         Run(() => Task.WhenAll(Enumerable.Range(0, clients).Select(async client =>
         {
-            for (var at = client * each; at < (client + 1) * each; at++) trips[at] = await CountAsync(site, write, $"n{site}-{at}");
+            for (var at = client * each; at < (client + 1) * each; at++)
+            {
+                var begun = _time.GetTimestamp();
+                await WriteAsync(site, write, $"n{site}-{at}");
+                trips[at] = TripsSince(begun);
+            }
         })));
         if (_sites.Take(_setting.Members).Any(member => member.Executed != _writes))
             throw Failure($"of {_writes} writes, {string.Join(", ", _sites.Select(one => one.Executed))} are executed");
         Pass(3 * _setting.RoundTripMs);
         return trips.Max();
+    }
+
+    /// <summary>The round trips of a read at the last member, right after a create whose answer says that it is there.</summary>
+    public double CountReadAfterCreate(int site)
+    {
+        var (trips, there) = (0.0, _sites[_setting.Members - 1].Name);
+        Run(async () =>
+        {
+            var id = JsonNode.Parse((await WriteAsync(site, Write.All[0], $"read{site}")).Body)!["id"];
+            var (begun, read) = (_time.GetTimestamp(), Message.Encode($"GET /things/{id} HTTP/1.1", "", ("Host", "h"), ("Scope", there)));
+            var answer = await _sites[site - 1].AskAsync(read);
+            trips = answer is { Status: 200 } ? TripsSince(begun) : throw Failure($"a reader at {there} {Clients.Describe(answer)}");
+        });
+        return trips;
     }
 
     /// <summary>Founds the group at Site1, which then keeps the lead.</summary>
@@ -70,16 +90,18 @@ internal sealed class SteppedMesh
 
     private void Lead() => Run(() => _sites[0].Host!.Groups.Single().LeadAsync("Site1").AsTask());
 
-    private async Task<double> CountAsync(int site, Write write, string name)
+    private double TripsSince(long begun) => _time.GetElapsedTime(begun).TotalMilliseconds / _setting.RoundTripMs;
+
+    private async Task<Message> WriteAsync(int site, Write write, string name)
     {
-        var (begun, value) = (_time.GetTimestamp(), Interlocked.Increment(ref _writes));
+        var value = Interlocked.Increment(ref _writes);
         var members = _sites[.._setting.Members].Select(member => member.Name).ToArray();
         var answer = await _sites[site - 1].AskAsync(Message.Encode(
             $"{write.Method} {write.Collection}{(write.Method == "POST" ? "" : $"/{name}")} HTTP/1.1",
             write.Method == "DELETE" ? "" : $$"""{"name":"{{name}}","value":{{value}}}""",
             ("Host", World.Service), ("Content-Type", "application/json"), ("Scope", string.Join(" & ", members))));
         return answer is { Status: < 300 } && answer.Field("Cheops-Replicas") == string.Join("; ", members.Select(one => $"{one}=applied"))
-            ? _time.GetElapsedTime(begun).TotalMilliseconds / _setting.RoundTripMs
+            ? answer
             : throw Failure($"{write.What}: the client {Clients.Describe(answer)}");
     }
 

@@ -24,6 +24,9 @@ internal sealed partial class Clients(World world)
     /// <summary>Whether nobody waits for an answer, or is about to ask again.</summary>
     public bool AreQuiet => _waiting == 0 && _trying == 0;
 
+    /// <summary>How long the last write has taken, and what its answer says of the sites.</summary>
+    public (TimeSpan Took, string? Replicas) LastWrite { get; private set; }
+
     /// <summary>Begins what a client asks for.</summary>
     public void Begin(Ask ask) => _life.Run(() => world.Watch($"client of operation {ask.Number}", AskAsync(ask)));
 
@@ -65,7 +68,9 @@ internal sealed partial class Clients(World world)
         world.Tell(ask.Site, ask.Thing, $"a client asks {operation}: {request.Method} {request.Target}{(scopeText.Length > 0 ? $" {{{World.Service}: {scopeText}}}" : "")}");
         var namesSites = scopeText.Length > 0 && thing == ask.Thing;
         if (namesSites) _scoped[thing] = _scoped.GetValueOrDefault(thing) + 1;
+        var begun = world.Now;
         var answer = await ExchangeAsync(ask, operation, request, scopeText);
+        LastWrite = (TimeSpan.FromTicks(world.Now - begun), answer?.Field("Cheops-Replicas"));
         if (namesSites && answer is not null) _scoped[thing]--;
         var told = ToldBy(answer);
         world.Tell(ask.Site, ask.Thing, $"the client of {operation} {Describe(answer)}: {told.ToString().ToLowerInvariant()}");

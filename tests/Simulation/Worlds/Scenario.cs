@@ -130,6 +130,9 @@ internal sealed record Wishes
 
     /// <summary>Whether users have rights by site; null for what the seed says. Never where sites come and go.</summary>
     public bool? Rights { get; init; }
+
+    /// <summary>Whether the lines are slow; null for what the seed says.</summary>
+    public bool? Slow { get; init; }
 }
 
 /// <summary>All that is decided before a world begins: it is data, so that parts of it can be left out.</summary>
@@ -182,6 +185,9 @@ internal sealed record Scenario
     /// <summary>Whether a site that starts does not know how far its groups were committed.</summary>
     public bool ForgetsCommit { get; init; }
 
+    /// <summary>Null in a world whose sites are near.</summary>
+    public SlowLines? Lines { get; init; }
+
     /// <summary>The share of messages on links that is lost.</summary>
     public double Loss { get; init; }
 
@@ -231,6 +237,7 @@ internal sealed record Scenario
             JitterMs = chance.Next(30),
             BulkDelayMs = chance.Next(2) * chance.Next(50),
             DriftPpm = chance.Next(200),
+            Lines = wishes.Slow ?? (wishes.HasExtras && SlowLines.AreDrawn(seed)) ? SlowLines.Of(seed) : null,
         };
         if (wishes.HasExtras) scenario = Extras.Add(scenario, length);
         if (wishes.Changes ?? Changes.AreDrawn(seed)) scenario = Changes.Add(scenario, things.Keys, length);

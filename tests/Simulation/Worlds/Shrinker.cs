@@ -20,7 +20,7 @@ internal static class Shrinker
             Try(scenario with { Steps = scenario.Steps.RemoveAll(one => one is AskOfItem ask && !outcome.Concerned.Contains(ask.Item)) });
         foreach (var calmer in (Func<Scenario, Scenario>[])[
             one => one with { Loss = 0 }, one => one with { Duplication = 0 }, one => one with { JitterMs = 0 }, one => one with { DriftPpm = 0 }, one => one with { BulkDelayMs = 0 },
-            one => one with { LeaderLostPerMille = 0 }, one => one with { ForgetsCommit = false }])
+            one => one with { LeaderLostPerMille = 0 }, one => one with { ForgetsCommit = false }, one => one with { Lines = null }])
             Try(calmer(scenario));
 
         for (var size = scenario.Steps.Length / 2; size > 0; size = size > 1 ? size / 2 : Shrunk() ? 1 : 0)

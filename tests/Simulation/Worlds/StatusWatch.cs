@@ -29,11 +29,12 @@ internal sealed class StatusWatch : IReplicationTruth
     {
         var scenario = world.Scenario;
         var everyMs = BeatSchedule.RestOf(scenario.Sites.Length - 1) * Bounds.LinkTickMs;
+        var lineMs = scenario.Lines?.MsFor(Bounds.FramePayloadSizeMax) ?? 0;
         (_world, _sites) = (world, sites);
         _replicationJudge = new ReplicationJudge(this);
         _sitesJudge = new SitesJudge(scenario.Sites, world.Reachability, new SitesPromise(
             SilentMax: Ms(everyMs * (Bounds.HeartbeatsMissedMax + 1) + (2 * Bounds.LinkTickMs)),
-            DelayMax: Ms(scenario.JitterMs + scenario.BulkDelayMs + 3),
+            DelayMax: Ms(scenario.JitterMs + scenario.BulkDelayMs + 3 + lineMs),
             MetMax: Ms(10_000),
             LosesNothing: scenario.Loss == 0));
     }

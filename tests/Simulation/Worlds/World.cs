@@ -33,6 +33,7 @@ internal sealed partial class World
 
     private const int MeetMs = 3_000;
     private const int RestMaxMs = 240_000;
+    private const int CountsMax = 10;
 
     private readonly Scheduler _scheduler;
     private readonly List<Violation> _violations = [];
@@ -62,7 +63,10 @@ internal sealed partial class World
             DelayMax = TimeSpan.FromMilliseconds(5 + scenario.JitterMs),
         };
         // Worlds are short: leaders change as often as in a day of a real one.
-        Groups = new SimulatedGroups(Clock, ChanceFor("groups"), faults, new GroupOptions { LeadTimeMin = TimeSpan.FromSeconds(2) });
+        Groups = new SimulatedGroups(Clock, ChanceFor("groups"), faults, new GroupOptions { LeadTimeMin = TimeSpan.FromSeconds(2) })
+        {
+            Line = scenario.Lines is null ? null : TimeOnLine,
+        };
         string[] profiles = [scenario.Layout.Profile, .. scenario.Boxes.IsEmpty ? (string[])[] : [Depots.ProfileOf(scenario)], .. scenario.Herds.IsEmpty ? (string[])[] : [Farms.Profile]];
         if (scenario.Merges is { } merges) profiles = [.. profiles, .. (Stores = new Stores(this, merges)).Profiles];
         if (!scenario.Offers.IsEmpty) (Markets, profiles) = (new Markets(this), [.. profiles, Markets.Profile]);
@@ -247,6 +251,7 @@ internal sealed partial class World
         var healedAt = NowMs;
         RunUntil(healedAt + RestMaxMs, () => AreQuiet && IsAtRest && Farms is not { IsInOrder: false });
         if (IsAtRest) GoOn();
+        if (IsAtRest && _violations.Count == 0 && Places.Lost.Count == 0 && Scenario.Lines is { } slow) CountRoundTrips(slow);
         if (IsAtRest && Scenario.Steps.Any(step => step is StartLate)) GoOnWithoutOne();
         if (IsAtRest) _watch.LookAtRest(Present);
         if (IsAtRest) ListAtRest();
@@ -287,6 +292,29 @@ internal sealed partial class World
             Violate("goes on", $"{ask.Thing} could not be made at {ask.Site} when all was healed");
     }
 
+    // Whatever has happened, changes are as quick as in a new mesh. Chance only ever adds time, so the best of a few counts.
+    private void CountRoundTrips(SlowLines slow)
+    {
+        Groups.Faults = Groups.Faults with { DelayMax = TimeSpan.FromMilliseconds(1) };
+        foreach (var way in Scenario.Sites.SelectMany(from => Scenario.Sites.Select(to => Links.Way(from, to))))
+            (way.Jitter, way.BulkDelay, way.BytesPerSecond) = (default, default, 0);
+        var (group, number) = (Groups.All.Single(one => one.Founding.Sites.Length == _sites.Count), 9100);
+        foreach (var isAtLeader in (bool[])[true, false])
+        {
+            var wrong = Enumerable.Range(0, CountsMax).Select(_ => Change(isAtLeader)).TakeWhile(found => found is not null).ToArray();
+            if (wrong.Length == CountsMax) Violate("few round trips", wrong[^1]!);
+        }
+
+        string? Change(bool isAtLeader)
+        {
+            var site = Scenario.Sites.First(one => (one == group.Leader) == isAtLeader);
+            _clients.Begin(new Ask(0, ++number, site, Deed.Put, Scenario.LastThingOf(Scenario.Sites.IndexOf(site)), false, 0));
+            RunUntil(NowMs + RestMaxMs, () => _clients.AreQuiet && IsAtRest);
+            var (took, replicas) = _clients.LastWrite;
+            return RoundTripJudge.Judge(took.TotalMilliseconds / slow.RoundTripMs, group.Voters.Length, isAtLeader, replicas);
+        }
+    }
+
     private void RemoveSafes()
     {
         if (_vaultClients is null) return;
@@ -317,6 +345,14 @@ internal sealed partial class World
         var way = Links.Way(from, to);
         (way.Loss, way.Duplication, way.Jitter) = (Scenario.Loss, Scenario.Duplication, TimeSpan.FromMilliseconds(Scenario.JitterMs));
         way.BulkDelay = TimeSpan.FromMilliseconds(Scenario.BulkDelayMs);
+        if (Scenario.Lines is { } slow && slow.IsBetween(from, to))
+            (way.Delay, way.BytesPerSecond) = (TimeSpan.FromMilliseconds(slow.MsFor(0)), slow.KbitPerSecond * 1000 / 8);
+    }
+
+    private TimeSpan TimeOnLine(string from, string to, int bytes)
+    {
+        var way = Links.Way(from, to);
+        return way.Delay + TimeSpan.FromSeconds(way.BytesPerSecond > 0 ? (double)bytes / way.BytesPerSecond : 0);
     }
 
     private void Carry(Step step)

@@ -42,6 +42,7 @@ public sealed partial class WorldTests(ITestOutputHelper output)
                 Offers = parts[2].Contains('$'),
                 Strong = parts[2].Contains('&'),
                 Rights = parts[2].Contains('!'),
+                Slow = parts[2].Contains('/'),
             }));
         Assert.NotEmpty(known);
     }
