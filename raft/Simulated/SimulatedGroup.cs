@@ -69,15 +69,23 @@ internal sealed class SimulatedGroup : IReplicaGroup
         _ = ApplyAsync();
     }
 
-    public async ValueTask<long> ProposeAsync(ReadOnlyMemory<byte> entry, bool drawsLead, CancellationToken cancellation = default)
+    public ValueTask<long> ProposeAsync(ReadOnlyMemory<byte> entry, bool drawsLead, CancellationToken cancellation = default) =>
+        AppendAsync(entry, drawsLead, isReport: false, cancellation);
+
+    public ValueTask<long> ReportAsync(ReadOnlyMemory<byte> entry, CancellationToken cancellation = default) =>
+        AppendAsync(entry, drawsLead: false, isReport: true, cancellation);
+
+    private async ValueTask<long> AppendAsync(ReadOnlyMemory<byte> entry, bool drawsLead, bool isReport, CancellationToken cancellation)
     {
         if (entry.Length > Bounds.GroupEntrySizeMax)
             throw new GroupException(GroupError.TooLarge, $"an entry has at most {Bounds.GroupEntrySizeMax} bytes, not {entry.Length}");
         await ReachLeaderAsync(entry.Length, cancellation);
         long index;
+        SimulatedGroup? leader;
         lock (_groups.Gate)
         {
             EnsureLeader();
+            leader = _groups.HostReached(Site, Shared.Leader!)?.FindHere(Founding.Id);
             if (_groups.IsLeaderLost())
             {
                 if (_groups.Tosses()) Shared.Commit(entry);
@@ -91,6 +99,8 @@ internal sealed class SimulatedGroup : IReplicaGroup
             }
         }
 
+        // Also a report that is lost with the leader.
+        if (isReport && leader != this) leader?._machine.Reported(Site, entry);
         _groups.CatchUp();
         if (index == 0) throw new GroupException(GroupError.Unknown, "the leader was lost", false);
         await AppliedAsync(index, cancellation);

@@ -61,7 +61,10 @@ internal sealed class SiteGroups(Life world, IGroupHost inner, Func<GroupId, Sit
         public GroupStatus Status => inner.Status;
 
         public async ValueTask<long> ProposeAsync(ReadOnlyMemory<byte> entry, bool drawsLead, CancellationToken cancellation = default) =>
-            await world.Begin(() => log.ProposeAsync(inner, entry, drawsLead, cancellation));
+            await world.Begin(() => log.ProposeAsync(entry, () => inner.ProposeAsync(entry, drawsLead, cancellation)));
+
+        public async ValueTask<long> ReportAsync(ReadOnlyMemory<byte> entry, CancellationToken cancellation = default) =>
+            await world.Begin(() => log.ProposeAsync(entry, () => inner.ReportAsync(entry, cancellation)));
 
         public async ValueTask<ReadOnlyMemory<byte>> ReadAsync(long index, CancellationToken cancellation = default) =>
             await world.Begin(() => inner.ReadAsync(index, cancellation).AsTask());
@@ -116,6 +119,8 @@ internal sealed class SiteGroups(Life world, IGroupHost inner, Func<GroupId, Sit
             await site.AwakeAsync();
             await site.Begin(() => Done(inner.ReplayedAsync(seenUntil)));
         }
+
+        public void Reported(string from, ReadOnlyMemory<byte> entry) => site.RunAwake(() => inner.Reported(from, entry));
 
         public void Forgot(long until) => inner.Forgot(until);
 

@@ -20,13 +20,13 @@ internal sealed class SiteLog(World world, string site, LogHistory history)
     public void OnTaken(long index) => Until = index;
 
     /// <summary>Proposes an entry.</summary>
-    public async Task<long> ProposeAsync(IReplicaGroup group, ReadOnlyMemory<byte> entry, bool drawsLead, CancellationToken cancellation)
+    public async Task<long> ProposeAsync(ReadOnlyMemory<byte> entry, Func<ValueTask<long>> propose)
     {
         world.OnProposed(entry);
         var call = history.OnCalled(site, LogHistory.NameOf(entry.Span));
         try
         {
-            var index = await group.ProposeAsync(entry, drawsLead, cancellation);
+            var index = await propose();
             history.OnAnswered(call, index);
             return index;
         }

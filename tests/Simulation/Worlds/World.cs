@@ -35,6 +35,9 @@ internal sealed partial class World
     private const int RestMaxMs = 240_000;
     private const int CountsMax = 10;
 
+    // What the deciding service and the slowest following one take together, on average.
+    private const int ServicesMs = 30;
+
     private readonly Scheduler _scheduler;
     private readonly List<Violation> _violations = [];
     private readonly List<Action> _healing = [];
@@ -311,7 +314,8 @@ internal sealed partial class World
             _clients.Begin(new Ask(0, ++number, site, Deed.Put, Scenario.LastThingOf(Scenario.Sites.IndexOf(site)), false, 0));
             RunUntil(NowMs + RestMaxMs, () => _clients.AreQuiet && IsAtRest);
             var (took, replicas) = _clients.LastWrite;
-            return RoundTripJudge.Judge(took.TotalMilliseconds / slow.RoundTripMs, group.Voters.Length, isAtLeader, replicas);
+            var roundTrips = (took.TotalMilliseconds - ServicesMs) / slow.RoundTripMs;
+            return RoundTripJudge.Judge(roundTrips, group.Voters.Length, isAtLeader, replicas);
         }
     }
 
