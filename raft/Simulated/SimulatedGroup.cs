@@ -81,11 +81,11 @@ internal sealed class SimulatedGroup : IReplicaGroup
             throw new GroupException(GroupError.TooLarge, $"an entry has at most {Bounds.GroupEntrySizeMax} bytes, not {entry.Length}");
         await ReachLeaderAsync(entry.Length, cancellation);
         long index;
-        SimulatedGroup? leader;
+        string leader;
         lock (_groups.Gate)
         {
             EnsureLeader();
-            leader = _groups.HostReached(Site, Shared.Leader!)?.FindHere(Founding.Id);
+            leader = Shared.Leader!;
             if (_groups.IsLeaderLost())
             {
                 if (_groups.Tosses()) Shared.Commit(entry);
@@ -100,7 +100,7 @@ internal sealed class SimulatedGroup : IReplicaGroup
         }
 
         // Also a report that is lost with the leader.
-        if (isReport && leader != this) leader?._machine.Reported(Site, entry);
+        foreach (var site in isReport ? Shared.Voters.Remove(Site) : []) _ = AnnounceAsync(leader, site, entry);
         _groups.CatchUp();
         if (index == 0) throw new GroupException(GroupError.Unknown, "the leader was lost", false);
         await AppliedAsync(index, cancellation);
@@ -156,6 +156,13 @@ internal sealed class SimulatedGroup : IReplicaGroup
     {
         if (Leader is null) Elect(Site);
         Shared.Hops?.Touch();
+    }
+
+    private async Task AnnounceAsync(string leader, string site, ReadOnlyMemory<byte> report)
+    {
+        if (site != leader && Shared.Voters.Length <= SimulatedHops.VotersOfCommitOnArrivalMax) return;
+        await _groups.TravelAsync(Shared, hops => hops.Way(leader, site, report.Length), CancellationToken.None);
+        (_groups.HostReached(leader, site)?.Find(Founding.Id) as SimulatedGroup)?._machine.Reported(Site, report);
     }
 
     // The way to the leader, or a round of votes.

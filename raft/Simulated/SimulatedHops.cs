@@ -9,7 +9,7 @@ public delegate TimeSpan SimulatedLine(string from, string to, int bytes);
 /// </summary>
 internal sealed class SimulatedHops(SimulatedGroups groups, SharedGroup group, SimulatedLine line)
 {
-    private const int VotersOfCommitOnArrivalMax = 3;
+    public const int VotersOfCommitOnArrivalMax = 3;
 
     // Of the last entry. No entry overtakes another.
     private readonly Dictionary<string, TimeSpan> _arrivesAt = [];

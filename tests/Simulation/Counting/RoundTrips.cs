@@ -3,14 +3,14 @@ using System.Globalization;
 namespace Cheops.Tests.Simulation.Counting;
 
 /// <summary>A mesh, of whose sites the first <paramref name="Members"/> replicate.</summary>
-internal sealed record Setting(string Name, int Sites, int Members, int RoundTripMs = 100, bool IsSite2Near = false)
+internal sealed record Setting(string Name, int Sites, int Members, int RoundTripMs = 100, bool IsSite2Near = false, int BytesPerSecond = 0)
 {
     public TimeSpan RoundTripOf(string one, string other) =>
         TimeSpan.FromMilliseconds(IsSite2Near && (one, other) is ("Site1", "Site2") or ("Site2", "Site1") ? 4 : RoundTripMs);
 }
 
 /// <summary>A kind of write.</summary>
-internal sealed record Write(string What, string Method, string Collection)
+internal sealed record Write(string What, string Method, string Collection, int Bytes = 0)
 {
     /// <summary>The creates come first. The last two need what the second has made.</summary>
     public static readonly Write[] All =
@@ -47,6 +47,7 @@ internal static class RoundTrips
             Judge(new("five sites", 5, 5), mesh => Awake(mesh, 3.4, 5.4)),
             Judge(Three with { Name = "a near and a far follower", IsSite2Near = true }, Uneven),
             Judge(Three, Slept),
+            Judge(Three with { Name = "600 ms and 128 kbit/s", RoundTripMs = 600, BytesPerSecond = 16_000 }, Narrow),
             .. new[] { Three, Pair }.SelectMany(setting => Write.All[..3].Select(write =>
                 Judge(setting, mesh => [new($"first {write.What}", mesh.Count(2, write), 4.4)]))),
         ];
@@ -70,6 +71,15 @@ internal static class RoundTrips
         mesh.Found();
         yield return new("create", mesh.Count(1, Write.All[0], each: 2), 1.4);
         yield return new("creates of 8 clients", mesh.Count(1, Write.All[0], clients: 8, each: 8), 2.4);
+    }
+
+    // The line takes 10.4 round trips for 100 kB. A named create is also in the question to the others.
+    private static IEnumerable<Count> Narrow(SteppedMesh mesh)
+    {
+        mesh.Found();
+        yield return new("create", mesh.Count(1, Write.All[0]), 2.4);
+        yield return new("create of 100 kB", mesh.Count(1, Write.All[0] with { Bytes = 100_000 }), 16);
+        yield return new("named create of 100 kB", mesh.Count(1, Write.All[1] with { Bytes = 100_000 }), 27);
     }
 
     private static IEnumerable<Count> Slept(SteppedMesh mesh)

@@ -30,7 +30,12 @@ internal sealed class SteppedMesh
         foreach (var site in _sites)
         {
             var others = _sites.Where(other => other != site).Select(other => other.Name).ToArray();
-            foreach (var other in others) links.Way(site.Name, other).Delay = setting.RoundTripOf(site.Name, other) / 2;
+            foreach (var other in others)
+            {
+                var way = links.Way(site.Name, other);
+                (way.Delay, way.BytesPerSecond) = (setting.RoundTripOf(site.Name, other) / 2, setting.BytesPerSecond);
+            }
+
             Run(() => site.StartAsync(others, links, _time));
         }
 
@@ -98,7 +103,7 @@ internal sealed class SteppedMesh
         var members = _sites[.._setting.Members].Select(member => member.Name).ToArray();
         var answer = await _sites[site - 1].AskAsync(Message.Encode(
             $"{write.Method} {write.Collection}{(write.Method == "POST" ? "" : $"/{name}")} HTTP/1.1",
-            write.Method == "DELETE" ? "" : $$"""{"name":"{{name}}","value":{{value}}}""",
+            write.Method == "DELETE" ? "" : $$"""{"name":"{{name}}","value":{{value}},"pad":"{{new string('x', write.Bytes)}}"}""",
             ("Host", World.Service), ("Content-Type", "application/json"), ("Scope", string.Join(" & ", members))));
         return answer is { Status: < 300 } && answer.Field("Cheops-Replicas") == string.Join("; ", members.Select(one => $"{one}=applied"))
             ? answer
