@@ -438,9 +438,6 @@ public static class Bounds
     /// <summary>How long a line's rate and distance are believed without being measured again.</summary>
     public const int LineMeasureKeptMs = 30_000;
 
-    /// <summary>Bytes a second that any line is taken to carry.</summary>
-    public const int LineRateMin = 8_000;
-
     /// <summary>How long an opening is worth carrying out.</summary>
     public const int OpenTimeMaxMs = 5_000;
 

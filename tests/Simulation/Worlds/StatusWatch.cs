@@ -96,7 +96,8 @@ internal sealed class StatusWatch : IReplicationTruth
             foreach (var lie in _sitesJudge.Judge(site.Name, _world.Now, sites.RootElement.GetProperty("sites"))) _world.Violate(Promise, lie);
         }
 
-        using var groups = site.LookAt(ReplicationPaths.Groups)!;
+        using var groups = site.LookAt(ReplicationPaths.Groups);
+        if (groups is null) return false;
         using var replicants = site.LookAt(ReplicationPaths.Replicants + "?look=0")!;
         using var operations = site.LookAt(ReplicationPaths.Operations + "?all=1")!;
         var told = new ToldReplication(site.Name, ListIn(groups, "groups"), ListIn(replicants, "replicants"), ListIn(operations, "operations"));
