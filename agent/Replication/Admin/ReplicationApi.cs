@@ -26,7 +26,7 @@ internal sealed class ReplicationApi(
         var path = request.Path.Split('/', StringSplitOptions.RemoveEmptyEntries)[2..];
         try
         {
-            await awaitReports();
+            if (request.Parameter("look") != "0") await awaitReports();
             return (path, request.Method is HttpMethod.Get or HttpMethod.Head) switch
             {
                 (["conflicts"], true) => conflicts.List(request),

@@ -46,6 +46,14 @@ internal sealed partial class World
         RunUntil(NowMs + RestMaxMs, () => _clients.AreQuiet);
         RunUntil(NowMs + ComebackMs / 2, static () => false);
 
+        // A site verifies one replica after the other, each with a barrier, a comparison and a report.
+        var unverified = site.Replication!.Index.Unverified;
+        if (Scenario.Lines is { } slow)
+        {
+            RunUntil(NowMs + (10L * slow.RoundTripMs * unverified.All().Length), () => unverified.All().Length == 0);
+            RunUntil(NowMs + (4 * slow.RoundTripMs), static () => false);
+        }
+
         string[] executed = [.. History.Applied.Skip(before).Where(one => one.Site == site.Name).Select(one => one.Operation)];
         foreach (var wrong in ComebackJudge.Judge(site.Name, ReplicasOf(site), executed, asked)) Violate(wrong.Promise, wrong.Detail);
     }

@@ -18,9 +18,6 @@ internal sealed partial class Site
     {
         if (_agent is not { Replication: not null, Api: not null } agent || agent.Life.IsStill) return null;
         var answered = agent.Life.Make(() => agent.Looks.AnswerAsync(HttpMethod.Get, Encoding.ASCII.GetBytes(target), mayChange: true).AsTask());
-
-        // The API waits for reports that are not committed yet, and then tells of a later moment.
-        if (!answered.IsCompleted) return null;
         return answered is { IsCompletedSuccessfully: true, Result.Status: 200 } ? JsonDocument.Parse(answered.Result.Body) : throw new InvalidOperationException($"{target} was not answered at once");
     }
 

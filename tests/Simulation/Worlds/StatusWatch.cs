@@ -16,6 +16,9 @@ internal sealed class StatusWatch : IReplicationTruth
     /// <summary>The promise that a lie breaks.</summary>
     public const string Promise = "status tells the truth";
 
+    // What a slow line's queue may add to a round trip.
+    private const int QueueMs = 1_000;
+
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(1);
 
     private readonly World _world;
@@ -30,10 +33,11 @@ internal sealed class StatusWatch : IReplicationTruth
         var scenario = world.Scenario;
         var everyMs = BeatSchedule.RestOf(scenario.Sites.Length - 1) * Bounds.LinkTickMs;
         var lineMs = scenario.Lines?.MsFor(Bounds.FramePayloadSizeMax) ?? 0;
+        var queuedMs = scenario.Lines is { } slow ? slow.RoundTripMs + QueueMs : 0;
         (_world, _sites) = (world, sites);
         _replicationJudge = new ReplicationJudge(this);
         _sitesJudge = new SitesJudge(scenario.Sites, world.Reachability, new SitesPromise(
-            SilentMax: Ms(everyMs * (Bounds.HeartbeatsMissedMax + 1) + (2 * Bounds.LinkTickMs)),
+            SilentMax: Ms(everyMs * (Bounds.HeartbeatsMissedMax + 1) + (2 * Bounds.LinkTickMs) + (Bounds.LinkSilenceRoundTrips * queuedMs)),
             DelayMax: Ms(scenario.JitterMs + scenario.BulkDelayMs + 3 + lineMs),
             MetMax: Ms(10_000),
             LosesNothing: scenario.Loss == 0));
@@ -81,7 +85,7 @@ internal sealed class StatusWatch : IReplicationTruth
     {
         foreach (var one in _sites)
         {
-            using var operations = one.LookAt(ReplicationPaths.Operations + "?all=1");
+            using var operations = one.LookAt(ReplicationPaths.Operations + "?all=1&look=0");
             if (operations is not null && ListIn(operations, "operations").EnumerateArray().Any(told => _world.OperationNamed(told.GetProperty("id").GetString()!) == operation && ReplicationJudge.MayBeDone(told, site))) return true;
         }
 
@@ -96,10 +100,9 @@ internal sealed class StatusWatch : IReplicationTruth
             foreach (var lie in _sitesJudge.Judge(site.Name, _world.Now, sites.RootElement.GetProperty("sites"))) _world.Violate(Promise, lie);
         }
 
-        using var groups = site.LookAt(ReplicationPaths.Groups);
-        if (groups is null) return false;
+        using var groups = site.LookAt(ReplicationPaths.Groups + "?look=0")!;
         using var replicants = site.LookAt(ReplicationPaths.Replicants + "?look=0")!;
-        using var operations = site.LookAt(ReplicationPaths.Operations + "?all=1")!;
+        using var operations = site.LookAt(ReplicationPaths.Operations + "?all=1&look=0")!;
         var told = new ToldReplication(site.Name, ListIn(groups, "groups"), ListIn(replicants, "replicants"), ListIn(operations, "operations"));
 
         // Each lie once.
