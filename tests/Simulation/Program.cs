@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
 using Cheops.Tests.Simulation.Worlds;
@@ -42,7 +43,9 @@ internal static class Program
         var (simulated, watch) = (TimeSpan.Zero, Stopwatch.StartNew());
 
         // Each world is one thread's; they are told of in the order of their seeds.
-        var worlds = Enumerable.Range(0, seeds).AsParallel().AsOrdered().WithMergeOptions(ParallelMergeOptions.NotBuffered).Select(i =>
+        var numbers = Partitioner.Create(Enumerable.Range(0, seeds), EnumerablePartitionerOptions.NoBuffering)
+            .AsParallel().AsOrdered().WithMergeOptions(ParallelMergeOptions.NotBuffered);
+        var worlds = ParallelEnumerable.Select(numbers, i =>
         {
             var (scenario, own) = (Scenario.Of(unchecked(seed + i), wishes), Stopwatch.StartNew());
             return (Scenario: scenario, Outcome: World.Run(scenario), Took: own.Elapsed);

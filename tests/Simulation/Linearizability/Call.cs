@@ -24,6 +24,9 @@ public interface ISequentialModel<TState, TInput, TOutput>
 
     /// <summary>What it answers in a state, and the state after that.</summary>
     (TOutput Output, TState Next) Step(TState state, TInput input);
+
+    /// <summary>Whether a call with this answer changes no state. False is always right, and only makes the search longer.</summary>
+    bool OnlyObserves(TInput input, TOutput output) => false;
 }
 
 /// <summary>A register: <c>null</c> reads, anything else writes; both answer the value that is there then.</summary>

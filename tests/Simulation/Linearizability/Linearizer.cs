@@ -53,6 +53,16 @@ public static class Linearizer
             if (!taken.Has(at)) firstEnd = Math.Min(firstEnd, calls[at].Ended);
         }
 
+        // What only observes, and fits now, can be moved to the front of any order. So nothing else has to be tried in its place.
+        for (var at = 0; at < calls.Count; at++)
+        {
+            var call = calls[at];
+            if (taken.Has(at) || call.IsOpen || call.Begun > firstEnd || !model.OnlyObserves(call.Input, call.Output!)) continue;
+            if (!EqualityComparer<TOutput>.Default.Equals(model.Step(state, call.Input).Output, call.Output)) continue;
+            after = state;
+            return tried.Add(new Tried<TState>(taken.With(at), state)) ? at : -1;
+        }
+
         for (var at = from; at < calls.Count; at++)
         {
             if (taken.Has(at) || calls[at].Begun > firstEnd) continue;

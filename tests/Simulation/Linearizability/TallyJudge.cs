@@ -47,6 +47,9 @@ public sealed class TallyJudge : ISequentialModel<string, TallyDeed, string>
         return (output, next.Length == 0 || _seen.Contains(next) ? next : "unseen");
     }
 
+    /// <inheritdoc/>
+    public bool OnlyObserves(TallyDeed input, string output) => input.Act == TallyAct.Read || output == No;
+
     private static (string Output, string Next) Exact(string state, TallyDeed input) => (input.Act, state) switch
     {
         (TallyAct.Put, _) or (TallyAct.Make, "") => (input.Value, input.Value),
