@@ -598,9 +598,6 @@ public static class Bounds
     /// <summary>Bytes in flight to a follower, behind which no further append leaves.</summary>
     public const int GroupPipelineSizeMax = 16 * 1024;
 
-    /// <summary>Bytes of a group's message that surely keeps its place among the others on a link.</summary>
-    public const int GroupOrderedSizeMax = 1024;
-
     /// <summary>Bytes a second that time-outs expect of a line at least: a quarter of 128 kbit/s, since transfers share it.</summary>
     public const int LineRateMin = 4_000;
 

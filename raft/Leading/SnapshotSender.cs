@@ -19,8 +19,8 @@ internal static class SnapshotSender
             var (unsettled, bytes, keepsOrder) = (new Queue<Task<GroupFrame>>(), 0, false);
             await foreach (var (piece, number, isLast) in capture.PiecesAsync(leader.Ended))
             {
-                // A large piece may take another lane, so it travels alone.
-                var isAlone = !keepsOrder || isLast || piece.Length > Bounds.GroupOrderedSizeMax;
+                // Small messages overtake large ones, so a large piece travels alone.
+                var isAlone = !keepsOrder || isLast || GroupFrame.HeaderSize + piece.Length > Bounds.SmallWriteSizeMax;
                 if ((isAlone || bytes > Bounds.GroupPipelineSizeMax) && !await SettleAsync()) return (capture.Index, false);
                 bytes += GroupFrame.HeaderSize + piece.Length;
                 var options = leader.Site.Options;

@@ -37,11 +37,17 @@ internal sealed class FieldNode<T> where T : class, new()
     public FieldNode<T> Child(string name)
     {
         var isFamily = FieldPath.IsFamily(name);
-        var bytes = Encoding.UTF8.GetBytes(isFamily ? name[..^1] : name);
+        var text = isFamily ? name.AsSpan(..^1) : name;
         var among = isFamily ? _families : _children;
-        if (among.Find(one => one.Item1.AsSpan().SequenceEqual(bytes)).Item2 is { } known) return known;
+        var bytes = text.Length <= 64 ? stackalloc byte[3 * 64] : new byte[3 * text.Length];
+        bytes = bytes[..Encoding.UTF8.GetBytes(text, bytes)];
+        foreach (var (known, node) in among)
+        {
+            if (bytes.SequenceEqual(known)) return node;
+        }
+
         var added = new FieldNode<T>();
-        among.Add((bytes, added));
+        among.Add((bytes.ToArray(), added));
         return added;
     }
 

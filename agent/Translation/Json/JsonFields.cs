@@ -9,6 +9,7 @@ internal static class JsonFields
     /// <summary>The string, number or literal in a field; null for none. Of a list, the first element that has a value counts.</summary>
     public static string? Read(FieldPath field, ReadOnlySpan<byte> body)
     {
+        if (!MayHave(field, body)) return null;
         var root = new FieldNode<ValueSlot>();
         root.Reach(field.Segments).Data.Slot = 0;
         var reader = new ElementReader(1, root);
@@ -31,5 +32,13 @@ internal static class JsonFields
         edit.Feed(body, output);
         edit.Complete(output);
         return output.WrittenSpan.ToArray();
+    }
+
+    // Most conventional fields are absent, and a search is cheaper than a reader. An escape may spell a name otherwise.
+    private static bool MayHave(FieldPath field, ReadOnlySpan<byte> body)
+    {
+        Span<byte> bytes = stackalloc byte[64];
+        return field.Segments is not [.., var name] || name == FieldPath.Each || FieldPath.IsFamily(name)
+            || !Encoding.UTF8.TryGetBytes(name, bytes, out var length) || body.IndexOf(bytes[..length]) >= 0 || body.Contains((byte)'\\');
     }
 }

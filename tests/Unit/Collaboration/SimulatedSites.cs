@@ -124,6 +124,9 @@ internal sealed class SimulatedSites : IAsyncDisposable
 
     public TimeSpan Heartbeat { get; set; }
 
+    /// <summary>What each site has measured of the others. Nothing is delayed by it.</summary>
+    public TimeSpan? RoundTrip { get; set; }
+
     public Site this[string name] => _sites[name];
 
     /// <summary>What the sites announce that are not old.</summary>
@@ -395,6 +398,7 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 Policy = _all.HearsGrants && site != Name ? _all._sites[site].Policy : SitePolicy.Open,
                 Digests = _all._sites[site].Digests,
                 Heartbeat = _all.Heartbeat,
+                RoundTrip = site == Name ? null : _all.RoundTrip,
                 IsOccasional = _all.Idle.Contains(site),
                 EntryVersion = _all.Old.Contains(site) ? (byte)1 : _all.EntryVersion,
                 HoldsReplicants = _all._sites[site].Replication?.Index.Any == true,

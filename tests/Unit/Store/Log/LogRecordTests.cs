@@ -70,6 +70,18 @@ public sealed class LogRecordTests
     }
 
     [Fact]
+    public void The_checksum_by_tables_is_that_of_the_framework()
+    {
+        var (chance, slices) = (new Random(1), Crc32C.MakeSlices());
+        for (var length = 0; length < 1000; length++)
+        {
+            var (bytes, before) = (new byte[length], (uint)chance.NextInt64());
+            chance.NextBytes(bytes);
+            Assert.Equal(Crc32C.Append(before, bytes, null), Crc32C.Append(before, bytes, slices));
+        }
+    }
+
+    [Fact]
     public void The_checksum_is_the_one_of_RFC_3720()
     {
         Assert.Equal(0xE3069283u, Crc32C.Of("123456789"u8));
