@@ -127,6 +127,36 @@ public static class Bounds
     /// <summary>Largest body that is kept.</summary>
     public const long BodySpillSizeMax = 16L * 1024 * 1024 * 1024;
 
+    /// <summary>The least round-trip time of a link whose bodies are compressed. A nearer site is reached faster without.</summary>
+    public const int CompressionRoundTripMinMs = 3;
+
+    /// <summary>The smallest body that is compressed.</summary>
+    public const int CompressedBodySizeMin = 512;
+
+    /// <summary>The smallest piece of a body that is compressed.</summary>
+    public const int CompressedBlockSizeMin = 64;
+
+    /// <summary>The most bytes that one compressed block inflates to. Part of the format.</summary>
+    public const int CompressedBlockSizeMax = 64 * 1024;
+
+    /// <summary>Bytes of a body's earlier blocks that a compressed block may refer to. Part of the format.</summary>
+    public const int CompressionHistorySize = 16 * 1024;
+
+    /// <summary>Bytes of a body after which it is judged whether compressing pays.</summary>
+    public const int CompressionTrialSize = 8 * 1024;
+
+    /// <summary>The most bytes that stay plain before a body that does not shrink is tried again.</summary>
+    public const int IncompressibleSizeMax = 8 * 1024 * 1024;
+
+    /// <summary>A link compresses for at most one part in so many of the time.</summary>
+    public const int CompressionTimeShare = 5;
+
+    /// <summary>For how long a link may compress beyond its share, after a pause.</summary>
+    public const int CompressionBurstMs = 250;
+
+    /// <summary>Bytes of a body that stay plain when its link's time for compressing is spent.</summary>
+    public const int CompressionPauseSize = 256 * 1024;
+
     /// <summary>Disk that all kept bodies together may take.</summary>
     public const long BodySpillTotalMax = 32L * 1024 * 1024 * 1024;
 

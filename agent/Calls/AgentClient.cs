@@ -11,6 +11,9 @@ namespace Cheops.Agent.Calls;
 /// <remarks>A service's name begins with <c>cheops.</c>, which no application's name can.</remarks>
 internal sealed class AgentClient(string service, CallLimits limits, IMesh mesh, Deadlines deadlines)
 {
+    /// <summary>Whether bodies may be compressed, both ways. Not for those with credentials, or with the headers of a request.</summary>
+    public bool Compresses { get; init; }
+
     /// <summary>Sends a GET and buffers the response.</summary>
     /// <exception cref="IOException">The site is unreachable, or its response is lost, late or too large.</exception>
     public Task<BufferedResponse> GetAsync(string site, string path) => SendAsync(site, new OwnRequest("GET", path, Headers()), limits);
@@ -54,6 +57,7 @@ internal sealed class AgentClient(string service, CallLimits limits, IMesh mesh,
     private async ValueTask<UpstreamConnection> ConnectAsync(string site)
     {
         await mesh.ReachAsync(site);
-        return new(mesh.OpenStream(site, new StreamOpening { Service = service }), deadlines);
+        var opening = new StreamOpening { Service = service, Compressed = Compresses && mesh.Sites.Named(site).GainsByCompression() };
+        return new(mesh.OpenStream(site, opening), deadlines);
     }
 }

@@ -144,21 +144,18 @@ internal sealed class Places(
         : request.User!;
 
     // By what the site was heard to say last. It judges for itself what gets through.
-    private Problem? WhyNotAllowedAt(in PlannedRequest request, string there)
+    private Problem? WhyNotAllowedAt(in PlannedRequest request, SiteStatus? there)
     {
-        foreach (var known in mesh.Sites)
-        {
-            if (known.Grant.Levels.IsEmpty || known.Name != there) continue;
-            var (service, profile, exchange) = (request.Service, request.Profile, request.Exchange);
-            var whyNoRead = request.Question is { } question
-                ? profile.WhyNoRead(question.Target.Span)
-                : NeededAccess.WhyNoRead(exchange.Request) ?? profile.WhyNoRead(exchange.Target);
-            if (NeededAccess.WhyNot(access => known.Grant.WhyNot(access, service, site, there), whyNoRead) is { } reason)
-                return CallProblems.NotAllowed(reason);
-        }
-
-        return null;
+        if (there is null || there.Grant.Levels.IsEmpty) return null;
+        var (profile, exchange) = (request.Profile, request.Exchange);
+        var whyNoRead = request.Question is { } question
+            ? profile.WhyNoRead(question.Target.Span)
+            : NeededAccess.WhyNoRead(exchange.Request) ?? profile.WhyNoRead(exchange.Target);
+        return WhyNotGranted(there, request.Service, whyNoRead) is { } reason ? CallProblems.NotAllowed(reason) : null;
     }
+
+    private string? WhyNotGranted(SiteStatus there, string service, string? whyNoRead) =>
+        NeededAccess.WhyNot(access => there.Grant.WhyNot(access, service, site, there.Name), whyNoRead);
 
     private async ValueTask<Call> TryThereAsync(PlannedRequest request, string there)
     {
@@ -169,13 +166,14 @@ internal sealed class Places(
         try
         {
             await mesh.ReachAsync(there);
-            if (WhyNotAllowedAt(request, there) is { } notAllowed)
+            var known = mesh.Sites.Named(there);
+            if (WhyNotAllowedAt(request, known) is { } notAllowed)
             {
                 sent.End(begun, exchange, AttemptKind.NotReached);
                 return new Call(exchange, notAllowed);
             }
 
-            channel = mesh.OpenStream(there, OpeningOf(request, there));
+            channel = mesh.OpenStream(there, OpeningOf(request, there, known));
         }
         catch (LinkException e)
         {
@@ -212,7 +210,7 @@ internal sealed class Places(
 
     private static Call Conclude(Call call, CallFailure failure, string service) => failure == CallFailure.None ? call.Answered(OutcomeOf(call.Answer)) : call.Failed(failure, service);
 
-    private StreamOpening OpeningOf(in PlannedRequest request, string there) => new()
+    private StreamOpening OpeningOf(in PlannedRequest request, string there, SiteStatus? known) => new()
     {
         Service = request.Service,
         Workflow = request.Workflow is { } workflow ? new WorkflowOrigin(workflow.Id.ToString(), workflow.Scope.ToString()) : null,
@@ -222,6 +220,8 @@ internal sealed class Places(
         SignedIn = request.Exchange.SignedIn?.Id ?? "",
         Replicate = request.Replicate,
         Shared = request.Question?.Shared == true,
+        Compressed = known.GainsByCompression()
+            && !request.Profile.MayHoldCredentials(request.Question is { } question ? question.Target.Span : request.Exchange.Target),
         Via = Users.ViaFor(request, there),
     };
 

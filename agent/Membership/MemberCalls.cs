@@ -40,5 +40,6 @@ internal static class MemberCalls
     /// <exception cref="IOException">It does not answer.</exception>
     public static Task<BufferedResponse> CallAsync(
         this MembersParts parts, string other, string path, ReadOnlyMemory<byte> request, CallLimits? limits = null) =>
-        new AgentClient(LinkService, Limits, parts.Mesh, parts.Deadlines).PostAsync(other, path, request, limits);
+        new AgentClient(LinkService, Limits, parts.Mesh, parts.Deadlines) { Compresses = path == CatalogPath }
+            .PostAsync(other, path, request, limits);
 }

@@ -63,6 +63,9 @@ public sealed record StreamOpening
     /// <summary>Whether the elements of the list that is asked for are to tell which sites share them.</summary>
     public bool Shared { get; init; }
 
+    /// <summary>Whether both directions consist of records, in which bodies may be compressed.</summary>
+    public bool Compressed { get; init; }
+
     /// <summary>The sites that the request has passed (<see cref="Mesh.Via"/>); empty where the link says all.</summary>
     public string Via { get; init; } = "";
 }

@@ -19,6 +19,17 @@ internal static class Nearness
     /// <summary>The nearest of some sites.</summary>
     public static string Nearest(this ImmutableArray<SiteStatus> known, IEnumerable<string> names) => known.NearestFirst(names).First();
 
+    /// <summary>What is known of one site; null for nothing.</summary>
+    public static SiteStatus? Named(this ImmutableArray<SiteStatus> known, string name)
+    {
+        foreach (var site in known)
+        {
+            if (site.Name == name) return site;
+        }
+
+        return null;
+    }
+
     /// <summary>Has links made to those of some sites that have none until they are needed, and finds out whether the others are there still. Whoever is away stays away.</summary>
     public static async ValueTask ReachAllAsync(this IMesh mesh, IEnumerable<string> names)
     {

@@ -29,6 +29,15 @@ public enum PeerFeature
     /// <summary>Asserts users with any name, and in any number of groups.</summary>
     WideUsers,
 
+    /// <summary>Reads streams with compressed bodies.</summary>
+    Compression,
+
+    /// <summary>Reads scopes with <c>fastest</c>.</summary>
+    Fastest,
+
+    /// <summary>Keeps to the alternative that <c>Cheops-Chosen</c> names.</summary>
+    ChosenAlternatives,
+
     /// <summary>Signs the operations of asserted users.</summary>
     Signatures,
 
@@ -47,7 +56,8 @@ public static class PeerFeatures
     {
         PeerFeature.ReplicaIdentity or PeerFeature.Adoption => 2,
         PeerFeature.Forgetting => 4,
-        PeerFeature.Shares or PeerFeature.KnownResources => 3,
+        PeerFeature.Shares or PeerFeature.KnownResources or PeerFeature.ChosenAlternatives => 3,
+        PeerFeature.Compression or PeerFeature.Fastest => 7,
         PeerFeature.Verbatim or PeerFeature.Returns => 4,
         PeerFeature.WideUsers or PeerFeature.Signatures or PeerFeature.KnownMakers => Proto.Operations.GroupEntry.WideUsers,
         PeerFeature.Operators => Proto.Operations.GroupEntry.Operators,
@@ -56,6 +66,10 @@ public static class PeerFeatures
 
     /// <summary>Whether a site has announced a feature since this agent started.</summary>
     public static bool Has(this SiteStatus site, PeerFeature feature) => Includes(site.EntryVersion, feature);
+
+    /// <summary>Whether a site reads compressed bodies, and is far enough for them to pay.</summary>
+    public static bool GainsByCompression(this SiteStatus? site) => site is not null && site.Has(PeerFeature.Compression)
+        && site.RoundTrip is not { TotalMilliseconds: < Proto.Bounds.CompressionRoundTripMinMs };
 
     /// <summary>What each site of a replicant must have for its operator; null for nothing. A witness needs none of it.</summary>
     public static PeerFeature? NeededBy(ReplicationOperator replication) =>

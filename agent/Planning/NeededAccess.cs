@@ -13,6 +13,8 @@ namespace Cheops.Agent.Planning;
 internal static class NeededAccess
 {
     private static readonly string[] ReadMethods = ["HEAD", "OPTIONS", "PROPFIND", "REPORT", "SEARCH", "QUERY"];
+    private static readonly string[] CredentialStems = ["token", "secret", "credential", "passw", "keypair", "apikey", "kubeconfig"];
+    private static readonly string[] CredentialWords = ["auth", "oauth", "oauth2", "login", "signin", "session", "sessions", "key", "keys"];
 
     /// <summary>What in its head makes a request more than a read, for a person; empty when its method does. Null for nothing.</summary>
     public static string? WhyNoRead(RequestHead head)
@@ -49,6 +51,15 @@ internal static class NeededAccess
         var isKnown = match.Kind is PathKind.Collection or PathKind.Item or PathKind.Action && !path.Contains((byte)'%');
         return (isKnown ? SegmentsOf(match.Action) : segments).Contains("proxy") ? "a proxy" : null;
     }
+
+    /// <summary>
+    /// Whether the bodies of a request and its response may hold credentials. A profile names only reads, and a service may have no
+    /// profile, so the words of the path count too. A wrong guess only keeps a body from being compressed.
+    /// </summary>
+    public static bool MayHoldCredentials(this ServiceProfile profile, ReadOnlySpan<byte> target) =>
+        profile.WhyNoRead(target) is not null
+        || SegmentsOf(TargetParts.PathOf(target)).SelectMany(static segment => segment.Split('-', '_', '.', ':')).Any(static word =>
+            CredentialWords.Contains(word) || CredentialStems.Any(stem => word.Contains(stem, StringComparison.Ordinal)));
 
     /// <summary>Why a grant does not cover a request; null when it does.</summary>
     /// <param name="whyNot">Gives the grant's refusal of an access.</param>

@@ -6,6 +6,7 @@ using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Support;
+using Cheops.Agent.Transport.Compression;
 using Cheops.Agent.Workflows;
 using Cheops.Proto.Http;
 using Cheops.Proto.Problems;
@@ -45,6 +46,9 @@ internal sealed class SiteRequests(
     {
         var opening = link.Opening;
         var profile = profiles.For(opening.Service);
+
+        // This site's profile may know of credentials that the other's does not.
+        if (opening.Compressed && profile.MayHoldCredentials(exchange.Target)) CompressedTransport.KeepPlain(link.Channel);
         var (workflow, problem) = WhyNotAllowed(exchange, link, profile) is { } reason
             ? (null, CallProblems.NotAllowed(reason))
             : Adopt(exchange, link, profile);

@@ -47,6 +47,9 @@ public sealed record StreamHead
     /// <summary>Whether the elements of the list that is asked for are to tell which sites share them.</summary>
     public bool Shared { get; init; }
 
+    /// <summary>Whether both directions consist of records, in which bodies may be compressed.</summary>
+    public bool Compressed { get; init; }
+
     /// <summary>Whether it names a user whom released agents refuse.</summary>
     public bool HasWideUser => UserNames.IsWide(User, Groups) || UserNames.IsWide(Uid);
 
@@ -77,6 +80,7 @@ public sealed record StreamHead
         if (SignedIn.Length > 0) json.WriteString("signedIn", SignedIn);
         if (Replicate) json.WriteBoolean("replicate", true);
         if (Shared) json.WriteBoolean("shared", true);
+        if (Compressed) json.WriteBoolean("compressed", true);
         if (Via.Length > 0) json.WriteString("via", Via);
         json.WriteEndObject();
         json.Flush();
@@ -118,6 +122,7 @@ public sealed record StreamHead
                 SignedIn = Text(root, "signedIn", 64),
                 Replicate = root.TryGetProperty("replicate", out var replicate) && replicate.GetBoolean(),
                 Shared = root.TryGetProperty("shared", out var shared) && shared.GetBoolean(),
+                Compressed = root.TryGetProperty("compressed", out var compressed) && compressed.GetBoolean(),
                 Via = Text(root, "via", Bounds.ViaLengthMax),
             };
             var isUser = UserNames.SizeOf(head.User, head.Groups) <= Bounds.UserSizeMax && head.Uid.Length <= Bounds.UserUidLengthMax;

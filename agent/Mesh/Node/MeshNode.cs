@@ -1,8 +1,10 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Cheops.Agent.Mesh.Protocol;
 using Cheops.Agent.Mesh.Relaying;
 using Cheops.Agent.Support;
 using Cheops.Agent.Transport;
+using Cheops.Agent.Transport.Compression;
 using Cheops.Proto;
 using Cheops.Proto.Links;
 using Cheops.Proto.Operations;
@@ -20,6 +22,7 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
 {
     private readonly MeshOptions _options;
     private readonly TimeProvider _time;
+    private readonly ConcurrentDictionary<string, CompressionBudget> _compression = new();
     private readonly Action<string> _warn;
     private readonly Func<string, ILinkTransport> _transport;
     private readonly Func<uint> _newSession;
@@ -293,13 +296,17 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
     {
         try
         {
-            return LinkTo(site).OpenStream(HeadOf(opening));
+            return AsOpened(LinkTo(site).OpenStream(HeadOf(opening)), site, opening);
         }
         catch (LinkException e) when (e.Error == LinkError.SiteDown && BarOf(site) is { } reason)
         {
             throw new LinkException(site, LinkError.SiteDown, $"{site} is not linked: {reason}");
         }
     }
+
+    private Channel AsOpened(Channel channel, string site, StreamOpening opening) => opening.Compressed
+        ? CompressedTransport.Over(channel, _compression.GetOrAdd(site, static (_, time) => new CompressionBudget(time), _time))
+        : channel;
 
     private static StreamHead HeadOf(StreamOpening opening) => new()
     {
@@ -315,6 +322,7 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
         SignedIn = opening.SignedIn,
         Replicate = opening.Replicate,
         Shared = opening.Shared,
+        Compressed = opening.Compressed,
         Via = opening.Via,
     };
 
@@ -337,9 +345,10 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
             SignedIn = head.SignedIn,
             Replicate = head.Replicate,
             Shared = head.Shared,
+            Compressed = head.Compressed,
             Via = head.Via,
         };
-        _ = _handler(new InboundStream(link.Peer, opening, channel));
+        _ = _handler(new InboundStream(link.Peer, opening, AsOpened(channel, link.Peer, opening)));
     }
 
     /// <summary>Receives the name of a site of which something was heard or noticed. Set before the start.</summary>

@@ -24,7 +24,6 @@ internal sealed class BlobStore(string site, IContentStore store, IMesh mesh, De
     /// <summary>The service by which agents fetch blobs from each other. No application's service can have this name.</summary>
     public const string LinkService = "cheops.contents";
 
-    private readonly AgentClient _client = new(LinkService, new CallLimits(0, Bounds.BodyStallTimeMaxMs), mesh, deadlines);
     private readonly Lock _gate = new();
     private readonly Dictionary<ContentHash, int> _references = [];
     private readonly Dictionary<ContentHash, Task> _fetches = [];
@@ -99,14 +98,15 @@ internal sealed class BlobStore(string site, IContentStore store, IMesh mesh, De
     /// <summary>Opens a blob. A missing one is first fetched from one of the sites, among which this site may be.</summary>
     /// <exception cref="BlobLostException">Every site has responded that it lacks the blob.</exception>
     /// <exception cref="IOException">No reachable site has the blob. An unreachable one may have it, and is waited for.</exception>
-    public async Task<ContentReader> OpenAsync(ContentHash hash, long size, IEnumerable<string> sites, CancellationToken cancellation)
+    public async Task<ContentReader> OpenAsync(
+        ContentHash hash, long size, IEnumerable<string> sites, CancellationToken cancellation, bool mayCompress = false)
     {
         if (store.Open(hash) is { } local) return local;
         Task fetch;
         lock (_gate)
         {
             if (!_fetches.TryGetValue(hash, out fetch!) || fetch.IsCompleted)
-                _fetches[hash] = fetch = FetchAsync(hash, size, [.. sites.Where(other => other != site)], cancellation);
+                _fetches[hash] = fetch = FetchAsync(hash, size, [.. sites.Where(other => other != site)], mayCompress, cancellation);
         }
 
         try
@@ -124,7 +124,7 @@ internal sealed class BlobStore(string site, IContentStore store, IMesh mesh, De
         return store.Open(hash) ?? throw new IOException($"the body {hash} was fetched, and is gone again");
     }
 
-    private async Task FetchAsync(ContentHash hash, long size, string[] sites, CancellationToken cancellation)
+    private async Task FetchAsync(ContentHash hash, long size, string[] sites, bool mayCompress, CancellationToken cancellation)
     {
         var reasons = new List<string>();
         var isLost = true;
@@ -133,7 +133,7 @@ internal sealed class BlobStore(string site, IContentStore store, IMesh mesh, De
             try
             {
                 await using var writer = store.Resume(hash, size);
-                if (writer.Length < size) await DownloadAsync(hash, writer, from, cancellation);
+                if (writer.Length < size) await DownloadAsync(hash, writer, from, mayCompress, cancellation);
                 await writer.CompleteAsync(cancellation);
                 return;
             }
@@ -154,9 +154,10 @@ internal sealed class BlobStore(string site, IContentStore store, IMesh mesh, De
             $"no site that is left has its body {hash}{details}: it was at a site that was removed, or has lost its data");
     }
 
-    private async Task DownloadAsync(ContentHash hash, ContentWriter writer, string from, CancellationToken cancellation)
+    private async Task DownloadAsync(ContentHash hash, ContentWriter writer, string from, bool mayCompress, CancellationToken cancellation)
     {
-        var status = await _client.DownloadAsync(from, $"/{hash}", writer.Length, piece => writer.AppendAsync(piece, cancellation));
+        var client = new AgentClient(LinkService, new(0, Bounds.BodyStallTimeMaxMs), mesh, deadlines) { Compresses = mayCompress };
+        var status = await client.DownloadAsync(from, $"/{hash}", writer.Length, piece => writer.AppendAsync(piece, cancellation));
         if (status == 404) throw new BlobLostException($"{from} has it not");
         if (status != 206) throw new IOException($"answered {status}");
     }

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Text;
 using Cheops.Agent.Calls.Bodies;
 using Cheops.Agent.Interception;
+using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Index;
@@ -9,6 +10,7 @@ using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Json;
+using Cheops.Agent.Transport.Compression;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Store.Contents;
@@ -235,6 +237,11 @@ internal sealed class RequestBuilder(ReplicationContext context, BlobStore blobs
             : RequestBodies.SiteSpecificEdit(rules, job.Operation.MediaType());
     }
 
-    private async Task<ContentBody> OpenAsync(ExecutionJob job, CancellationToken cancellation) =>
-        new(await blobs.OpenAsync(ContentHash.Read(job.Operation.BodyHash.Span), job.Operation.BodySize, job.BodyHolders, cancellation));
+    private async Task<ContentBody> OpenAsync(ExecutionJob job, CancellationToken cancellation)
+    {
+        var (operation, hash) = (job.Operation, ContentHash.Read(job.Operation.BodyHash.Span));
+        var mayCompress = !BodyFinder.IsPlainType(operation.MediaType())
+            && !context.ProfileOf(operation.Replicant).MayHoldCredentials(Encoding.UTF8.GetBytes(operation.Target));
+        return new(await blobs.OpenAsync(hash, operation.BodySize, job.BodyHolders, cancellation, mayCompress));
+    }
 }

@@ -20,6 +20,7 @@ internal sealed class KnownSender : IDisposable
     private readonly IMesh _mesh;
     private readonly KnownThings _things;
     private readonly AgentClient _client;
+    private readonly AgentClient _compressing;
     private readonly TimeProvider _time;
     private readonly ConcurrentDictionary<string, Peer> _peers = new(StringComparer.Ordinal);
     private readonly WorkQueue<string> _queue;
@@ -32,6 +33,7 @@ internal sealed class KnownSender : IDisposable
     {
         (_mesh, _things, _time, _expiredAt) = (mesh, things, time, time.GetTimestamp());
         _client = new AgentClient(KnownReceiver.ServiceName, Limits, mesh, deadlines);
+        _compressing = new AgentClient(KnownReceiver.ServiceName, Limits, mesh, deadlines) { Compresses = true };
         _queue = new WorkQueue<string>(SyncAsync, Backoff.Constant(Bounds.KnownRetryMs), time) { IsConcurrent = true };
         var period = TimeSpan.FromMilliseconds(Bounds.HeartbeatMs);
         _timer = time.CreateTimer(static state => ((KnownSender)state!).Tick(), this, period, period);
@@ -151,7 +153,8 @@ internal sealed class KnownSender : IDisposable
 
     private async Task<ReadOnlyMemory<byte>> PostAsync(string site, string path, ReadOnlyMemory<byte> body)
     {
-        var response = await _client.PostAsync(site, path, body);
+        // A resource travels with its maker's headers.
+        var response = await (path == "/states" ? _compressing : _client).PostAsync(site, path, body);
         return response.Status == 200 ? response.Body : throw new IOException($"{site} responds to {path} with {response.Status}");
     }
 

@@ -14,7 +14,7 @@ public sealed class ArchitectureTests
     private static readonly string[] Order =
     [
         // Helpers, bytes and sockets.
-        "Support", "Translation/Text", "Translation/Json", "Transport",
+        "Support", "Translation/Text", "Translation/Json", "Transport", "Transport/Compression",
 
         // Links between sites, and the settings, which name them.
         "Mesh", "Mesh/Protocol", "Mesh/Relaying", "Mesh/Node", "Mesh/Nats", "Membership/State", "Settings", "Redirection",

@@ -1,0 +1,94 @@
+using System.Globalization;
+using System.Text;
+using Cheops.Proto;
+
+namespace Cheops.Agent.Transport.Compression;
+
+/// <summary>What some bytes of an HTTP message are to a compressor.</summary>
+internal enum MessagePart
+{
+    /// <summary>A head, which stays plain. A body may follow.</summary>
+    Head,
+
+    /// <summary>A body that may be compressed, with the sizes of its chunks.</summary>
+    Body,
+
+    /// <summary>These bytes and all later ones stay plain: trailers, a tunnel, or a body that is not to be compressed.</summary>
+    Rest,
+}
+
+/// <summary>
+/// Finds the body in the one message that the agent writes to a stream. The agent sends a head, or a chunk's size, in one piece. Whatever
+/// is not understood stays plain.
+/// </summary>
+internal sealed class BodyFinder
+{
+    // Encoded bodies do not shrink. The others are where sessions, tokens against forgery and passwords travel.
+    private static readonly string[] PlainHeaders = ["content-encoding", "upgrade", "set-cookie", "x-subject-token"];
+    private static readonly string[] PlainTypes = ["html", "x-www-form-urlencoded", "form-data", "jwt", "pem", "pkcs"];
+
+    private MessagePart _part;
+    private bool _isChunked;
+    private long _left;
+
+    /// <summary>Whether bodies of a media type are never compressed.</summary>
+    public static bool IsPlainType(string type) => PlainTypes.Any(plain => type.Contains(plain, StringComparison.OrdinalIgnoreCase));
+
+    /// <summary>Tells what the next bytes are, and passes over them.</summary>
+    /// <param name="data">The bytes that follow those passed over so far.</param>
+    /// <param name="size">How many of them are that part.</param>
+    public MessagePart Next(ReadOnlySpan<byte> data, out int size)
+    {
+        var part = _part;
+        size = part switch { MessagePart.Head => TakeHead(data), MessagePart.Body => TakeBody(data), _ => 0 };
+        if (size > 0) return part;
+        size = data.Length;
+        return _part = MessagePart.Rest;
+    }
+
+    private int TakeHead(ReadOnlySpan<byte> data)
+    {
+        if (data.IndexOf("\r\n\r\n"u8) is not (>= 0 and var end) || data.StartsWith("HTTP/1.1 101"u8)) return 0;
+        if (data.StartsWith("HTTP/1.1 1"u8)) return end + 4;
+        foreach (var line in Encoding.Latin1.GetString(data[..end]).ToLowerInvariant().Split("\r\n").AsSpan(1))
+        {
+            if (line.Split(':', 2, StringSplitOptions.TrimEntries) is not [var name, var value] || KeepsPlain(name, value)) return 0;
+            if (name == "content-length" && !long.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out _left)) return 0;
+            _isChunked |= name == "transfer-encoding";
+        }
+
+        if (_isChunked) _left = 0;
+        else if (_left < Bounds.CompressedBodySizeMin) return 0;
+        _part = MessagePart.Body;
+        return end + 4;
+    }
+
+    private static bool KeepsPlain(string name, string value) => name switch
+    {
+        "content-type" => IsPlainType(value),
+        "cache-control" => value.Contains("no-store", StringComparison.Ordinal),
+        _ => PlainHeaders.Contains(name),
+    };
+
+    private int TakeBody(ReadOnlySpan<byte> data)
+    {
+        var (size, sizeMax) = (0, Math.Min(data.Length, Bounds.CompressedBlockSizeMax));
+        while (size < sizeMax && (_left > 0 || (_isChunked && TryBeginChunk(data[size..]))))
+        {
+            var taken = (int)Math.Min(_left, sizeMax - size);
+            _left -= taken;
+            size += taken;
+        }
+
+        return size;
+    }
+
+    private bool TryBeginChunk(ReadOnlySpan<byte> data)
+    {
+        var digits = Math.Max(data.IndexOf("\r\n"u8), 0);
+        if (!int.TryParse(data[..digits], NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var size) || size <= 0)
+            return false;
+        _left = digits + 2L + size + 2;
+        return true;
+    }
+}
