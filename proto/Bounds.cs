@@ -43,6 +43,48 @@ public static class Bounds
     /// <summary>Most sites that one plan names, counted before what occurs twice is dropped.</summary>
     public const int PlanSiteCountMax = 4096;
 
+    /// <summary>How many of a site's last responses <c>fastest</c> goes by.</summary>
+    public const int FastestSampleCountMax = 7;
+
+    /// <summary>How many responses show that a site is faster than another.</summary>
+    public const int FastestSampleCountMin = 3;
+
+    /// <summary>The least difference that changes the order of <c>fastest</c>.</summary>
+    public const int FastestMarginMs = 5;
+
+    /// <summary>What each recent failure adds to a site's time.</summary>
+    public const int FastestFailureMs = 5_000;
+
+    /// <summary>The shortest wait without a response that counts against a site; also the guess for one at an unknown distance.</summary>
+    public const int FastestStallMinMs = 1_000;
+
+    /// <summary>After how long without a request a site's times are forgotten.</summary>
+    public const int FastestMemoryMs = 600_000;
+
+    /// <summary>Of so many reads with <c>fastest</c>, one also measures a site further back.</summary>
+    public const int FastestReadsPerProbe = 20;
+
+    /// <summary>The same for a site that was last measured <see cref="FastestProbeAgeMs"/> ago.</summary>
+    public const int FastestReadsPerRareProbe = 5;
+
+    /// <summary>From which age on a site's time is renewed after fewer reads.</summary>
+    public const int FastestProbeAgeMs = 10_000;
+
+    /// <summary>How long a probe waits for its response.</summary>
+    public const int FastestProbeTimeMaxMs = 30_000;
+
+    /// <summary>How many of the first places of <c>fastest</c> are given by speed.</summary>
+    public const int FastestPlaceCountMax = 16;
+
+    /// <summary>How many orders of <c>fastest</c> are kept.</summary>
+    public const int FastestOrderCountMax = 128;
+
+    /// <summary>Of how many lists it is kept at which site they began.</summary>
+    public const int FastestListCountMax = 8192;
+
+    /// <summary>How long an unused order, or the site of a list, is kept. Longer than Kubernetes lets a watch last.</summary>
+    public const int FastestOrderLifeMs = 7_200_000;
+
     /// <summary>Most locations that the <c>Cheops-Plan</c> header tells of one by one.</summary>
     public const int PlanTrailCountMax = 32;
 

@@ -4,11 +4,14 @@ using Cheops.Agent.Planning;
 
 namespace Cheops.Agent.Calls;
 
-/// <summary>What calls came to, for metrics.</summary>
+/// <summary>What calls came to, for metrics and for <c>fastest</c>.</summary>
 /// <param name="time">The clock.</param>
 internal sealed class CallCounters(TimeProvider time)
 {
     private readonly ConcurrentDictionary<(string Service, string Peer), SendingCounters> _sendings = new();
+
+    /// <summary>How quickly the sites have responded of late.</summary>
+    public FastestOrders Fastest { get; } = new(time);
 
     /// <summary>What was sent to a service: its instance here when <paramref name="peer"/> is empty, else that of another site.</summary>
     public SendingCounters Sent(string service, string peer) =>

@@ -8,8 +8,10 @@ using Cheops.Agent.Profiles;
 using Cheops.Agent.Support;
 using Cheops.Agent.Transport;
 using Cheops.Agent.Workflows;
+using Cheops.Proto;
 using Cheops.Proto.Http;
 using Cheops.Proto.Problems;
+using Cheops.Proto.Scopes;
 using Cheops.Store;
 
 namespace Cheops.Agent.Calls;
@@ -42,6 +44,9 @@ internal sealed class Places(
     /// <summary>Stands before the instances here for replicants of <c>&amp;&amp;</c>; null at an agent that does not replicate.</summary>
     public IStrongCalls? Strong { get; init; }
 
+    /// <summary>Gets the times of the calls whose scope has <c>fastest</c>.</summary>
+    public FastestOrders Fastest => counters.Fastest;
+
     /// <summary>Names the users of other sites.</summary>
     public ForeignUsers Users { get; init; } = new(site, mesh, signer: null);
 
@@ -49,6 +54,42 @@ internal sealed class Places(
     /// <param name="request">The request.</param>
     /// <param name="at">The site.</param>
     public ValueTask<Call> TryAsync(in PlannedRequest request, string at) =>
+        request.Workflow is { Scope.HasFastest: true } && IsTimed(request) ? TryTimedAsync(request, at) : TryAtAsync(request, at);
+
+    // An upload's time is its client's, and a strong read's is its group's.
+    private static bool IsTimed(in PlannedRequest request) => !request.IsStrong && request.Exchange is { Origin.Link: null } exchange
+        && exchange.Request is { Framing: not BodyFraming.Chunked, ContentLength: <= Bounds.LargeBufferSize };
+
+    private async ValueTask<Call> TryTimedAsync(PlannedRequest request, string at)
+    {
+        var time = Fastest.TimeOf(request.Service, at);
+        var begun = time.Begin();
+        AttemptOutcome? outcome = null;
+        try
+        {
+            var call = await TryAtAsync(request, at);
+
+            // A question may have been ended because another site has responded. What a site forbids says nothing of other requests.
+            var isGivenUp = request.Exchange.ClientGone || (request.Question?.Patience is not null && call.Outcome.Kind == AttemptKind.Lost)
+                || (call.Problem?.Kind == CallProblems.NotAllowedKind && !request.IsProbe);
+            if (call.HasAnswer || !isGivenUp) outcome = call.Outcome;
+            if (outcome is { Kind: AttemptKind.Answered, Status: < 300 } && !request.IsProbe) NoteList(request, at);
+            return call;
+        }
+        finally
+        {
+            time.End(begun, outcome);
+        }
+    }
+
+    private void NoteList(in PlannedRequest request, string at)
+    {
+        var exchange = request.Exchange;
+        if (exchange.Request.Method != Proto.Http.HttpMethod.Get || request.Profile.KindOf(exchange.Path) == ReadKind.One) return;
+        Fastest.Listed(request.Service, request.Workflow!.Scope, FastestOrders.ListOf(exchange.Origin.ClientAddress, exchange.Path), at);
+    }
+
+    private ValueTask<Call> TryAtAsync(in PlannedRequest request, string at) =>
         at != site ? TryThereAsync(request, at) : request.IsStrong && Strong is not null ? TryStrongAsync(request) : TryHereAsync(request);
 
     private ValueTask<Call> TryStrongAsync(in PlannedRequest request) => new(Strong!.TryAsync(this, request with { IsStrong = false }));
@@ -115,7 +156,7 @@ internal sealed class Places(
                 if (request.Workflow is not null)
                 {
                     workflows.Learn(request.Workflow, request.Profile, new HeadFields(connection.Answer));
-                    lending.AnsweredHere(request, connection.Answer);
+                    if (!request.IsProbe) lending.AnsweredHere(request, connection.Answer);
                 }
 
                 call.Answered(AttemptOutcome.Answered(connection.Answer.Status));
@@ -187,7 +228,7 @@ internal sealed class Places(
         if (request.Question is { Shared: true }) call.Edits.Added.Add(SharedField, SharedAsMarks);
         if (request.Chosen is { } chosen) call.Edits.Added.Add(ChosenField, chosen.ToString());
         Conclude(call, await call.SendAsync(request.OpenBody()), request.Service);
-        if (call.HasAnswer) Lending.AnsweredThere(request, there, call.Outcome.Status);
+        if (call.HasAnswer && !request.IsProbe) Lending.AnsweredThere(request, there, call.Outcome.Status);
         if (call is { HasAnswer: true, Outcome.Kind: AttemptKind.Answered }) Sees?.SeeOf(there, request, call.Outcome.Status);
         sent.End(begun, exchange, call.Outcome.Kind, call.HasAnswer ? call.Answer.Status : 0);
         return call;
@@ -213,7 +254,7 @@ internal sealed class Places(
     private StreamOpening OpeningOf(in PlannedRequest request, string there, SiteStatus? known) => new()
     {
         Service = request.Service,
-        Workflow = request.Workflow is { } workflow ? new WorkflowOrigin(workflow.Id.ToString(), workflow.Scope.ToString()) : null,
+        Workflow = request.Workflow is { } workflow ? new(workflow.Id.ToString(), ScopeFor(known, request).ToString()) : null,
         User = request.User,
         ClientAddress = request.Exchange.Origin.ClientAddress,
         Scheme = request.Exchange.Origin.Scheme,
@@ -224,6 +265,18 @@ internal sealed class Places(
             && !request.Profile.MayHoldCredentials(request.Question is { } question ? question.Target.Span : request.Exchange.Target),
         Via = Users.ViaFor(request, there),
     };
+
+    private Scope ScopeFor(SiteStatus? there, in PlannedRequest request)
+    {
+        var (scope, via) = (request.Workflow!.Scope, request.Workflow.Via);
+        if (!scope.HasFastest || there?.Has(PeerFeature.Fastest) == true) return scope;
+
+        // Left to choose by the written order, it would replicate at other sites than those that were chosen here.
+        if (request is { Replicate: true, Chosen: { } chosen } && there?.Has(PeerFeature.ChosenAlternatives) != true)
+            scope = scope.With(request.Service, Composition.LocationOf(chosen));
+        var entry = Via.Hops(via) is [var first, ..] && mesh.Sites.Named(Via.SiteOf(first)) is { } known ? known.Name : site;
+        return scope.WithoutFastest(mesh.Sites.Named(SiteLocation.EverywhereName) is null ? entry : null);
+    }
 
     // The other agent says by Cheops-Error that the application did not answer, and whether it can have been executed.
     private static AttemptOutcome OutcomeOf(ResponseHead answer)

@@ -46,6 +46,9 @@ internal readonly struct PlannedRequest
     /// <summary>Whether its <c>If-Match</c> has the agent's own tag, which holds, and which the service would not know.</summary>
     public bool IsTagChecked { get; init; }
 
+    /// <summary>Whether it is sent only to measure the site: nobody gets the response.</summary>
+    public bool IsProbe { get; init; }
+
     /// <summary>Whether another site joins the list that is asked for with others, and must know which elements are shared.</summary>
     public bool ForJoining { get; init; }
 

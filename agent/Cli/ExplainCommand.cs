@@ -30,6 +30,7 @@ internal static class ExplainCommand
         [
             "cheops scope explain '{glance: Site2, nova: Site1}' --service nova",
             "cheops scope explain 'around(here, 10ms) ; Site3' -s glance --output json",
+            "cheops scope explain 'fastest(everywhere)' -s glance",
             "cheops scope explain 'Site1 & Site2' -s glance --offline --env-file /etc/cheops/cheops.env",
         ],
         Run = RunAsync,

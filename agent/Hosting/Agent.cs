@@ -95,7 +95,10 @@ public sealed partial class Agent : IAgent, IAgentStatus
         _workflowSweep = context.Time.CreateTimer(static table => ((WorkflowTable)table!).Sweep(), _workflows, sweep, sweep);
         _loans = new LoanKeeper(context.Data, Warn);
         _bodies = new FileBodyStore(context.Data.PathOf("bodies"));
-        _planner = new Planner(_settings.Site, _services.Keys.Concat(_profiles.ServiceNames), EmptyReplicantIndex.Instance);
+        _planner = new Planner(_settings.Site, _services.Keys.Concat(_profiles.ServiceNames), EmptyReplicantIndex.Instance)
+        {
+            Fastest = _calls.Fastest,
+        };
         var client = new LocalServiceClient(_settings.Site, _services);
         _tokens = new TokenUsers(client, context.Time);
         _known = new KnownParts(

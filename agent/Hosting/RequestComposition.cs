@@ -12,6 +12,7 @@ using Cheops.Agent.Requests;
 using Cheops.Agent.Settings;
 using Cheops.Agent.Spread;
 using Cheops.Agent.Spread.Known;
+using Cheops.Agent.Spread.Merging;
 using Cheops.Agent.Workflows;
 using Cheops.Store.Bodies;
 
@@ -72,8 +73,10 @@ internal static class RequestComposition
         var oneSite = new OneSite(places, parts.Tokens, users);
         IReplicants replicants = parts.Replication is { } known ? known.Replicants : new NoReplicants();
         var replicated = parts.Replication?.ReplicatedRequests(oneSite, places, parts.Bodies);
+        var fastest = new FastestReads(places, parts.Workflows, static (target, lists) => new ListQuery(target, lists).Continues);
         var planner = new RequestPlanner(
-            new Planner(parts.Site, parts.Services.Keys.Concat(parts.Profiles.ServiceNames), replicants.Index), parts.Mesh, mayReplicate: parts.Replication is not null, parts.Plans);
+            new Planner(parts.Site, parts.Services.Keys.Concat(parts.Profiles.ServiceNames), replicants.Index) { Fastest = places.Fastest },
+            parts.Mesh, mayReplicate: parts.Replication is not null, parts.Plans, fastest);
         var defaults = new DefaultScopes(parts.Site, parts.DefaultScopes, places, parts.Tokens, parts.Owner, planner);
         var deletions = parts.Replication?.CollectionRequests(oneSite, places, defaults, users, parts.Bodies, next: oneSite);
         var atFirst = new MadeAtFirst(parts.Site, places, parts.Mesh, parts.Known);
@@ -111,6 +114,7 @@ internal static class RequestComposition
             Scopes = new ScopeFinder(scopes, parts.Services, parts.Workflows, parts.Owner),
             Replicants = replicants,
             Planner = planner,
+            Fastest = fastest,
             Workflows = new WorkflowEntry(parts.Site, parts.Workflows),
             Lending = lending,
             Users = users,

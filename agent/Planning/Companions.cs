@@ -35,7 +35,7 @@ internal sealed class Companions(Planner planner)
             if (fitting.Length == 0) return new Fitted(null, scope, Refuse(service, kind, plan, there));
             plan = PlanShape.First([.. fitting]);
             if (plan is SitePlan only && there is not SitePlan)
-                scope = new Scope([.. scope.Bindings.Where(binding => binding.Service != kind.Service), new Binding(kind.Service, new SiteLocation(only.Site))]);
+                scope = scope.With(kind.Service, new SiteLocation(only.Site));
         }
 
         return new Fitted(plan, scope, null);

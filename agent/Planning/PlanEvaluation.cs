@@ -7,10 +7,10 @@ namespace Cheops.Agent.Planning;
 
 /// <summary>
 /// One evaluation of a location for one service. A site that cannot carry the service out (it does not offer it, or in
-/// another major version) refuses the plan, except as an alternative of <c>;</c>, <c>around</c> or <c>everywhere</c>: there it is left
-/// out, with a note, since it was not reached and nothing is left behind.
+/// another major version) refuses the plan, except as an alternative of <c>;</c>, <c>around</c>, <c>fastest</c> or <c>everywhere</c>:
+/// there it is left out, with a note, since it was not reached and nothing is left behind.
 /// </summary>
-internal sealed class PlanEvaluation(string service, SiteTable table)
+internal sealed class PlanEvaluation(string service, SiteTable table, FastestOrders? orders = null, string? continued = null)
 {
     private const int NoteCountMax = 32;
 
@@ -28,6 +28,7 @@ internal sealed class PlanEvaluation(string service, SiteTable table)
         SiteLocation { Name: SiteLocation.EverywhereName } => EvaluateEverywhere(),
         SiteLocation site => EvaluateSite(NameOf(site)),
         AroundLocation around => EvaluateAround(around),
+        FastestLocation fastest => EvaluateFastest(fastest),
         FirstLocation first => EvaluateFirst(first.Alternatives, Evaluate),
         AllLocation all => EvaluateEach(all.Replicas) is { } replicas ? PlanShape.All(all.Operator, replicas) : null,
         SpreadLocation spread => EvaluateEach(spread.Parts) is { } parts ? PlanShape.Spread(parts) : null,
@@ -56,6 +57,18 @@ internal sealed class PlanEvaluation(string service, SiteTable table)
         if (!measured)
             Note($"around({center}, …): no round-trip time from {center} is known yet, so {center} stands alone");
         return EvaluateFirst([center, .. near], EvaluateSite);
+    }
+
+    private Plan? EvaluateFastest(FastestLocation fastest)
+    {
+        if (EvaluateFitting(fastest.Sites, Evaluate) is not { } plans)
+            return null;
+        List<string> sites = [.. Composition.SitesOf(PlanShape.Spread(plans))];
+        if (orders is null)
+            Note($"{fastest}: only a running agent knows the order");
+        else
+            sites = orders.Order(service, fastest, sites, table, continued);
+        return PlanShape.First(sites.Select(site => new SitePlan(site, site == table.Here)));
     }
 
     // As with 'around', a site that cannot carry the service out is no part of it.

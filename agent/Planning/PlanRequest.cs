@@ -35,6 +35,9 @@ public readonly ref struct PlanRequest
 
     /// <summary>Whether the scope is one alternative of the client's: it then says nothing of a replicant that none of its sites has.</summary>
     public bool IsAlternative { get; init; }
+
+    /// <summary>The list that it goes on with, where its scope has <c>fastest</c>; else null.</summary>
+    internal string? Continued { get; init; }
 }
 
 /// <summary>A plan, or why there is none; with notes either way.</summary>

@@ -7,7 +7,7 @@ namespace Cheops.Agent.Planning;
 
 /// <summary>
 /// Turns a request's scope into a plan (docs/scopes.md). Pure: the same request over the same sites gives the
-/// same plan. Safe from any thread.
+/// same plan, but for the order of <c>fastest</c>. Safe from any thread.
 /// </summary>
 /// <remarks>
 /// 1. What came over a link runs here. 2. What names a replicant is read at one of its sites or changed at all. 3. A service that the
@@ -36,6 +36,9 @@ public sealed class Planner
     /// <summary>This site's name.</summary>
     public string Site { get; }
 
+    /// <summary>Orders the sites of <c>fastest</c>; null leaves them as they are written.</summary>
+    internal FastestOrders? Fastest { get; init; }
+
     /// <inheritdoc cref="IReplicantIndex.SitesInstead"/>
     public IEnumerable<string> SitesInstead(string service, ReadOnlySpan<byte> path) => _replicants.SitesInstead(service, path);
 
@@ -63,7 +66,7 @@ public sealed class Planner
             return replicant is null ? _here : PlanReplicant(replicant, request.IsRead, table);
 
         // 5.
-        var evaluation = new PlanEvaluation(request.Service, table);
+        var evaluation = new PlanEvaluation(request.Service, table, Fastest, request.Continued);
         var plan = evaluation.Evaluate(location);
         if (evaluation.Refusal is { } refusal) return new PlanResult(null, refusal, evaluation.Notes);
 

@@ -62,10 +62,7 @@ internal readonly struct ScopeCheck(FrozenSet<string> services, SiteTable table)
     {
         SiteLocation site => site.MentionsHere || site.Name == SiteLocation.EverywhereName || table.Knows(site.Name) ? null : site.Name,
         AroundLocation { Center: var center } => center.MentionsHere || table.Knows(center.Name) ? null : center.Name,
-        FirstLocation first => FindUnknownSite(first.Alternatives.AsSpan()),
-        AllLocation all => FindUnknownSite(all.Replicas.AsSpan()),
-        SpreadLocation spread => FindUnknownSite(spread.Parts.AsSpan()),
-        _ => null,
+        _ => FindUnknownSite(location.Operands.AsSpan()),
     };
 
     private string? FindUnknownSite(ReadOnlySpan<Location> locations)

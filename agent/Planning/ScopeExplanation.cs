@@ -47,10 +47,12 @@ public sealed record ScopeExplanation(bool IsPlanned, string Text, string Json)
         var obstacle = isLive && result.Plan is not null ? PlanObstacle.Of(result.Plan, service, sites) : null;
         if (result.Plan is { } limited && obstacle is null) notes = [.. notes, .. PlanObstacle.Limits(limited, service, sites)];
         var measured = result.Plan is null ? [] : MeasurementsOf(result.Plan, scope.LocationOf(service), planner.Site, sites, now);
+        var fastest = result.IsPlanned ? scope.LocationOf(service)?.WithHere(planner.Site).FastestParts() : null;
+        var speeds = (fastest ?? []).SelectMany(part => planner.Fastest?.SpeedsOf(service, part) ?? []).ToList();
         return new ScopeExplanation(
             result.IsPlanned,
-            TextOf(scope, service, planner.Site, result, obstacle, measured, notes),
-            JsonOf(scope, service, planner.Site, result, obstacle, measured, notes));
+            TextOf(scope, service, planner.Site, result, obstacle, measured, speeds, notes),
+            JsonOf(scope, service, planner.Site, result, obstacle, measured, speeds, notes));
     }
 
     private readonly record struct Measurement(string From, string To, TimeSpan RoundTrip, TimeSpan? Age, SiteState State);
@@ -68,7 +70,9 @@ public sealed record ScopeExplanation(bool IsPlanned, string Text, string Json)
         return new ScopeExplanation(false, $"{error.Message}\n  {error.Caret(text).Replace("\n", "\n  ", StringComparison.Ordinal)}\n", json);
     }
 
-    private static string TextOf(Scope scope, string service, string here, PlanResult result, string? obstacle, List<Measurement> measured, ImmutableArray<string> notes)
+    private static string TextOf(
+        Scope scope, string service, string here, PlanResult result, string? obstacle, List<Measurement> measured, List<SiteSpeed> speeds,
+        ImmutableArray<string> notes)
     {
         var text = new StringBuilder();
         text.Append("scope    ").Append(scope).Append('\n');
@@ -100,12 +104,15 @@ public sealed record ScopeExplanation(bool IsPlanned, string Text, string Json)
                 .Append(state == SiteState.Up ? "" : $" ({to} is {state.ToString().ToLowerInvariant()})").Append('\n');
         }
 
+        SpeedText.Append(text, speeds);
         foreach (var note in notes)
             text.Append("note     ").Append(note).Append('\n');
         return text.ToString();
     }
 
-    private static string JsonOf(Scope scope, string service, string here, PlanResult result, string? obstacle, List<Measurement> measured, ImmutableArray<string> notes) => WriteObject(writer =>
+    private static string JsonOf(
+        Scope scope, string service, string here, PlanResult result, string? obstacle, List<Measurement> measured, List<SiteSpeed> speeds,
+        ImmutableArray<string> notes) => WriteObject(writer =>
     {
         writer.WriteString("scope", scope.ToString());
         writer.WriteString("service", service);
@@ -135,6 +142,7 @@ public sealed record ScopeExplanation(bool IsPlanned, string Text, string Json)
         if (obstacle is not null)
             writer.WriteString("obstacle", obstacle);
         WriteMeasurements(writer, measured);
+        SpeedText.Write(writer, speeds);
         writer.WriteStartArray("notes");
         foreach (var note in notes)
             writer.WriteStringValue(note);

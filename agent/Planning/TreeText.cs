@@ -14,13 +14,7 @@ internal static class TreeText
     public static void Append(StringBuilder text, Plan plan, string indent) =>
         Append(text, plan, indent, static node => LabelOf(node), static node => PartsOf(node));
 
-    public static ImmutableArray<Location> PartsOf(Location? location) => location switch
-    {
-        FirstLocation first => first.Alternatives,
-        AllLocation all => all.Replicas,
-        SpreadLocation spread => spread.Parts,
-        _ => [],
-    };
+    public static ImmutableArray<Location> PartsOf(Location? location) => location is null or AroundLocation ? [] : location.Operands;
 
     public static ImmutableArray<Plan> PartsOf(Plan plan) => plan switch
     {
@@ -49,6 +43,7 @@ internal static class TreeText
 
     private static string LabelOf(Location location) => location switch
     {
+        FastestLocation => "the fastest that works",
         FirstLocation => "; the first that works",
         AllLocation all => $"{ScopePrinter.PrintOperator(all.Operator)} {MeaningOf(all.Operator)}",
         SpreadLocation => "% spread over",
@@ -87,6 +82,9 @@ internal static class TreeJson
                 break;
             case SiteLocation site:
                 json.WriteString("site", site.Name);
+                break;
+            case FastestLocation:
+                WriteParts(json, "fastest", location);
                 break;
             case FirstLocation:
                 WriteParts(json, "first", location);

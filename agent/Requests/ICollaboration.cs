@@ -28,7 +28,7 @@ internal sealed record Collaborations
     /// <summary>Here, unless it is what another site gave for the thing that a service works on: <see cref="LentReads"/>.</summary>
     public required ICollaboration Lent { get; init; }
 
-    /// <summary>The first that works, <c>;</c> and <c>around</c>: <c>Otherwise/FirstThatWorks</c>.</summary>
+    /// <summary>The first that works, <c>;</c>, <c>around</c> and <c>fastest</c>: <c>Otherwise/FirstThatWorks</c>.</summary>
     public required ICollaboration First { get; init; }
 
     /// <summary>All, <c>&amp;</c>: <c>Replication/ReplicatedRequests</c>. Null at an agent that does not replicate.</summary>

@@ -22,6 +22,8 @@ internal sealed record RequestSteps
 
     public required RequestPlanner Planner { get; init; }
 
+    public required FastestReads Fastest { get; init; }
+
     public required WorkflowEntry Workflows { get; init; }
 
     public required Lending Lending { get; init; }
@@ -149,6 +151,7 @@ internal sealed class RequestHandler(RequestSteps steps) : IExchangeHandler
     private async ValueTask CarryOutForUserAsync(PlannedRequest request, Plan plan)
     {
         var (user, problem) = await steps.Users.FindAsync(request.Exchange, request.Profile, plan);
+        if (problem is null && request.Workflow is { Scope.HasFastest: true }) steps.Fastest.Probe(request with { User = user }, plan);
         if (problem is not null) await request.Exchange.RespondAsync(problem);
         else await steps.Collaborations.RunAsync(request with { User = user }, plan);
     }

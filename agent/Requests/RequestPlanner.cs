@@ -38,7 +38,8 @@ internal readonly record struct Planned(Plan? Plan, Replicant? Replicant, Proble
 /// <param name="mesh">The sites.</param>
 /// <param name="mayReplicate">Whether this agent replicates.</param>
 /// <param name="counters">Counts.</param>
-internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplicate, PlanCounters counters)
+/// <param name="fastest">Tells which reads go on with a list.</param>
+internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplicate, PlanCounters counters, FastestReads fastest)
 {
     private readonly Companions _companions = new(planner);
 
@@ -66,8 +67,10 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
         var isRead = IsRead(exchange, profile);
         var origin = found.Workflow is null ? RequestOrigin.Client : RequestOrigin.Workflow;
         var path = mayNameReplicant ? exchange.ResourcePath : default;
+        var list = found.Scope is { HasFastest: true } ? fastest.ContinuedBy(exchange, profile) : null;
         var planned = Plan(
-            new PlanRequest { Service = service, Scope = found.Scope, Origin = origin, Path = path, IsRead = isRead }, found.IsInPath);
+            new PlanRequest { Service = service, Scope = found.Scope, Origin = origin, Path = path, IsRead = isRead, Continued = list },
+            found.IsInPath);
         if (!isRead && found.Scope is { } scope && planned.Plan is { } whereTo) planned = FitToOthers(exchange, profile, planned, whereTo, scope, isOfService: found.Workflow is not null);
         if (!isRead && IsNamedByOwnNumber(planned, exchange)) planned = planned with { Plan = planned.Asked, Replicant = null };
         planned = SignedPlans.Fit(AsDivided(Narrowed(planned, exchange, profile), exchange, profile), exchange, profile, mesh);

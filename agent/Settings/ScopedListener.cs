@@ -96,18 +96,7 @@ public sealed record ScopedListener(IPEndPoint Address, Scope Scope)
     private List<Location> Parts()
     {
         List<Location> parts = [.. Scope.Bindings.Select(static binding => binding.Location)];
-        for (var i = 0; i < parts.Count; i++)
-        {
-            parts.AddRange(parts[i] switch
-            {
-                AroundLocation around => [around.Center],
-                FirstLocation first => first.Alternatives,
-                AllLocation all => all.Replicas,
-                SpreadLocation spread => spread.Parts,
-                _ => [],
-            });
-        }
-
+        for (var i = 0; i < parts.Count; i++) parts.AddRange(parts[i].Operands);
         return parts;
     }
 }

@@ -87,7 +87,7 @@ public sealed class WorkflowTable
                 return workflow;
             }
 
-            if (!known.Scope.Equals(scope))
+            if (!known.Scope.IsSameAs(scope))
                 return null;
             Resume(known);
             known.Keep = service.Correlation.Keep > known.Keep ? service.Correlation.Keep : known.Keep;

@@ -31,6 +31,25 @@ public abstract record Location
     /// <summary>Whether <c>here</c> stands anywhere in it.</summary>
     public abstract bool MentionsHere { get; }
 
+    /// <summary>The locations that its operator joins, or the sites between its word's parentheses.</summary>
+    public ImmutableArray<Location> Operands => this switch
+    {
+        AroundLocation around => [around.Center],
+        FastestLocation fastest => fastest.Sites,
+        FirstLocation first => first.Alternatives,
+        AllLocation all => all.Replicas,
+        SpreadLocation spread => spread.Parts,
+        _ => [],
+    };
+
+    /// <summary>Each <c>fastest</c> in it, left to right.</summary>
+    public IEnumerable<FastestLocation> FastestParts() => this switch
+    {
+        FastestLocation fastest => [fastest],
+        SiteLocation => [],
+        _ => Operands.SelectMany(static operand => operand.FastestParts()),
+    };
+
     /// <summary>The canonical text; parsing it gives an equal tree.</summary>
     public sealed override string ToString() => ScopePrinter.Print(this);
 
@@ -99,6 +118,23 @@ public sealed record AroundLocation(SiteLocation Center, TimeSpan Within) : Loca
 
     /// <inheritdoc/>
     public override Location WithHere(string site) => MentionsHere ? this with { Center = Center.WithHere(site) } : this;
+}
+
+/// <summary><c>fastest(a, b)</c>: the sites by how quickly their service has responded of late, joined by <c>;</c>.</summary>
+/// <param name="Sites">One or more, each a <see cref="SiteLocation"/>.</param>
+public sealed record FastestLocation(ImmutableArray<Location> Sites) : Location
+{
+    /// <inheritdoc/>
+    public override bool MentionsHere => AnyMentionsHere(Sites);
+
+    /// <inheritdoc/>
+    public override Location WithHere(string site) => MentionsHere ? new FastestLocation(Replace(Sites, site)) : this;
+
+    /// <inheritdoc/>
+    public bool Equals(FastestLocation? other) => other is not null && Sites.AsSpan().SequenceEqual(other.Sites.AsSpan());
+
+    /// <inheritdoc/>
+    public override int GetHashCode() => HashOf(10, Sites);
 }
 
 /// <summary><c>a ; b</c>, otherwise: the first location that works, left to right.</summary>

@@ -23,6 +23,9 @@ public sealed record Scope(ImmutableArray<Binding> Bindings)
 {
     private string? _text;
 
+    /// <summary>Whether <c>fastest</c> stands anywhere in it.</summary>
+    public bool HasFastest { get; } = Bindings.Any(static binding => binding.Location.FastestParts().Any());
+
     /// <summary>Whether the scope is a bare location, which binds only the service that was addressed.</summary>
     public bool IsBare => Bindings.Length == 1 && Bindings[0].Service.Length == 0;
 
@@ -57,6 +60,10 @@ public sealed record Scope(ImmutableArray<Binding> Bindings)
 
         return other;
     }
+
+    /// <summary>The same scope with another location for one service.</summary>
+    public Scope With(string service, Location location) =>
+        new([.. Bindings.Where(binding => binding.Service != service), new Binding(service, location)]);
 
     /// <summary>The same scope with <c>here</c> replaced by the site where the request came in, so that it can travel.</summary>
     public Scope WithHere(string site)

@@ -11,12 +11,13 @@ namespace Cheops.Proto.Scopes;
 /// location = replic *( ";" replic )
 /// replic   = cross *( ( "&amp;" / "&amp;&amp;" / "&amp;~" ) cross )      ; different operators group from the left
 /// cross    = primary *( ( "%" / "+" ) primary )          ; both mean the same: a URL has to write "%" as "%25"
-/// primary  = site / "around" "(" site "," duration ")" / "(" location ")"
+/// primary  = site / "around" "(" site "," duration ")" / "fastest" "(" site *( "," site ) ")" / "(" location ")"
 /// duration = number ( "ms" / "s" )
 /// </code>
 /// White space (space, tab, CR, LF) may stand between any two tokens. Names are <c>[A-Za-z][A-Za-z0-9_.-]{0,62}</c>,
 /// and case matters. Length and nesting are bounded before they can cost anything; a change of operator within a
-/// chain counts as one level of nesting, since it groups.
+/// chain counts as one level of nesting, since it groups. A word such as <c>around</c> counts only before <c>(</c>, where no
+/// site can stand, so a new word takes no name away from sites.
 /// </summary>
 public static class ScopeParser
 {
@@ -199,12 +200,17 @@ public static class ScopeParser
         {
             if (_scanner.Peek == '(')
                 return ParseParenthesized();
-            var name = ParseName("a site, 'here', 'around(' or '('");
+            var name = ParseName("a site, 'here', 'around(', 'fastest(' or '('");
             if (name is null)
                 return null;
-            if (name == "around" && _scanner.Take('('))
-                return ParseAround();
-            return SiteOf(name);
+            if (_scanner.Peek != '(')
+                return SiteOf(name);
+            return name switch
+            {
+                "around" => ParseAround(),
+                "fastest" => ParseFastest(),
+                _ => Fail<Location>(ScopeErrorKind.Unexpected, $"an operator after '{name}': only 'around' and 'fastest' stand before '('"),
+            };
         }
 
         private Location? ParseParenthesized()
@@ -222,6 +228,7 @@ public static class ScopeParser
 
         private AroundLocation? ParseAround()
         {
+            _scanner.Take('(');
             if (ParseName("a site or 'here'") is not { } center)
                 return null;
             if (!_scanner.Take(','))
@@ -231,6 +238,25 @@ public static class ScopeParser
             if (!_scanner.Take(')'))
                 return Fail<AroundLocation>(ScopeErrorKind.Unexpected, "')' after the round-trip time");
             return new AroundLocation(SiteOf(center), within);
+        }
+
+        // A level of nesting, since earlier agents get it in parentheses.
+        private Location? ParseFastest()
+        {
+            if (_depth == Bounds.ScopeDepthMax)
+                return FailTooDeep();
+            _scanner.Take('(');
+            var sites = ImmutableArray.CreateBuilder<Location>(2);
+            do
+            {
+                if (ParseName("a site, 'here' or 'everywhere', as in fastest(Site1, Site2)") is not { } name)
+                    return null;
+                sites.Add(SiteOf(name));
+            }
+            while (_scanner.Take(','));
+            return _scanner.Take(')')
+                ? new FastestLocation(sites.DrainToImmutable())
+                : Fail<Location>(ScopeErrorKind.Unexpected, "',' or ')': fastest takes only sites, as in fastest(Site1, Site2)");
         }
 
         private static SiteLocation SiteOf(string name) => name == SiteLocation.HereName ? SiteLocation.Here : new SiteLocation(name);

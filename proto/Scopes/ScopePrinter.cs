@@ -69,6 +69,10 @@ public static class ScopePrinter
             case AroundLocation around:
                 text.Append("around(").Append(around.Center.Name).Append(", ").Append(PrintDuration(around.Within)).Append(')');
                 break;
+            case FastestLocation fastest:
+                Join(text.Append("fastest("), fastest.Sites.AsSpan(), ", ", FirstLevel);
+                text.Append(')');
+                break;
             case FirstLocation first:
                 Join(text, first.Alternatives.AsSpan(), "; ", FirstLevel);
                 break;

@@ -68,10 +68,6 @@ internal sealed record NamedScope(string Name, string Scope)
     private static IEnumerable<string> SitesOf(Location location) => location switch
     {
         SiteLocation site => site.MentionsHere || site.Name == SiteLocation.EverywhereName ? [] : [site.Name],
-        AroundLocation around => SitesOf(around.Center),
-        FirstLocation first => first.Alternatives.SelectMany(SitesOf),
-        AllLocation all => all.Replicas.SelectMany(SitesOf),
-        SpreadLocation spread => spread.Parts.SelectMany(SitesOf),
-        _ => [],
+        _ => location.Operands.SelectMany(SitesOf),
     };
 }

@@ -35,7 +35,7 @@ internal sealed class StrongCalls(
     {
         await Scheduling.Yield();
         var exchange = request.Exchange;
-        var (record, named) = (replicas.Find(request), NamedSites(request));
+        var (record, named) = (replicas.Find(request), NamedSites(request, places.Fastest));
         var isRead = request.Question is not null || RequestPlanner.IsRead(exchange, request.Profile) || IsDryRun(request);
         if ((record?.Key ?? KeyOf(request)) is not { } key || (record?.Operator != Operation.Strong && (named.IsEmpty || !isRead))
             || IsOutsidePromise(request) || (!isRead && RequestShape.Of(request, null).Shape is { Kind: null }))
@@ -163,7 +163,7 @@ internal sealed class StrongCalls(
     private Problem Refused(PlanRefusal refusal) => RequestProblems.Refused(refusal, context.Mesh.Sites.Select(site => site.Name));
 
     // The sites that the request joins by '&&', if they can have a replicant and this is one of them; else none.
-    private ImmutableArray<string> NamedSites(in PlannedRequest request)
+    private ImmutableArray<string> NamedSites(in PlannedRequest request, FastestOrders orders)
     {
         var (exchange, service) = (request.Exchange, request.Service);
         var scope = exchange.Origin.Link is not null
@@ -171,7 +171,7 @@ internal sealed class StrongCalls(
             ? chosen
             : request.Workflow?.Scope;
         if (PlanOperators.StrongIn(scope?.LocationOf(service), _site) is not { } all) return [];
-        if (new PlanEvaluation(service, new SiteTable(context.Mesh.Sites, _site)).Evaluate(all) is not AllPlan plan) return [];
+        if (new PlanEvaluation(service, new SiteTable(context.Mesh.Sites, _site), orders).Evaluate(all) is not AllPlan plan) return [];
         var sites = ReplicaSites.Of(plan, context.Mesh.Sites);
         if (!sites.Contains(_site)) return [];
         if (groups.Find(GroupId.Of(sites.AsSpan())) is not null) return sites;

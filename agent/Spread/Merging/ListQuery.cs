@@ -162,6 +162,10 @@ public sealed class ListQuery
     /// <summary>Whether the request has no continuation.</summary>
     public bool IsFirstPage => !_isContinued && !HasPlaces;
 
+    /// <summary>Whether the request may go on from an earlier response, by any kind of position or by a version.</summary>
+    public bool Continues => !IsFirstPage || Position > _firstPage || After.Length + MarkedId.Length > 0 || IsWatch || Version.IsSpecific
+        || (SitesPosition ?? Marker ?? PossibleOffset) is not null;
+
     /// <summary>The number of elements on all pages, as the first page has stated it; null when that is not known.</summary>
     public long? Total { get; }
 

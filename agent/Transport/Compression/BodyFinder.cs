@@ -24,7 +24,7 @@ internal enum MessagePart
 internal sealed class BodyFinder
 {
     // Encoded bodies do not shrink. The others are where sessions, tokens against forgery and passwords travel.
-    private static readonly string[] PlainHeaders = ["content-encoding", "upgrade", "set-cookie", "x-subject-token"];
+    private static readonly string[] PlainHeaders = ["content-encoding", "upgrade", "set-cookie"];
     private static readonly string[] PlainTypes = ["html", "x-www-form-urlencoded", "form-data", "jwt", "pem", "pkcs"];
 
     private MessagePart _part;

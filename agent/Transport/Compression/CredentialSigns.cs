@@ -11,6 +11,9 @@ internal sealed class CredentialSigns
     // Longer than any sign, which may lie across two pieces.
     private const int TailSize = 32;
 
+    // A name that ends sooner in a text may be cut. It is judged in the text that overlaps.
+    private const int NameSizeMax = 24;
+
     private static readonly string[] Names =
     [
         "password", "passwd", "passphrase", "adminpass", "secret", "token", "credential", "credentials", "authorization",
@@ -37,8 +40,9 @@ internal sealed class CredentialSigns
     private static bool HasSign(ReadOnlySpan<byte> text)
     {
         if (text.IndexOf("PRIVATE KEY-----"u8) >= 0) return true;
-        for (int at; (at = text.IndexOf((byte)':')) >= 0; text = text[(at + 1)..])
+        for (var at = NameSizeMax; at < text.Length && text[at..].IndexOf((byte)':') is >= 0 and var distance; at++)
         {
+            at += distance;
             if (text[..at].TrimEnd((byte)' ') is not [.. var quoted, (byte)'"']) continue;
             if (text[(at + 1)..].TrimStart(" \\"u8) is not [(byte)'"', not (byte)'"', ..]) continue;
             var name = quoted.TrimEnd((byte)'\\');

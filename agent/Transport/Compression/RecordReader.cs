@@ -4,7 +4,7 @@ using Cheops.Proto;
 
 namespace Cheops.Agent.Transport.Compression;
 
-/// <summary>Gives back the bytes that a <see cref="RecordWriter"/> has sent. It inflates one block at a time, and only when asked.</summary>
+/// <summary>Gives back the bytes that a <see cref="RecordWriter"/> has sent. It inflates one block at a time, when asked.</summary>
 internal sealed class RecordReader(ByteTransport transport)
 {
     private readonly byte[] _head = new byte[CompressedTransport.HeadSize];

@@ -15,11 +15,18 @@ public sealed class ScopeTarget : IFuzzTarget
         {
             "Site1", "{glance: Site1, nova: Site2}", "glance/Site2", "*: here, glance: around(Site1, 10ms); Site3",
             "a & b && (c &~ d) % e", "around(here, 0.5s)", "((((a;b))))", "a &", "around(a, 1", "{", "é",
+            "fastest(a, here) & fastest", "s: fastest(everywhere); b",
         }
         select Encoding.UTF8.GetBytes(text);
 
     public IReadOnlyList<byte[]> Words { get; } =
-        [.. new[] { "Site1", "here", "around(", "*", ":", "/", ",", ";", "&", "&&", "&~", "%", "(", ")", "{", "}", " ", "10ms", "0.5s", "a & (", "a && b & " }.Select(Encoding.ASCII.GetBytes)];
+    [
+        .. new[]
+        {
+            "Site1", "here", "everywhere", "around(", "fastest(", "*", ":", "/", ",", ";", "&", "&&", "&~", "%", "(", ")", "{", "}", " ",
+            "10ms", "0.5s", "a & (", "a && b & ",
+        }.Select(Encoding.ASCII.GetBytes),
+    ];
 
     public int Run(byte[] input)
     {
@@ -33,7 +40,9 @@ public sealed class ScopeTarget : IFuzzTarget
         var printed = scope.ToString();
         FuzzException.Demand(ScopeParser.TryParse(printed, out var again, out _) && again.Equals(scope) && again.ToString() == printed, $"does not parse back: {printed}");
         FuzzException.Demand(scope.Resolve("addressed", "Site0") is { MentionsHere: false, IsBare: false }, $"not resolved: {printed}");
-        return 1000 + Shape(scope);
+        var earlier = scope.WithoutFastest("Site0");
+        FuzzException.Demand(!earlier.HasFastest && earlier.IsSameAs(scope), $"not written for earlier agents: {printed}");
+        return (scope.HasFastest ? 5000 : 1000) + Shape(scope);
     }
 
     // Which kinds of node there are, and how many bindings.

@@ -54,6 +54,12 @@ public sealed class ReleasedAgentTests
             Assert.True(answer.Status == 200, $"{answer.Status}: {answer.Body}\n{sites.Mesh.Logs()}");
             Assert.Equal(($"Site{to}", $"local-{(10 * to) - 1}"), (answer.Site, answer.Json.GetProperty("key").GetString()));
         }
+
+        foreach (var scope in new[] { "fastest(Site2)", "Site2 ; fastest(everywhere)" })
+        {
+            var answer = await Client.GetAsync(sites.Mesh[1].Of(NumbersSites.Service), "/v1/things/20", scope);
+            Assert.Equal((200, "Site2"), (answer.Status, answer.Site));
+        }
     }
 
     // Each is changed at a site of the other version than the one that made it.

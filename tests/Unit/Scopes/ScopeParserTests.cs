@@ -38,6 +38,8 @@ public class ScopeParserTests
     [InlineData("around(a, 0.0001ms)", "around(a, 0.0001ms)")]
     [InlineData("around(a, 2000ms)", "around(a, 2s)")]
     [InlineData("around", "around")]
+    [InlineData("fastest ( a,here )+b", "fastest(a, here) % b")]
+    [InlineData("fastest: fastest(fastest), b: fastest", "fastest: fastest(fastest), b: fastest")]
     [InlineData("around; a", "around; a")]
     [InlineData("around: around(around, 1s)", "around: around(around, 1s)")]
     [InlineData("a\r\n&\nb", "a & b")]
@@ -75,6 +77,10 @@ public class ScopeParserTests
     [InlineData("a)", ScopeErrorKind.Unexpected, 1)]
     [InlineData("()", ScopeErrorKind.Unexpected, 1)]
     [InlineData("around(a)", ScopeErrorKind.Unexpected, 8)]
+    [InlineData("fastest()", ScopeErrorKind.Unexpected, 8)]
+    [InlineData("fastest(a; b)", ScopeErrorKind.Unexpected, 9)]
+    [InlineData("fastest(a,", ScopeErrorKind.UnexpectedEnd, 10)]
+    [InlineData("Fastest(a)", ScopeErrorKind.Unexpected, 7)]
     [InlineData("around(a, ms)", ScopeErrorKind.BadDuration, 10)]
     [InlineData("around(a, 10)", ScopeErrorKind.BadDuration, 12)]
     [InlineData("around(a, 10m)", ScopeErrorKind.BadDuration, 12)]
@@ -99,7 +105,7 @@ public class ScopeParserTests
     public void Message_says_what_was_found_and_expected()
     {
         Assert.False(ScopeParser.TryParse("glance: Site1; ,nova: Site2", out _, out var error));
-        Assert.Equal("scope, column 16: found ',', expected a site, 'here', 'around(' or '('", error.Message);
+        Assert.Equal("scope, column 16: found ',', expected a site, 'here', 'around(', 'fastest(' or '('", error.Message);
     }
 
     [Fact]

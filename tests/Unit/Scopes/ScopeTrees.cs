@@ -8,7 +8,7 @@ namespace Cheops.Tests.Unit.Scopes;
 internal static class ScopeTrees
 {
     private static readonly Gen<string> Names = Gen.Frequency(
-        (8, Gen.OneOf("Site1", "Site2", "Site3", "a", "around", "x-y.z_0", "ms", "s")),
+        (8, Gen.OneOf("Site1", "Site2", "Site3", "a", "around", "fastest", "everywhere", "x-y.z_0", "ms", "s")),
         (1, Gen.String[Gen.Char["abzAZ019_.-"], 0, 62].Select(tail => "N" + tail)));
 
     private static readonly Gen<SiteLocation> Sites = Gen.Frequency(
@@ -33,6 +33,7 @@ internal static class ScopeTrees
     {
         var leaf = Gen.Frequency<Location>(
             (4, Sites.Select(Location (site) => site)),
+            (1, Sites.Array[1, 3].Select(Location (sites) => new FastestLocation([.. sites]))),
             (1, Gen.Select(Sites, Durations).Select(Location (pair) => new AroundLocation(pair.Item1, pair.Item2))));
         if (depth == 0)
             return leaf;

@@ -1,0 +1,76 @@
+using System.Text;
+using Cheops.Agent.Calls;
+using Cheops.Agent.Interception;
+using Cheops.Agent.Planning;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Workflows;
+using Cheops.Proto;
+using Cheops.Proto.Http;
+using HttpMethod = Cheops.Proto.Http.HttpMethod;
+
+namespace Cheops.Agent.Requests;
+
+/// <summary>
+/// What <c>fastest</c> needs of clients' reads. A <em>probe</em> is such a read that is also sent to a site further back, to measure it.
+/// The client gets the first site's response all the same: it never waits for a site that hangs, nor gets one page from another site.
+/// </summary>
+/// <param name="places">Sends probes, and measures them.</param>
+/// <param name="workflows">Keeps a probe's workflow while it is under way.</param>
+/// <param name="continues">Whether a target asks for a later page of a list, or for its changes.</param>
+internal sealed class FastestReads(Places places, WorkflowTable workflows, Func<string, ListProfile, bool> continues)
+{
+    /// <summary>The list that a request goes on with; null for none.</summary>
+    public string? ContinuedBy(Exchange exchange, ServiceProfile profile) =>
+        exchange.Request.Method == HttpMethod.Get && continues(Encoding.UTF8.GetString(exchange.Target), profile.Lists)
+            ? FastestOrders.ListOf(exchange.Origin.ClientAddress, exchange.Path)
+            : null;
+
+    /// <summary>Begins the probes that are due, and does not wait for them.</summary>
+    public void Probe(in PlannedRequest request, Plan plan)
+    {
+        // A plan of one site may lack the user that other sites need.
+        var (exchange, head) = (request.Exchange, request.Exchange.Request);
+        if (plan is SitePlan || head.Method is not (HttpMethod.Get or HttpMethod.Head) || request.IsStrong) return;
+        if (head.Framing == BodyFraming.Chunked || head.ContentLength > 0 || exchange.SignedIn is not null) return;
+        if (NeededAccess.WhyNoRead(head) is not null || request.Profile.WhyNoRead(exchange.Target) is not null) return;
+        if (ContinuedBy(exchange, request.Profile) is not null) return;
+        foreach (var location in request.Workflow!.Scope.LocationOf(request.Service)?.FastestParts() ?? [])
+        {
+            if (places.Fastest.BeginProbe(request.Service, location) is { } site) _ = ProbeAsync(request, site);
+        }
+    }
+
+    // The agent sends the request to itself, since the client's exchange may be over long before the probe.
+    private async Task ProbeAsync(PlannedRequest request, string site)
+    {
+        var exchange = request.Exchange;
+        workflows.Join(request.Workflow!);
+        try
+        {
+            await using var channel = exchange.ConnectTo(new Sender(places, request, site));
+            using var deadline = exchange.Deadlines.Register(channel.Abort);
+            deadline.Arm(Bounds.FastestProbeTimeMaxMs);
+            HeadWriter.WriteRequest(channel.Output, exchange.Request, exchange.Target, new HeadEdits());
+            await channel.Output.FlushAsync();
+            await channel.Input.ReadAsync();
+        }
+        catch (IOException)
+        {
+            // The sender ends the connection when it has its measurement.
+        }
+        finally
+        {
+            workflows.Finish(request.Workflow!);
+            places.Fastest.EndProbe(request.Service, site);
+        }
+    }
+
+    private sealed class Sender(Places places, PlannedRequest request, string site) : IExchangeHandler
+    {
+        public async ValueTask HandleAsync(Exchange exchange)
+        {
+            (await places.TryAsync(request with { Exchange = exchange, IsProbe = true }, site)).Release();
+            exchange.AbortClient();
+        }
+    }
+}

@@ -1,0 +1,40 @@
+namespace Cheops.Proto.Scopes;
+
+/// <summary>Writes scopes for agents that do not know <c>fastest</c>.</summary>
+/// <remarks>
+/// No measurement goes into the result: an agent refuses a workflow that it knows with another scope, whichever sites send it, and when.
+/// </remarks>
+public static class EarlierScopes
+{
+    private static readonly TimeSpan AnyDistance = TimeSpan.FromMilliseconds(Bounds.ScopeDurationMaxMs);
+    private static readonly SiteLocation Everywhere = new(SiteLocation.EverywhereName);
+
+    /// <summary>The scope with the sites of each <c>fastest</c> joined by <c>;</c>, as they are written.</summary>
+    /// <param name="scope">The scope.</param>
+    /// <param name="center">The site around which <c>everywhere</c> is ordered; null where a site has that name.</param>
+    public static Scope WithoutFastest(this Scope scope, string? center) => Map(scope, part =>
+    {
+        if (part is not FastestLocation fastest) return part;
+        Location all = center is null ? Everywhere : new AroundLocation(new SiteLocation(center), AnyDistance);
+        Location[] sites = [.. fastest.Sites.Select(site => site == Everywhere ? all : site)];
+        return sites is [var only] ? only : new FirstLocation([.. sites]);
+    });
+
+    /// <summary>Whether two scopes are equal, or one is the other after it has passed such an agent.</summary>
+    public static bool IsSameAs(this Scope scope, Scope other) =>
+        scope.Equals(other) || (scope.HasFastest != other.HasFastest && Uncentered(scope).Equals(Uncentered(other)));
+
+    private static Scope Uncentered(Scope scope) =>
+        Map(scope.WithoutFastest(null), static part => part is AroundLocation around && around.Within == AnyDistance ? Everywhere : part);
+
+    private static Scope Map(Scope scope, Func<Location, Location> map) =>
+        new([.. scope.Bindings.Select(binding => binding with { Location = Map(binding.Location, map) })]);
+
+    private static Location Map(Location location, Func<Location, Location> map) => location switch
+    {
+        FirstLocation first => new FirstLocation([.. first.Alternatives.Select(part => Map(part, map))]),
+        AllLocation all => new AllLocation(all.Operator, [.. all.Replicas.Select(part => Map(part, map))]),
+        SpreadLocation spread => new SpreadLocation([.. spread.Parts.Select(part => Map(part, map))]),
+        _ => map(location),
+    };
+}
