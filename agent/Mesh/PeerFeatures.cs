@@ -38,6 +38,9 @@ public enum PeerFeature
     /// <summary>Keeps to the alternative that <c>Cheops-Chosen</c> names.</summary>
     ChosenAlternatives,
 
+    /// <summary>Answers a preflight about an operation that is in its log already, and asks again before it decides one.</summary>
+    OptimisticWrites,
+
     /// <summary>Signs the operations of asserted users.</summary>
     Signatures,
 
@@ -58,6 +61,7 @@ public static class PeerFeatures
         PeerFeature.Forgetting => 4,
         PeerFeature.Shares or PeerFeature.KnownResources or PeerFeature.ChosenAlternatives => 3,
         PeerFeature.Compression or PeerFeature.Fastest => 7,
+        PeerFeature.OptimisticWrites => 7,
         PeerFeature.Verbatim or PeerFeature.Returns => 4,
         PeerFeature.WideUsers or PeerFeature.Signatures or PeerFeature.KnownMakers => Proto.Operations.GroupEntry.WideUsers,
         PeerFeature.Operators => Proto.Operations.GroupEntry.Operators,

@@ -23,6 +23,9 @@ public sealed class CompressionTests
         await using var mesh = await Mesh.StartAsync(sites, late: 2);
         sites[0].Settings["CHEOPS_PEERS"] = $"Site2@{two.LocalEndpoint}";
         sites[1].Settings["CHEOPS_PEERS"] = $"Site1@{one.LocalEndpoint}";
+        await File.WriteAllTextAsync(
+            sites[1].Settings["CHEOPS_PROFILES"] = Path.Combine(sites[1].Directory, "shop.json"),
+            """{"profile":"shop","services":{"shop":{"credentials":["/v1/vault"]}}}""");
         await Task.WhenAll(sites.Select(site => site.StartAsync()));
         await mesh.LinkedAsync();
 
@@ -31,6 +34,7 @@ public sealed class CompressionTests
         Assert.InRange(await ShareOfAsync(() => Client.PostAsync(url, "/v1/items", List, "Site2")), 0, 0.4);
         Assert.InRange(await ShareOfAsync(() => Client.GetAsync(url, "/v1/items", "Site1 + Site2"), isJoined: true), 0, 0.2);
         Assert.InRange(await ShareOfAsync(() => Client.GetAsync(url, "/v1/secrets", "Site2")), 1, 2);
+        Assert.InRange(await ShareOfAsync(() => Client.GetAsync(url, "/v1/vault", "Site2")), 1, 2);
     }
 
     private async Task<double> ShareOfAsync(Func<Task<Answer>> ask, bool isJoined = false)

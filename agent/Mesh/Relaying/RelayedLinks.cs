@@ -68,8 +68,10 @@ internal sealed class RelayedLinks(RelayedParts parts)
 
         public bool IsCaller => isCaller;
 
+        public Heartbeats? Carrier { get; init; }
+
         // How long it may still take to come up.
-        public int LeftMs { get; set; } = Bounds.RelayAnswerTimeMaxMs;
+        public required int LeftMs { get; set; }
 
         // For how long nothing has needed it.
         public int SpareMs { get; set; }
@@ -124,6 +126,9 @@ internal sealed class RelayedLinks(RelayedParts parts)
         }
     }
 
+    /// <summary>All links through other sites.</summary>
+    public IEnumerable<LinkSession> Sessions => All.Select(link => link.Session);
+
     private IEnumerable<Link> All => _links.Values.Concat(_former.Keys);
 
     /// <summary>Ends the links to sites that are no peers any more.</summary>
@@ -139,7 +144,7 @@ internal sealed class RelayedLinks(RelayedParts parts)
     /// <summary>Sends heartbeats out of turn.</summary>
     public void Beat()
     {
-        foreach (var link in All) link.Session.Beat();
+        foreach (var link in All) link.Session.Beats.Beat();
     }
 
     /// <summary>Looks which links are needed, and which are not any more. Called every <see cref="Bounds.LinkTickMs"/>.</summary>
@@ -164,7 +169,10 @@ internal sealed class RelayedLinks(RelayedParts parts)
         lock (link)
         {
             link.SpareMs = IsSpare(link) ? link.SpareMs + Bounds.LinkTickMs : 0;
-            isOver = link.IsCaller && link.SpareMs >= Bounds.RelayKeptMs;
+
+            // What the other end has sent last may still be under way.
+            isOver = link.IsCaller && link.SpareMs >= Bounds.RelayKeptMs
+                && link.SpareMs - Bounds.RelayKeptMs + Bounds.HeartbeatMs >= 2 * link.Session.Status.Delay.TotalMilliseconds;
         }
 
         if (link.LeftMs < 0) End(link, $"nothing is heard through {link.Session.Through}");
@@ -219,7 +227,8 @@ internal sealed class RelayedLinks(RelayedParts parts)
 
     private async Task MakeAsync(string peer, string through, ByteTransport bytes, bool calls)
     {
-        using var bound = new CancellationTokenSource(TimeSpan.FromMilliseconds(Bounds.RelayAnswerTimeMaxMs), parts.Time);
+        var most = TimeSpan.FromMilliseconds(Bounds.RelayAnswerTimeMaxMs) + (parts.Direct(through)?.Status.SetupTimeTo(peer) ?? default);
+        using var bound = new CancellationTokenSource(most, parts.Time);
         var known = parts.Known(peer);
         try
         {
@@ -232,7 +241,12 @@ internal sealed class RelayedLinks(RelayedParts parts)
 
         Link? made = null;
         var transport = new RelayedTransport(bytes, () => End(made!, $"{through}, through which it went, is gone"));
-        made = new Link(parts.Connect(peer, through, transport), transport, calls);
+        made = new Link(parts.Connect(peer, through, transport), transport, calls)
+        {
+            Carrier = parts.Direct(through)?.Beats,
+            LeftMs = (int)most.TotalMilliseconds,
+        };
+        made.Carrier?.AddCarriers(1);
 
         // Two sites may call each other at once: each link serves whoever uses it.
         while (!_links.TryAdd(peer, made))
@@ -257,6 +271,7 @@ internal sealed class RelayedLinks(RelayedParts parts)
         if (isCurrent && link.Session.IsUp && parts.Direct(link.Session.Peer) is not null) _searches[link.Session.Peer] = new Search { LeftMs = 0 };
         link.Session.End(why);
         link.Transport.Abort();
+        link.Carrier?.AddCarriers(-1);
         parts.Ended(link.Session, link.SpareMs >= Bounds.RelayKeptMs - (2 * Bounds.HeartbeatMs));
     }
 
@@ -317,7 +332,10 @@ internal sealed class RelayedLinks(RelayedParts parts)
 
         if (!_hasRelayed) parts.Warn($"{from} and {to} are linked through this site: it relays up to {parts.Limits!.MegabytesPerSecond} MB/s for others (CHEOPS_RELAY)");
         _hasRelayed = true;
+        Heartbeats?[] carriers = [parts.Direct(from)?.Beats, parts.Direct(to)?.Beats];
+        foreach (var carrier in carriers) carrier?.AddCarriers(1);
         await _relay.RunAsync(bytes, onwards);
+        foreach (var carrier in carriers) carrier?.AddCarriers(-1);
     }
 
     private static ByteTransport BytesOf(Channel channel) => ((BufferedChannel)channel).Transport;

@@ -49,13 +49,19 @@ internal sealed class MeshGroupTransport : IGroupTransport
             // Until an idle site has been heard, it is not known whether it still has the same data.
             var isUp = known.State is SiteState.Up or SiteState.Draining && !(known.IsIdle && known.Incarnation.Length == 0);
             var isAway = known.State is SiteState.Down or SiteState.Incompatible;
-            return new GroupPeer(isUp, known.Incarnation, known.RoundTrip) { IsAway = isAway };
+            return new GroupPeer(isUp, known.Incarnation, known.RoundTrip) { IsAway = isAway, Delay = known.Delay };
         }
 
         return null;
     }
 
     /// <inheritdoc/>
+    public void Announce(Func<string, long> digestFor) => _mesh.GroupsDigest = digestFor;
+
+    /// <remarks>A link that is made on demand is told of only once, so the groups are compared in any case.</remarks>
+    public long DigestAt(string site) =>
+        _mesh.Sites.FirstOrDefault(known => known.Name == site && !known.IsOccasional)?.Digests.Groups ?? 0;
+
     public bool IsNarrowed => _mesh.IsNarrowed();
 
     /// <inheritdoc/>

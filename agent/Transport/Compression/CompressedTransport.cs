@@ -17,13 +17,16 @@ internal enum RecordKind : byte
 /// Carries one HTTP exchange between two agents with its bodies compressed. Each end receives exactly the bytes that the other has sent, so
 /// no code above it knows of compression.
 /// </summary>
-internal sealed class CompressedTransport(ByteTransport transport, CompressionBudget budget) : ByteTransport
+internal sealed class CompressedTransport(ByteTransport transport, CompressionBudget budget) : ByteTransport, ILine
 {
     /// <summary>Bytes of a record's head: its kind, and three of size.</summary>
     public const int HeadSize = 4;
 
     private readonly RecordWriter _writer = new(transport, budget);
     private readonly RecordReader _reader = new(transport);
+
+    /// <inheritdoc/>
+    public override bool IsQuiet => !_reader.HasUnread && transport.IsQuiet;
 
     /// <summary>Takes over a channel on which nothing was read or written yet.</summary>
     public static Channel Over(Channel channel, CompressionBudget budget) =>
@@ -43,6 +46,12 @@ internal sealed class CompressedTransport(ByteTransport transport, CompressionBu
 
     /// <inheritdoc/>
     public override ValueTask EndSendAsync() => transport.EndSendAsync();
+
+    /// <inheritdoc/>
+    public override bool TryConclude() => transport.TryConclude();
+
+    /// <inheritdoc/>
+    public bool NeedsTime(long boundMs, long waitedMs) => transport is ILine line && line.NeedsTime(boundMs, waitedMs);
 
     /// <inheritdoc/>
     public override void Abort() => transport.Abort();

@@ -15,6 +15,8 @@ internal sealed class RecordReader(ByteTransport transport)
     private ReadOnlyMemory<byte> _unread;
     private IOException? _failure;
 
+    public bool HasUnread => !_unread.IsEmpty;
+
     public ValueTask<int> ReceiveAsync(Memory<byte> buffer) => _isRestPlain ? transport.ReceiveAsync(buffer) : ReceiveRecordAsync(buffer);
 
     private async ValueTask<int> ReceiveRecordAsync(Memory<byte> buffer)

@@ -91,6 +91,16 @@ public sealed class CompressionTests
     }
 
     [Fact]
+    public void Whatever_a_link_stream_can_do_is_passed_on()
+    {
+        var (stream, compressed) = (typeof(Agent.Mesh.Protocol.LinkStream), typeof(CompressedTransport));
+        Assert.Empty(stream.GetInterfaces().Except(compressed.GetInterfaces()));
+        Assert.All(
+            stream.GetMethods().Where(method => method.IsVirtual && method.DeclaringType == stream),
+            method => Assert.Equal(compressed, compressed.GetMethod(method.Name)?.DeclaringType));
+    }
+
+    [Fact]
     public async Task A_small_body_stays_plain() =>
         Assert.EndsWith(List[..500], await WireOfAsync(Head(500) + List[..500]), StringComparison.Ordinal);
 
