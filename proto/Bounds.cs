@@ -187,6 +187,9 @@ public static class Bounds
     /// <summary>Bytes of a body after which it is judged whether compressing pays.</summary>
     public const int CompressionTrialSize = 8 * 1024;
 
+    /// <summary>From this size on a body must shrink by half, not by an eighth: what shrinks least takes the codec longest.</summary>
+    public const int CompressedDownloadSizeMin = 1024 * 1024;
+
     /// <summary>The most bytes that stay plain before a body that does not shrink is tried again.</summary>
     public const int IncompressibleSizeMax = 8 * 1024 * 1024;
 

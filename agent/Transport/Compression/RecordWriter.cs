@@ -38,7 +38,10 @@ internal sealed class RecordWriter(ByteTransport transport, CompressionBudget bu
             var piece = data[..size];
             data = data[size..];
             if (part == MessagePart.Body) _bodySize += size;
-            KeepsPlain = KeepsPlain || part == MessagePart.Rest || (part == MessagePart.Body && (_signs ??= new()).AreIn(piece.Span));
+
+            // A credential that lies a block before the end of a plain stretch is plain anyway.
+            var isSearched = part == MessagePart.Body && _plainLeft - size < Bounds.CompressedBlockSizeMax;
+            KeepsPlain = KeepsPlain || part == MessagePart.Rest || (isSearched && (_signs ??= new()).AreIn(piece.Span));
             while (!piece.IsEmpty)
             {
                 if (_plainLeft == 0 && !_isRestPlain && !TryBeginPlain(part, piece.Length))
@@ -78,10 +81,10 @@ internal sealed class RecordWriter(ByteTransport transport, CompressionBudget bu
         return true;
     }
 
-    // Bytes that do not shrink by an eighth are followed by ever longer plain stretches: an archive may have text further on.
+    // Bytes that do not shrink enough are followed by ever longer plain stretches: an archive may have text further on.
     private int EndTrial()
     {
-        var plainSize = _saved < _tried / 8 ? _nextPlainSize : 0;
+        var plainSize = _saved < _tried / (_bodySize < Bounds.CompressedDownloadSizeMin ? 8 : 2) ? _nextPlainSize : 0;
         _nextPlainSize = Math.Clamp(4 * plainSize, Bounds.CompressedBlockSizeMax, Bounds.IncompressibleSizeMax);
         _tried = _saved = 0;
         return plainSize;
