@@ -187,7 +187,7 @@ public static class Bounds
     /// <summary>Bytes of a body after which it is judged whether compressing pays.</summary>
     public const int CompressionTrialSize = 8 * 1024;
 
-    /// <summary>From this size on a body must shrink by half, not by an eighth: what shrinks least takes the codec longest.</summary>
+    /// <summary>From this size on a body gets a quicker level, and must shrink by half instead of an eighth.</summary>
     public const int CompressedDownloadSizeMin = 1024 * 1024;
 
     /// <summary>The most bytes that stay plain before a body that does not shrink is tried again.</summary>

@@ -15,17 +15,20 @@ internal sealed class BlockCodec
     // The head of a stored block (RFC 1951 3.2.4).
     private const int StoredHeadSize = 5;
 
+    private static readonly ZLibCompressionOptions Quick = new() { CompressionLevel = 2 };
+    private static readonly ZLibCompressionOptions Thorough = new() { CompressionLevel = 6 };
+
     private byte[] _history = [];
 
     /// <summary>The most bytes that a block of some size deflates to: nine bits a byte, and the codec's heads.</summary>
     public static int DeflatedSizeMax(int size) => size + (size / 8) + 64;
 
     /// <returns>The number of bytes written to <paramref name="output"/>.</returns>
-    public int Deflate(ReadOnlySpan<byte> block, Span<byte> output)
+    public int Deflate(ReadOnlySpan<byte> block, Span<byte> output, bool isQuick)
     {
         var buffer = ArrayPool<byte>.Shared.Rent(DeflatedSizeMax(_history.Length) + DeflatedSizeMax(block.Length));
         using var sink = new MemoryStream(buffer);
-        using (var deflater = new DeflateStream(sink, CompressionLevel.Optimal, leaveOpen: true))
+        using (var deflater = new DeflateStream(sink, isQuick ? Quick : Thorough, leaveOpen: true))
         {
             // A flush ends at a byte's border, so the output up to there can be left out.
             deflater.Write(_history);

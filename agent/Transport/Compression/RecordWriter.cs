@@ -27,6 +27,8 @@ internal sealed class RecordWriter(ByteTransport transport, CompressionBudget bu
     /// <summary>Whether the body must stay plain. Set before it is sent.</summary>
     public bool KeepsPlain { get; set; }
 
+    private bool IsDownload => _bodySize >= Bounds.CompressedDownloadSizeMin;
+
     public ValueTask SendAsync(ReadOnlyMemory<byte> data) =>
         _isRestPlain || data.IsEmpty ? transport.SendAsync(data) : SendRecordsAsync(data);
 
@@ -84,7 +86,7 @@ internal sealed class RecordWriter(ByteTransport transport, CompressionBudget bu
     // Bytes that do not shrink enough are followed by ever longer plain stretches: an archive may have text further on.
     private int EndTrial()
     {
-        var plainSize = _saved < _tried / (_bodySize < Bounds.CompressedDownloadSizeMin ? 8 : 2) ? _nextPlainSize : 0;
+        var plainSize = _saved < _tried / (IsDownload ? 2 : 8) ? _nextPlainSize : 0;
         _nextPlainSize = Math.Clamp(4 * plainSize, Bounds.CompressedBlockSizeMax, Bounds.IncompressibleSizeMax);
         _tried = _saved = 0;
         return plainSize;
@@ -94,7 +96,7 @@ internal sealed class RecordWriter(ByteTransport transport, CompressionBudget bu
     {
         var (begun, room) = (budget.Now, BlockCodec.DeflatedSizeMax(block.Length));
         var record = Append(HeadSize + sizeof(ushort) + room);
-        var size = (_codec ??= new()).Deflate(block, record[^room..]);
+        var size = (_codec ??= new()).Deflate(block, record[^room..], isQuick: IsDownload);
         WriteHead(record, RecordKind.Deflated, sizeof(ushort) + size);
         BinaryPrimitives.WriteUInt16LittleEndian(record[HeadSize..], (ushort)(block.Length - 1));
         _length -= room - size;
