@@ -23,6 +23,9 @@ public sealed record Scope(ImmutableArray<Binding> Bindings)
 {
     private string? _text;
 
+    // Each workflow keeps its scope for a minute. With this, the requests of one scope share it and its text.
+    private Scope? _bound;
+
     /// <summary>Whether <c>fastest</c> stands anywhere in it.</summary>
     public bool HasFastest { get; } = Bindings.Any(static binding => binding.Location.FastestParts().Any());
 
@@ -83,7 +86,9 @@ public sealed record Scope(ImmutableArray<Binding> Bindings)
     public Scope Resolve(string addressedService, string here)
     {
         var scope = WithHere(here);
-        return scope.IsBare ? new Scope([scope.Bindings[0] with { Service = addressedService }]) : scope;
+        if (!scope.IsBare) return scope;
+        var binding = scope.Bindings[0] with { Service = addressedService };
+        return _bound is { } bound && bound.Bindings[0] == binding ? bound : _bound = new Scope([binding]);
     }
 
     /// <inheritdoc/>
