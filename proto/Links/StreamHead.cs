@@ -51,6 +51,9 @@ public sealed record StreamHead
     /// <summary>Whether the elements of the list that is asked for are to tell which sites share them.</summary>
     public bool Shared { get; init; }
 
+    /// <summary>Whether both directions consist of records, in which bodies may be compressed.</summary>
+    public bool Compressed { get; init; }
+
     /// <summary>Whether it names a user whom released agents refuse.</summary>
     public bool HasWideUser => UserNames.IsWide(User, Groups) || UserNames.IsWide(Uid);
 
@@ -82,6 +85,7 @@ public sealed record StreamHead
         if (SignedIn.Length > 0) json.WriteString("signedIn"u8, SignedIn);
         if (Replicate) json.WriteBoolean("replicate"u8, true);
         if (Shared) json.WriteBoolean("shared"u8, true);
+        if (Compressed) json.WriteBoolean("compressed"u8, true);
         if (Via.Length > 0) json.WriteString("via"u8, Via);
         json.WriteEndObject();
         json.Flush();
@@ -124,6 +128,7 @@ public sealed record StreamHead
                 SignedIn = Text(root, "signedIn"u8, 64),
                 Replicate = root.TryGetProperty("replicate"u8, out var replicate) && replicate.GetBoolean(),
                 Shared = root.TryGetProperty("shared"u8, out var shared) && shared.GetBoolean(),
+                Compressed = root.TryGetProperty("compressed"u8, out var compressed) && compressed.GetBoolean(),
                 Via = Text(root, "via"u8, Bounds.ViaLengthMax),
             };
             var isUser = UserNames.SizeOf(head.User, head.Groups) <= Bounds.UserSizeMax && head.Uid.Length <= Bounds.UserUidLengthMax;
