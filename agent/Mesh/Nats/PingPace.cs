@@ -79,7 +79,9 @@ internal sealed class PingPace
         else if (_up.Remove(link.Name) && isDialed && link.IsSilent)
         {
             _lost.Add(link.Name);
-            _lostAt = now;
+
+            // TCP may yet get through a full queue, which no new connection would.
+            _lostAt = now + (2 * Bounds.LinkSilenceRoundTrips * link.Delay);
         }
     }
 }

@@ -47,7 +47,8 @@ internal sealed class DriftScanner
     {
         var newest = _recent.Newest(Bounds.SamplesMax).Select(key => _index.Find(key)).OfType<ReplicantRecord>().ToArray();
         var own = 0L;
-        foreach (var record in newest) own ^= await _checks.DigestAsync(record);
+        foreach (var record in Array.FindAll(newest, record => record.LocalIds.ContainsKey(_context.Site)))
+            own ^= await _checks.DigestAsync(record);
         _context.Mesh.Announce(digests => digests with { Samples = own | 1 });
 
         var isHourly = _context.Time.GetElapsedTime(_sampledAllAt).TotalMilliseconds >= Bounds.RestTalkMs;

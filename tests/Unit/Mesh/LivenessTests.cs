@@ -146,7 +146,7 @@ public sealed class LivenessTests
         void Beat(Liveness from, uint session, Liveness to)
         {
             var (frame, said) = from.Next(new HeartbeatStatus(), now);
-            to.OnHeartbeat(frame with { FromSession = session, SentAtMs = (uint)(now / 1000) }, HeartbeatStatus.Decode(said.Encode().Span)!, now);
+            to.OnHeartbeat(frame with { FromSession = session, SentAtMs = (uint)(now / 1000) }, said, now);
         }
 
         void Seconds(double count, bool isHeard)

@@ -56,6 +56,6 @@ public sealed class PingPaceTests
         Assert.Equal(new Pings(5, 1), After(2, slow));
         Assert.Equal(new Pings(5, 6), After(2, slow));
         Assert.Equal(new Pings(5, 6), After(60, Plain));
-        Assert.Equal(new Pings(5, 1), After(3, slow with { State = SiteState.Down, IsSilent = true }));
+        Assert.Equal(new Pings(5, 1), After(8, slow with { State = SiteState.Down, IsSilent = true }));
     }
 }
