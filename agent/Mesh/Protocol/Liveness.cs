@@ -39,6 +39,9 @@ internal sealed class Liveness(uint session, BeatSchedule beats)
     // Who is late by a heartbeat may have died, and another agent of its name be the next start of it.
     private const long MissedUs = Bounds.HeartbeatMs * 2000L;
 
+    // For how long a sign of life spares a request the question, however slow or long the way is.
+    private const long FreshUs = ((Bounds.HeartbeatsMissedMax * Bounds.HeartbeatMs) - Bounds.LinkTickMs) * 1000L;
+
     private const string Nobody = "its agent, or the link to it, is not there";
 
     // Looks come every LinkTickMs. When one comes so much later, this process has stood still, and could hear nobody.
@@ -119,7 +122,7 @@ internal sealed class Liveness(uint session, BeatSchedule beats)
     public long RestUs => SlackUs + (!MayRest || (_isQuick && HeardUs >= _askedUs) ? 0 : SilenceOf(_peerRest) - SilenceMaxUs);
 
     /// <summary>Whether the peer may be gone without it being noticed yet, as the link rests.</summary>
-    public bool IsInDoubt(long now) => IsUp && _peerRest > BeatSchedule.Least && now - HeardUs > SilenceMaxUs;
+    public bool IsInDoubt(long now) => IsUp && _peerRest > BeatSchedule.Least && now - SignUs > FreshUs;
 
     /// <summary>Whether two agents that live have the peer's name. The link stays with the one that was there first.</summary>
     public bool HasTwin(long now) => _twinUs >= 0 && now - _twinUs <= TwinToldUs;
