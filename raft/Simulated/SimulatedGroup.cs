@@ -69,15 +69,23 @@ internal sealed class SimulatedGroup : IReplicaGroup
         _ = ApplyAsync();
     }
 
-    public async ValueTask<long> ProposeAsync(ReadOnlyMemory<byte> entry, bool drawsLead, CancellationToken cancellation = default)
+    public ValueTask<long> ProposeAsync(ReadOnlyMemory<byte> entry, bool drawsLead, CancellationToken cancellation = default) =>
+        AppendAsync(entry, drawsLead, isReport: false, cancellation);
+
+    public ValueTask<long> ReportAsync(ReadOnlyMemory<byte> entry, CancellationToken cancellation = default) =>
+        AppendAsync(entry, drawsLead: false, isReport: true, cancellation);
+
+    private async ValueTask<long> AppendAsync(ReadOnlyMemory<byte> entry, bool drawsLead, bool isReport, CancellationToken cancellation)
     {
         if (entry.Length > Bounds.GroupEntrySizeMax)
             throw new GroupException(GroupError.TooLarge, $"an entry has at most {Bounds.GroupEntrySizeMax} bytes, not {entry.Length}");
-        await ReachMajorityAsync(cancellation);
+        await ReachLeaderAsync(entry.Length, cancellation);
         long index;
+        string leader;
         lock (_groups.Gate)
         {
-            if (Shared.Leader is null || !_groups.Reaches(Site, Shared.Leader)) Elect(Site);
+            EnsureLeader();
+            leader = Shared.Leader!;
             if (_groups.IsLeaderLost())
             {
                 if (_groups.Tosses()) Shared.Commit(entry);
@@ -91,6 +99,8 @@ internal sealed class SimulatedGroup : IReplicaGroup
             }
         }
 
+        // Also a report that is lost with the leader.
+        foreach (var site in isReport ? Shared.Voters.Remove(Site) : []) _ = AnnounceAsync(leader, site, entry);
         _groups.CatchUp();
         if (index == 0) throw new GroupException(GroupError.Unknown, "the leader was lost", false);
         await AppliedAsync(index, cancellation);
@@ -109,15 +119,16 @@ internal sealed class SimulatedGroup : IReplicaGroup
 
     public async ValueTask BarrierAsync(CancellationToken cancellation = default)
     {
-        await ReachMajorityAsync(cancellation);
+        await ReachLeaderAsync(0, cancellation);
         long index;
         lock (_groups.Gate)
         {
-            if (Shared.Leader is null || !_groups.Reaches(Site, Shared.Leader)) Elect(Site);
+            EnsureLeader();
             index = Shared.LastIndex;
         }
 
         _groups.CatchUp();
+        await _groups.TravelAsync(Shared, hops => Leader is { } at ? hops.RoundOf(at) + hops.Way(at, Site) : default, cancellation);
         await AppliedAsync(index, cancellation);
     }
 
@@ -137,8 +148,33 @@ internal sealed class SimulatedGroup : IReplicaGroup
 
     private TimeSpan Now => _groups.Time.GetElapsedTime(0);
 
+    // Null when this site has to campaign. Groups sleep only where there are lines, since nothing but time would show it.
+    private string? Leader =>
+        Shared.Leader is { } leader && _groups.Reaches(Site, leader) && !(Shared.Hops?.Unused > _groups.IdleTime) ? leader : null;
+
+    private void EnsureLeader()
+    {
+        if (Leader is null) Elect(Site);
+        Shared.Hops?.Touch();
+    }
+
+    private async Task AnnounceAsync(string leader, string site, ReadOnlyMemory<byte> report)
+    {
+        if (site != leader && Shared.Voters.Length <= SimulatedHops.VotersOfCommitOnArrivalMax) return;
+        await _groups.TravelAsync(Shared, hops => hops.Way(leader, site, report.Length), CancellationToken.None);
+        (_groups.HostReached(leader, site)?.Find(Founding.Id) as SimulatedGroup)?._machine.Reported(Site, report);
+    }
+
+    // The way to the leader, or a round of votes.
+    private async ValueTask ReachLeaderAsync(int bytes, CancellationToken cancellation)
+    {
+        await _groups.TravelAsync(Shared, hops => Leader is { } leader ? hops.Way(Site, leader, bytes) : hops.RoundOf(Site), cancellation);
+        await ReachMajorityAsync(cancellation);
+    }
+
     private void Elect(string site)
     {
+        Shared.Hops?.Touch();
         Shared.Elect(site);
         Shared.Choice.Stay(Now);
     }
