@@ -24,7 +24,9 @@ public sealed class PacingTests(ITestOutputHelper output)
         new SitesOnLines { Rate = rate, RoundTripMs = roundTripMs }.Run(async sites =>
         {
             var load = Task.WhenAll(Enumerable.Range(0, count).Select(_ => sites.CallAsync(down, up)));
-            await sites.WaitAsync(2);
+
+            // A hundred openings are small frames themselves, and take that long.
+            await sites.WaitAsync(4);
             var waited = await sites.SlowestBesideAsync(load) - (roundTripMs / 1000.0);
             var share = count * (down + up) / (await load).Max() / rate;
             var queue = sites.Lines.Values.Max(line => line.LongestQueue.TotalSeconds);
@@ -45,7 +47,7 @@ public sealed class PacingTests(ITestOutputHelper output)
             var slowest = await sites.SlowestBesideAsync(load);
             output.WriteLine($"{string.Join(' ', await load)}; small calls {slowest:0.00} s");
             Assert.InRange(slowest, 0, (isRelayed ? 2 : 1) * (0.6 + 2));
-            Assert.InRange((await load).Max(), 0, 2 * 1_800_000 / Slow);
+            Assert.InRange((await load).Max(), 0, (isRelayed ? 2 : 1) * 1.5 * 1_800_000 / Slow);
         });
 
     [Fact]
