@@ -6,7 +6,7 @@ namespace Cheops.Agent.Mesh;
 /// <summary>How much longer than on fast lines it may take until a link can be used.</summary>
 internal static class SetupTimes
 {
-    /// <summary>For a new link to <paramref name="peer"/> through a site. A far leg that it has not told counts like the near one.</summary>
+    /// <summary>For a new link to <paramref name="peer"/> through a site. An unknown far leg counts like the near one.</summary>
     public static TimeSpan SetupTimeTo(this SiteStatus through, string peer) =>
         Bounds.LinkSetupRoundTrips * (through.Delay + (through.RoundTripsFromThere.TryGetValue(peer, out var far) ? far : through.Delay));
 

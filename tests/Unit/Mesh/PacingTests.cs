@@ -80,7 +80,7 @@ public sealed class PacingTests(ITestOutputHelper output)
     });
 
     [Fact]
-    public void A_call_without_a_response_times_out_on_a_busy_line() => new SitesOnLines { Rate = Slow, RoundTripMs = 600 }.Run(async sites =>
+    public void An_unanswered_call_times_out_on_a_busy_line() => new SitesOnLines { Rate = Slow, RoundTripMs = 600 }.Run(async sites =>
     {
         var load = sites.CallAsync(300_000);
         await Assert.ThrowsAnyAsync<IOException>(() => sites.CallAsync(-1));
@@ -167,7 +167,7 @@ public sealed class PacingTests(ITestOutputHelper output)
     });
 
     [Fact]
-    public void A_small_call_takes_two_frames_and_many_share_messages() => new SitesOnLines { Rate = Fast, RoundTripMs = 2 }.Run(async sites =>
+    public void Small_calls_take_two_frames_and_share_messages() => new SitesOnLines { Rate = Fast, RoundTripMs = 2 }.Run(async sites =>
     {
         await sites.CallAsync(500, 500);
         await sites.WaitAsync(5);
