@@ -1109,6 +1109,27 @@ public static class Bounds
     /// <summary>How long a newcomer waits for each answer.</summary>
     public const int JoinAnswerTimeMaxMs = 15_000;
 
+    /// <summary>How long one try to join may take while it gets on: the welcome of a large mesh needs a minute at 128 kbit/s.</summary>
+    public const int JoinTalkTimeMaxMs = 120_000;
+
+    /// <summary>The rate for which members and <c>ping</c> allow when they send much: half of 128 kbit/s, in bytes a millisecond.</summary>
+    public const int SlowLineBytesPerMs = 8;
+
+    /// <summary>How long <c>ping</c> waits for one step on a fast line.</summary>
+    public const int PingStepTimeMaxMs = 4_000;
+
+    /// <summary>How long the command waits for all steps.</summary>
+    public const int PingTimeMaxMs = 180_000;
+
+    /// <summary>Bytes that need packets of full size, also with jumbo frames.</summary>
+    public const int PingPacketsSize = 9 * 1024;
+
+    /// <summary>Largest body by which a rate is measured. Each is twice the one before.</summary>
+    public const int PingBodySizeMax = 512 * 1024;
+
+    /// <summary>No larger body follows one that took this long, and three round trips.</summary>
+    public const int PingBodyTimeMs = 250;
+
     /// <summary>How often a newcomer tries the addresses of a line while the site there is not ready.</summary>
     public const int JoinRoundsMax = 16;
 

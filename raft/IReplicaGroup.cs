@@ -264,6 +264,9 @@ public interface IGroupTransport
     /// <summary>Whether a site may be the witness of the sites that are left of a pair.</summary>
     bool MayWitness(string witness, ImmutableArray<string> sites) => true;
 
+    /// <summary>Whether another site is known to link with a third one. What is known may be a heartbeat old.</summary>
+    bool Links(string at, string other) => true;
+
     /// <summary>Whether this site honours a site's removal. <paramref name="asker"/> is empty for one from the mesh.</summary>
     bool Honours(string asker, string removed) => true;
 

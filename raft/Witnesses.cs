@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Cheops.Proto;
 using Cheops.Raft.Groups;
 using Cheops.Raft.Protocol;
 
@@ -7,7 +8,7 @@ namespace Cheops.Raft;
 /// <summary>
 /// Who can be the witness of two sites, when they are founded and later. At the founding one that is away can, when both have met it:
 /// each votes, so that the two are a majority without it, and it learns of the group when it is back. Where only one has met it, the
-/// other would not vote before that. Later it has to be reached by both.
+/// other would not vote before that. So one that only the founder links with cannot. Later it has to be reached by both.
 /// </summary>
 /// <param name="site">What the groups share.</param>
 internal sealed class Witnesses(GroupSite site)
@@ -17,13 +18,22 @@ internal sealed class Witnesses(GroupSite site)
     /// <inheritdoc cref="IGroupHost.ChooseWitnessAsync"/>
     public async ValueTask<string?> ChooseAsync(ImmutableArray<string> sites, ImmutableArray<string> candidates, CancellationToken cancellation)
     {
-        if (candidates.FirstOrDefault(site.Post.IsUp) is { } there) return there;
-        foreach (var candidate in candidates)
+        var other = OtherOf(sites);
+        if (candidates.FirstOrDefault(one => site.Post.IsUp(one) && site.Transport.Links(other, one)) is { } there) return there;
+
+        // A link that has just come up is in no heartbeat yet.
+        foreach (var some in candidates.Chunk(Bounds.WitnessesAtOnceMax))
         {
-            if (await CanAsync(sites, candidate, cancellation)) return candidate;
+            var known = await Task.WhenAll(some.Select(IfKnownThereAsync));
+            if (Array.Find(known, one => one is not null) is { } first) return first;
         }
 
         return null;
+
+        async Task<string?> IfKnownThereAsync(string candidate) =>
+            await AskAsync(other, candidate, cancellation) is { } told && (told.HasMet || (told.IsReached && site.Post.IsUp(candidate)))
+                ? candidate
+                : null;
     }
 
     /// <summary>Whether a site can be the witness of two that are being founded.</summary>
@@ -39,6 +49,7 @@ internal sealed class Witnesses(GroupSite site)
         if (sites.Length != 2 || !group.BelongsHere || !sites.All(group.Record.Voters.Contains) || !IsForHere(group)) return null;
         foreach (var candidate in candidates.Where(one => site.Post.IsUp(one) && !sites.Contains(one)))
         {
+            if (!site.Transport.Links(OtherOf(sites), candidate)) continue;
             var incarnation = site.Met.GetValueOrDefault(candidate);
             if (await AskAsync(OtherOf(sites), candidate, cancellation) is not { HasMet: true, IsReached: true }) continue;
             if (((IReplicaGroup)group).Witness is { } former && !await IsLetGoAsync(group, former, cancellation)) return null;

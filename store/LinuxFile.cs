@@ -109,7 +109,7 @@ public static partial class LinuxFile
     }
 
     /// <summary>Whether an error says that there is no room.</summary>
-    internal static bool IsFull(IOException e) => e.HResult is NoSpaceLeft or QuotaExceeded;
+    public static bool IsFull(IOException e) => e.HResult is NoSpaceLeft or QuotaExceeded;
 
     private static void WriteZeros(SafeFileHandle file, long size)
     {

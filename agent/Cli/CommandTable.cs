@@ -19,6 +19,7 @@ internal static class CommandTable
         MembershipCommands.Join,
         MembershipCommands.Leave,
         SitesCommand.Command,
+        PingCommand.Command,
         MeshCommands.Config,
         MeshCommands.Renew,
         RemoveSiteCommand.Command,

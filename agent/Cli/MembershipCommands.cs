@@ -171,7 +171,8 @@ internal static class MembershipCommands
             return await JoinWithoutAgentAsync(invocation, line!, e.Message);
         }
 
-        var reply = await client.PostAsync($"{MembersApi.JoinedPath}?{AddressOf(invocation)}", Bounds.JoinTimeMaxMs, line!.Text());
+        const int timeMaxMs = Bounds.JoinTimeMaxMs + Bounds.JoinTalkTimeMaxMs;
+        var reply = await client.PostAsync($"{MembersApi.JoinedPath}?{AddressOf(invocation)}", timeMaxMs, line!.Text());
         if (reply.Status != 200) return Failed(invocation, reply);
         using var document = JsonDocument.Parse(reply.Body);
         var sites = document.RootElement.GetProperty("sites").EnumerateArray().Select(one => one.GetString()!).ToArray();

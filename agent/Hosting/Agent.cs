@@ -9,6 +9,7 @@ using Cheops.Agent.Interception;
 using Cheops.Agent.Membership;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Mesh.Nats;
+using Cheops.Agent.Pinging;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Requests;
@@ -133,14 +134,15 @@ public sealed partial class Agent : IAgent, IAgentStatus
         Owner = new SocketOwners(_settings.Services.Select(SocketOf), _context.Time).Find,
         DefaultScopes = service => _settings.DefaultScopesOf(service),
         Replication = _replication.Opened,
-        Offered = [_members.Answers],
+        Offered = [_members.Answers, new Echoes(_mesh.Node)],
     });
 
     private ApiHandler MakeApi()
     {
         var silence = TimeSpan.FromMilliseconds(Bounds.HeartbeatMs * (Bounds.HeartbeatsMissedMax + 1));
         var members = new MembersApi(_settings.Site, _members, _settings.Mesh.NatsUrl is not null, _context.Time);
-        var api = new AgentApi(this, _context.Time, silence, _replication, members);
+        var ping = new PingApi(this, new LinkMeter(_mesh.Node, _deadlines, _context.Time), _membership.DialingOf);
+        var api = new AgentApi(this, _context.Time, silence, _replication, members, ping);
         return new ApiHandler(api, new ChangeGuard(_settings.Site, _settings.ApiGroup));
     }
 

@@ -2,6 +2,7 @@ using Cheops.Agent.Membership;
 using Cheops.Agent.Membership.State;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Mesh.Nats;
+using Cheops.Agent.Pinging;
 using Cheops.Agent.Settings;
 using Cheops.Agent.Support;
 using Cheops.Agent.Transport;
@@ -58,6 +59,7 @@ internal sealed partial class AgentMembership : IDisposable
         });
         mesh.NewcomerHandler = Members.AnswerNewcomerAsync;
         mesh.Node.BarOf = Members.BarOf;
+        mesh.Node.SiteChanged += Members.Notice;
         mesh.Node.Security = (bytes, site, calls, cancellation) =>
             LinkTls.SecureAsync(bytes, () => IdentityForAsync(site, calls), calls, cancellation);
     }
@@ -87,6 +89,33 @@ internal sealed partial class AgentMembership : IDisposable
         {
             _meshTurn.Release();
         }
+    }
+
+    /// <summary>How the direct link with a site is made; null for a site that is not to be linked.</summary>
+    public Dialing? DialingOf(string site)
+    {
+        if (_named.Taken.FirstOrDefault(one => one.Site == site) is { } peer)
+        {
+            var options = SiteMesh.OptionsOf(_settings(), "", "");
+            var dials = NatsConfiguration.Dials(options, peer);
+            return new Dialing(peer.IsDialable ? [HostPort.Print(peer.Host!, peer.Port)] : [], dials, dials ? null : $"{options.Listen}")
+            {
+                Tls = _mesh.Tls is null ? null : () =>
+                {
+                    var (own, authorities, name) = LinkTls.IdentityOf(_mesh.Tls, MeshTls.NameOf(site, bulk: false));
+                    return TlsOptions.ForClient(name, authorities, own);
+                },
+                Trouble = _mesh.TroubleOf(site),
+            };
+        }
+
+        if (Members.State is not { } state || state.Other(site) is not { } other || Members.BarOf(site) is not null) return null;
+        var dialedAt = other.Dials(state.Own) ? string.Join(", ", state.Own.Facts.Addresses) : null;
+        return new Dialing(other.Facts.Addresses, state.Own.Dials(other), dialedAt)
+        {
+            Tls = () => LinkIdentities.ForDialing(state, other),
+            Trouble = _mesh.TroubleOf(site),
+        };
     }
 
     private ValueTask<LinkIdentity> IdentityForAsync(string site, bool calls) => _named.Takes(site)

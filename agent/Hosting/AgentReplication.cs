@@ -55,7 +55,11 @@ internal sealed class AgentReplication(
         _seal ??= CredentialSeal.Open(context.Data.PathOf("sealing.key"));
         _stores ??= await ReplicationStores.OpenAsync(context.Data, context.Time, tell, warn, context.Recovering);
         mesh.SetData(context.Data.Incarnation, _seal.PublicKey);
-        var transport = new MeshGroupTransport(_site, context.Data.Incarnation, mesh, () => Members.Gone);
+        var transport = new MeshGroupTransport(_site, context.Data.Incarnation, mesh, () => Members.Gone)
+        {
+            LinkOnDemand = (site, other) =>
+                Members.LinkOnDemand(site, other) && (context.Settings.Mesh.Relay is not null || mesh.Sites.Any(one => one.Relays)),
+        };
 
         // Data with a new incarnation count for nothing until the others have let them in.
         var isCopy = !context.Data.IsNew && DataOrigin.IsCopy(context.Data);

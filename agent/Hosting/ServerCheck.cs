@@ -41,6 +41,7 @@ internal static class ServerCheck
         }
 
         DirectoryInfo? folder = null;
+        MemberFiles? files = null;
         Version? version = null;
         try
         {
@@ -52,8 +53,9 @@ internal static class ServerCheck
                 mistakes.Add(Refused(program, "the sites of CHEOPS_PEERS", ofPeers));
             }
 
+            files = new MemberFiles(folder.FullName);
             var state = membership ?? Joining.Found(settings.Site, SiteMesh.MembersListen(settings, null));
-            if (await ConfigurationCheck.RefusalOfAsync(program, OptionsOf(state, settings, folder.FullName, time)) is { } ofMembers)
+            if (await ConfigurationCheck.RefusalOfAsync(program, OptionsOf(state, settings, files, time)) is { } ofMembers)
             {
                 var whom = membership is null ? "invited sites, so 'cheops invite' and 'cheops join' would fail" : "invited sites";
                 mistakes.Add(Refused(program, whom, ofMembers) with { IsWarning = membership is null });
@@ -74,6 +76,7 @@ internal static class ServerCheck
         }
         finally
         {
+            files?.Release();
             folder?.Delete(recursive: true);
         }
 
@@ -109,13 +112,13 @@ internal static class ServerCheck
     }
 
     // As MemberLinks makes them, but no site is barred: that may end while the agent runs.
-    private static MeshOptions OptionsOf(MemberState state, AgentSettings settings, string folder, TimeProvider time)
+    private static MeshOptions OptionsOf(MemberState state, AgentSettings settings, MemberFiles files, TimeProvider time)
     {
         var now = time.GetUtcNow();
         using var authority = SiteAuthority.Open(state);
         var shown = authority.IssueForItself(state.Own.Facts.LinkKey.Span, state.Own.Facts.Addresses, now);
         var neighbourhood = new Neighbourhood(state.Catalog, settings.Mesh.AllLinked);
         var neighbours = state.OthersByName().Where(other => neighbourhood.AreLinked(state.Own, other));
-        return new MemberFiles(folder).Make(state, shown, neighbours, _ => false, hasMoved: false, now.ToUnixTimeMilliseconds());
+        return files.Make(state, shown, neighbours, _ => false, hasMoved: false, now.ToUnixTimeMilliseconds());
     }
 }

@@ -7,10 +7,6 @@ namespace Cheops.Agent.Membership;
 /// <summary>How far another site is, without a link: the kernel times the handshake of a connection, however busy either agent is.</summary>
 internal static class Distance
 {
-    // TCP_INFO, and where struct tcp_info has tcpi_rtt, in microseconds (linux/tcp.h).
-    private const int TcpInfo = 11;
-    private const int RoundTripAt = 68;
-
     /// <summary>The round trip to <c>host:port</c>; null when nobody answers there.</summary>
     public static async Task<TimeSpan?> ToAsync(string address, CancellationToken cancellation)
     {
@@ -21,8 +17,7 @@ internal static class Distance
         {
             using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
             await socket.ConnectAsync(at.Host, at.Port, bound.Token);
-            var info = new byte[RoundTripAt + sizeof(uint)];
-            return socket.GetRawSocketOption((int)ProtocolType.Tcp, TcpInfo, info) == info.Length ? TimeSpan.FromMicroseconds(BitConverter.ToUInt32(info, RoundTripAt)) : null;
+            return TcpRoundTrip.Of(socket);
         }
         catch (Exception e) when (e is SocketException or OperationCanceledException or ArgumentException)
         {

@@ -9,7 +9,7 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Membership;
 
 /// <summary>Issues and withdraws invitations. <paramref name="start"/> starts the membership's loop, which the first one needs.</summary>
-internal sealed class Inviter(MembersParts parts, KeptMembership kept, MemberLinks links, Action start)
+internal sealed class Inviter(MembersParts parts, KeptMembership kept, MemberLinks links, Reach reach, Action start)
 {
     private static readonly CallLimits InviteLimits = new(2 * Bounds.JoinLineLengthMax, 3 * Bounds.JoinConnectTimeMaxMs);
 
@@ -38,8 +38,12 @@ internal sealed class Inviter(MembersParts parts, KeptMembership kept, MemberLin
         if (parts.Listed() is { } listed && !listed.Contains(name))
             throw new JoinException($"{name} would not be linked: {Joining.Unlisted(name)}", isFinal: true);
         if (parts.Missing() is { } missing) throw new IOException(missing);
-        if (by is null && addresses.IsEmpty && kept.State is { Own.IsReached: false } unreached && unreached.Others.Any())
-            return await InviteElsewhereAsync(unreached, name, life, again);
+
+        // The machine may have got another address seconds ago.
+        links.LookAnew();
+        await links.StepAsync();
+        if (addresses.IsEmpty && await reach.IsHiddenAsync() && kept.State is { } hidden)
+            return by is null ? await InviteElsewhereAsync(hidden, name, life, again) : throw Unreached(hidden);
         var now = parts.Time.GetUtcNow();
         var invitation = new Invitation
         {
@@ -60,11 +64,7 @@ internal sealed class Inviter(MembersParts parts, KeptMembership kept, MemberLin
         {
             await links.StepAsync();
             await ListeningAsync();
-            if (kept.State is { Own.IsReached: false })
-                throw new JoinException(
-                    "others do not reach this machine (NAT, a firewall): invite at a site that they reach, "
-                        + "or name an address that leads here, with --address HOST:PORT",
-                    isFinal: true);
+            if (kept.State is { Own.IsReached: false } unreached) throw Unreached(unreached);
         }
         catch (IOException)
         {
@@ -92,6 +92,11 @@ internal sealed class Inviter(MembersParts parts, KeptMembership kept, MemberLin
                 now.Add(life).AddMilliseconds(Bounds.InvitationToldMs)),
         };
     }
+
+    private static JoinException Unreached(MemberState state) => new(
+        (state.Unreached.IsEmpty ? "this machine has no address for other sites" : "others do not reach this machine (NAT, a firewall)")
+        + ": invite at a site that they reach, or name an address that leads here, with --address HOST:PORT",
+        isFinal: true);
 
     // The nearest that others reach take it, each with an invitation of its own: whoever comes to one of them ends those of the others.
     private async Task<JoinLine> InviteElsewhereAsync(MemberState state, string name, TimeSpan life, bool again)

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Net;
 using System.Security.Cryptography;
@@ -95,7 +96,7 @@ internal static class Joining
         // The server there may be started again just now, since another site comes or goes; asking twice does no harm.
         for (var left = 2; ; left--)
         {
-            using var bound = new CancellationTokenSource(TimeSpan.FromMilliseconds(Bounds.JoinAnswerTimeMaxMs), time);
+            using var bound = new CancellationTokenSource(TimeSpan.FromMilliseconds(Bounds.JoinTalkTimeMaxMs), time);
             using var both = CancellationTokenSource.CreateLinkedTokenSource(bound.Token, cancellation);
             try
             {
@@ -122,7 +123,10 @@ internal static class Joining
         var own = SiteEntry.Make(
             state.Own.Facts with { Number = state.Own.Facts.Number + 1, Joined = greeting.Joined, Since = state.EnteredBy.Length > 0 ? state.Own.Facts.Since : greeting.Time, AdmittedBy = line.Inviter, InvitedBy = line.AskedBy, Addresses = OwnAddresses.Of(IPEndPoint.Parse(state.Listen), state.GivenAddresses) },
             authority.Sign);
-        var welcome = JoinTalk.ReadWelcome(await call.AskAsync(JoinTalk.Enter, own.Written, cancellation), out refusal) ?? throw Refused(refusal, line);
+        var answer = SiteEntry.Read(greeting.Entry) is { } inviter && inviter.Key == line.InviterKey
+            ? await call.AskAsync(JoinTalk.Exchange, JoinTalk.AskExchange(own, authority.IssueFor(inviter, time.GetUtcNow())), cancellation)
+            : await call.AskAsync(JoinTalk.Enter, own.Written, cancellation);
+        var welcome = JoinTalk.ReadWelcome(answer, out refusal) ?? throw Refused(refusal, line);
         return (now, policy) => now.WithOwn(own).Enter(welcome, policy) with
         {
             EnteredBy = line.Id,
@@ -148,30 +152,24 @@ internal static class Joining
     private static async Task<LeafCall> ConnectAsync(JoinLine line, X509Certificate2 certificate, TimeProvider time, CancellationToken cancellation)
     {
         // The server there may not listen yet, or be started again just now since another site comes or goes.
-        var failures = new OrderedDictionary<string, LeafException>();
+        var failures = new ConcurrentDictionary<string, LeafException>();
         string[] left = [.. line.Addresses];
         for (var round = 1; round <= Bounds.JoinRoundsMax && left.Length > 0; round++)
         {
             if (round > 1) await Task.Delay(TimeSpan.FromMilliseconds(Bounds.JoinRoundPauseMs), time, CancellationToken.None);
-            foreach (var address in left)
-            {
-                HostPort.TryParse(address, out var at);
-                try
-                {
-                    return await LeafCall.ConnectAsync(at.Host, at.Port, certificate, IsInviter, cancellation);
-                }
-                catch (LeafException e)
-                {
-                    failures[address] = e;
-                }
-            }
 
+            // Side by side, each a moment after the one before: addresses that lead nowhere must not use up the time.
+            using var found = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+            var calls = (await Task.WhenAll(left.Select((address, turn) => TryAsync(address, turn, found)))).OfType<LeafCall>().ToArray();
+            foreach (var spare in calls.Skip(1)) await spare.DisposeAsync();
+            if (calls.Length > 0) return calls[0];
             left = [.. left.Where(address => failures[address].IsTransient && !cancellation.IsCancellationRequested)];
         }
 
-        // The one that came furthest says most.
-        var worst = failures.Values.MaxBy(one => one.Failure)!;
-        var all = string.Join("; ", failures.Values.Select(one => one.Message));
+        // The one that came furthest says most. A later address may be a private one, at which another site is found from here.
+        var failed = line.Addresses.Select(address => failures[address]).ToArray();
+        var worst = failed.Where(one => one == failed[0] || one.Failure != LeafFailure.WrongSite).MaxBy(one => one.Failure)!;
+        var all = string.Join("; ", failed.Select(one => one.Message));
         throw worst.Failure switch
         {
             LeafFailure.NotReached or LeafFailure.BrokenOff => new JoinException(
@@ -183,6 +181,24 @@ internal static class Joining
                 $"{line.Inviter} does not know the invitation any more ({all}): it was used, withdrawn or has expired long ago. Ask for a new one: cheops invite {line.Site}", isFinal: true),
             _ => new JoinException($"the agent of {line.Inviter} does not answer ({all}): is it running?", isFinal: false),
         };
+
+        async Task<LeafCall?> TryAsync(string address, int turn, CancellationTokenSource found)
+        {
+            HostPort.TryParse(address, out var at);
+            await Task.Delay(TimeSpan.FromMilliseconds(turn * Bounds.JoinRoundPauseMs), time, found.Token)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            try
+            {
+                var call = await LeafCall.ConnectAsync(at.Host, at.Port, certificate, IsInviter, found.Token);
+                await found.CancelAsync();
+                return call;
+            }
+            catch (LeafException e)
+            {
+                failures[address] = e;
+                return null;
+            }
+        }
 
         bool IsInviter(X509Certificate2 authority) => SiteEntry.KeyOf(authority) == line.InviterKey;
     }

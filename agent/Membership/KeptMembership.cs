@@ -5,6 +5,7 @@ using Cheops.Agent.Membership.State;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Support;
 using Cheops.Proto;
+using Cheops.Store;
 
 namespace Cheops.Agent.Membership;
 
@@ -15,6 +16,9 @@ internal sealed class KeptMembership(MembersParts parts) : IDisposable
     /// <summary>The file that has it all, in the data directory.</summary>
     public const string FileName = "members";
 
+    /// <summary>The folder beside it, with what is made of it for <c>nats-server</c>.</summary>
+    public const string FolderName = "nats-members";
+
     private readonly Lock _gate = new();
     private readonly SemaphoreSlim _wake = new(0, 1);
     private readonly ConcurrentDictionary<string, SiteEntry> _welcomedBy = new();
@@ -23,20 +27,26 @@ internal sealed class KeptMembership(MembersParts parts) : IDisposable
     private volatile SiteAuthority? _authority;
     private long _keptAt;
     private bool _isBehind;
+    private bool _isFull;
     private volatile MemberState? _state = Read(parts.Data, parts.Site);
     private volatile Neighbourhood _neighbourhood = new(Catalog.Empty, parts.AllLinked);
 
     /// <summary>Reads a site's membership; null when it has none.</summary>
     /// <exception cref="IOException">It is damaged, or another site's.</exception>
-    public static MemberState? Read(DataDirectory data, string site) => Read(data.Read(FileName), data.PathOf(FileName), site);
+    public static MemberState? Read(DataDirectory data, string site) =>
+        File.Exists(data.PathOf(FileName)) ? Read(data.Read(FileName), data.PathOf(FileName), site) : null;
 
     /// <summary>Reads a site's membership from the text of its file; null when it has none.</summary>
     /// <exception cref="IOException">It is damaged, or another site's.</exception>
     public static MemberState? Read(string text, string path, string site)
     {
-        if (text.Length == 0) return null;
-        var state = MemberState.Read(text)
-            ?? throw new IOException($"{path} is damaged, or of a newer Cheops: restore it from a backup, or remove it; the others then remove this site (cheops sites remove {site}) and invite it again");
+        // A released agent that leaves a mesh writes the proven names, empties this file, and deletes the folder.
+        var data = Path.GetDirectoryName(path)!;
+        if (text.Length == 0 && File.Exists(Path.Combine(data, ProvenNames.FileName)) && !Directory.Exists(Path.Combine(data, FolderName)))
+            return null;
+        var state = MemberState.Read(text) ?? throw new IOException(
+            $"{path} is {(text.Length == 0 ? "empty, and should have this site's keys" : "damaged, or of a newer Cheops")}: restore it "
+            + $"from a backup, or remove it; the others then remove this site (cheops sites remove {site}) and invite it again");
         if (state.Own.Site == site) return state;
         throw new IOException($"{path} says that this site is {state.Own.Site}, CHEOPS_SITE that it is {site}: set CHEOPS_SITE={state.Own.Site}, or give the other site a CHEOPS_DATA of its own");
     }
@@ -119,7 +129,7 @@ internal sealed class KeptMembership(MembersParts parts) : IDisposable
         lock (_gate)
         {
             ProvenNames.Keep(parts.Data, _state);
-            parts.Data.Keep(FileName, "");
+            parts.Data.Delete(FileName);
             _state = null;
             Near = null;
             _removedAt.Clear();
@@ -146,7 +156,8 @@ internal sealed class KeptMembership(MembersParts parts) : IDisposable
             var isUrgent = news.Removed.Any() || news.Deeds.Any(one => one.Kind != DeedKind.Invited)
                 || news.Members.Any(one => one.IsSuccessor || parts.IsUnproven(one.Site))
                 || (after.Catalog.Members.Count is var count && count != before.Catalog.Members.Count && count <= Bounds.SitesAllLinkedMax);
-            if (isUrgent || IsDue) Keep(after);
+            if (isUrgent) Keep(after);
+            else if (IsDue) KeepIfRoom(after);
             else _isBehind = true;
             _state = after;
             Disagreements.Report(before, after, policy, parts.Warn, parts.Tell);
@@ -161,7 +172,7 @@ internal sealed class KeptMembership(MembersParts parts) : IDisposable
     {
         lock (_gate)
         {
-            if (_isBehind && (isEnding || IsDue) && _state is { } state) Keep(state);
+            if (_isBehind && (isEnding || IsDue) && _state is { } state) KeepIfRoom(state);
         }
     }
 
@@ -170,7 +181,36 @@ internal sealed class KeptMembership(MembersParts parts) : IDisposable
     private void Keep(MemberState state)
     {
         parts.Data.Keep(FileName, state.Write());
-        (_keptAt, _isBehind) = (NowMs, false);
+        (_keptAt, _isBehind, _isFull) = (NowMs, false, false);
+    }
+
+    private void KeepIfRoom(MemberState state)
+    {
+        try
+        {
+            Keep(state);
+        }
+        catch (IOException e) when (LinuxFile.IsFull(e))
+        {
+            if (!_isFull)
+                parts.Warn($"the disk is full: links go on, but no site joins or is removed here until there is room ({e.Message})");
+            (_keptAt, _isBehind, _isFull) = (NowMs, true, true);
+        }
+    }
+
+    /// <summary>
+    /// Changes what a start would find out again, as it does with data from a backup: addresses, certificates of others. A full disk does
+    /// not hold that up.
+    /// </summary>
+    /// <exception cref="IOException">The disk fails, or there is no membership any more.</exception>
+    public MemberState Note(Func<MemberState, MemberState> change)
+    {
+        lock (_gate)
+        {
+            var after = change(_state ?? throw new IOException($"{parts.Site} is in no mesh any more"));
+            if (!ReferenceEquals(after, _state)) KeepIfRoom(after);
+            return _state = after;
+        }
     }
 
     /// <summary>Changes it. What is kept is what counts: nothing is told to anybody, or done, before it is.</summary>
@@ -262,9 +302,9 @@ internal sealed class KeptMembership(MembersParts parts) : IDisposable
         {
             _wake.Release();
         }
-        catch (SemaphoreFullException)
+        catch (Exception e) when (e is SemaphoreFullException or ObjectDisposedException)
         {
-            // It is to look already.
+            // It is to look already, or the agent ends.
         }
     }
 

@@ -120,7 +120,7 @@ internal sealed class KeyRenewal(MembersParts parts, KeptMembership kept, Member
         async Task LearnSoonAsync()
         {
             // The response is sent before the link ends.
-            await Task.Delay(TimeSpan.FromMilliseconds(Bounds.MemberTickMs), parts.Time);
+            await Task.Delay(parts.TimeFor(from, Bounds.MemberTickMs, roundTrips: 1), parts.Time);
             try
             {
                 talk.News.Learn(Catalog.Empty.With(entry));

@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Cheops.Agent.Membership.State;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Transport;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Membership;
@@ -42,6 +43,15 @@ internal sealed class LinkIdentities(MembersParts parts, KeptMembership kept, Me
             throw new IOException($"the certificate for {site} cannot be used: {e.Message}", e);
         }
     }
+
+    /// <summary>What a member is dialed with; without a certificate where it has given none.</summary>
+    /// <exception cref="CryptographicException">The certificate cannot be used.</exception>
+    public static SslClientAuthenticationOptions ForDialing(MemberState state, SiteEntry other) => TlsOptions.ForClient(
+        MemberLink.NameOf(other.Key, bulk: false),
+        [X509CertificateLoader.LoadCertificate(other.Facts.Authority.Span)],
+        state.Certificates.TryGetValue(other.Key, out var given)
+            ? SslStreamCertificateContext.Create(SiteAuthority.Pair(given.Control, state.LinkKey), null, offline: true)
+            : null);
 
     private async ValueTask<ReadOnlyMemory<byte>> GivenByAsync(MemberState state, SiteEntry other)
     {

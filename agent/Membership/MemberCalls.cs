@@ -39,6 +39,19 @@ internal static class MemberCalls
     /// <summary>Asks another member.</summary>
     /// <exception cref="IOException">It does not answer.</exception>
     public static Task<BufferedResponse> CallAsync(
-        this MembersParts parts, string other, string path, ReadOnlyMemory<byte> request, CallLimits? limits = null) =>
-        new AgentClient(LinkService, Limits, parts.Mesh, parts.Deadlines).PostAsync(other, path, request, limits);
+        this MembersParts parts, string other, string path, ReadOnlyMemory<byte> request, CallLimits? limits = null)
+    {
+        // The member may ask another one before it answers, and news may be long.
+        var least = limits ?? Limits;
+        var time = parts.TimeFor(other, least.TimeMaxMs + (request.Length / Bounds.SlowLineBytesPerMs), roundTrips: 3);
+        return new AgentClient(LinkService, least with { TimeMaxMs = (int)time.TotalMilliseconds }, parts.Mesh, parts.Deadlines)
+            .PostAsync(other, path, request);
+    }
+
+    /// <summary>How long some round trips with a member may take.</summary>
+    public static TimeSpan TimeFor(this MembersParts parts, string other, int leastMs, int roundTrips)
+    {
+        var least = TimeSpan.FromMilliseconds(leastMs);
+        return parts.Mesh.Sites.FirstOrDefault(site => site.Name == other)?.Timeout(least, roundTrips) ?? least;
+    }
 }

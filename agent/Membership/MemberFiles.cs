@@ -14,6 +14,7 @@ internal sealed class MemberFiles(string directory)
     private const long CertificateLifeMs = Bounds.SiteCertificateDays * 86_400_000L;
 
     private readonly Dictionary<string, string> _written = [];
+    private readonly ServerFolder _folder = new(directory);
 
     /// <summary>Whether a file was written that the server has not read yet.</summary>
     public bool HaveChanged { get; set; }
@@ -28,10 +29,10 @@ internal sealed class MemberFiles(string directory)
     /// <exception cref="IOException">A file cannot be written.</exception>
     public MeshOptions Make(MemberState state, ReadOnlyMemory<byte> shown, IEnumerable<SiteEntry> neighbours, Func<SiteEntry, bool> isBarred, bool hasMoved, long now)
     {
-        Directory.CreateDirectory(directory, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        var folder = _folder.Now;
         var own = state.Own;
         var key = Write("link.key", PemEncoding.WriteString("PRIVATE KEY", state.LinkKey.Span));
-        return new MeshOptions
+        var options = new MeshOptions
         {
             IsOfMembers = true,
             Site = own.Site,
@@ -51,7 +52,13 @@ internal sealed class MemberFiles(string directory)
                 .. state.Others.Where(isBarred).Take(Bounds.RemovedToldMax).SelectMany(one => MeshDoor.OfRefused(one.Key)),
             ],
         };
+
+        // The disk has become full half-way, and the certificates of both lanes must be side by side.
+        return folder == _folder.Now ? options : Make(state, shown, neighbours, isBarred, hasMoved, now);
     }
+
+    /// <inheritdoc cref="ServerFolder.Release"/>
+    public void Release() => _folder.Release();
 
     private MemberLink LinkTo(MemberState state, SiteEntry other, string key, bool isBarred, bool dials)
     {
@@ -65,15 +72,12 @@ internal sealed class MemberFiles(string directory)
 
     private static string Pem(ReadOnlyMemory<byte> certificate) => PemEncoding.WriteString("CERTIFICATE", certificate.Span) + "\n";
 
-    // Replaced as a whole: the server may read them at any time.
     private string Write(string name, string text)
     {
-        var path = Path.Combine(directory, name);
-        if (_written.GetValueOrDefault(name) == text) return path;
-        var options = new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.Write, UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite };
-        using (var writer = new StreamWriter(path + ".new", options)) writer.Write(text);
-        File.Move(path + ".new", path, overwrite: true);
-        _written[name] = text;
+        var path = Path.Combine(_folder.Now, name);
+        if (_written.GetValueOrDefault(path) == text) return path;
+        path = _folder.Write(name, text);
+        _written[path] = text;
         HaveChanged = true;
         return path;
     }

@@ -13,12 +13,13 @@ namespace Cheops.Agent.Membership;
 /// <param name="kept">The membership.</param>
 internal sealed class MemberLinks(MembersParts parts, KeptMembership kept) : IDisposable
 {
-    private readonly string _directory = parts.Data.PathOf("nats-members");
-    private MemberFiles _files = new(parts.Data.PathOf("nats-members"));
+    private readonly string _directory = parts.Data.PathOf(KeptMembership.FolderName);
+    private MemberFiles _files = new(parts.Data.PathOf(KeptMembership.FolderName));
     private byte[] _shown = [];
     private string _shownFor = "";
     private DateTimeOffset _shownAt;
     private string _applied = "";
+    private string? _advertised;
     private ImmutableArray<MeshPeer> _accounts = [];
     private MemberState? _done;
     private long _doneAt;
@@ -57,9 +58,13 @@ internal sealed class MemberLinks(MembersParts parts, KeptMembership kept) : IDi
             if (ReferenceEquals(state, _done) && kept.NowMs - _doneAt is >= 0 and < Bounds.MemberLookMs) return;
             kept.Open(state);
             var told = state.Own.Facts;
-            _done = state = kept.Change(Refresh);
+            _done = state = kept.Note(now => Refresh(now.StillHidden(kept.AddressesOf(now))));
             if (!told.Admits.Span.SequenceEqual(state.Own.Facts.Admits.Span)) await TellStruckOffAsync(state);
             if (!told.Near.Span.SequenceEqual(state.Own.Facts.Near.Span)) await TellNearAsync(state);
+
+            // Who still reaches this site at another address would dial it while it dials them, and nats-server pauses both for 30 s.
+            if (told.Joined != state.Own.Joined && told.Addresses.Intersect(state.Own.Facts.Addresses).Any())
+                await TellAsync(state, kept.UpNow(state));
             _doneAt = kept.NowMs;
             ShowCertificate(state);
             var others = state.OthersByName().ToArray();
@@ -68,7 +73,10 @@ internal sealed class MemberLinks(MembersParts parts, KeptMembership kept) : IDi
             var neighbourhood = kept.NeighbourhoodOf(state);
             var hasMoved = state.HasMoved(kept.AddressesOf(state));
             var options = _files.Make(state, _shown, others.Where(other => neighbourhood.AreLinked(state.Own, other)), other => kept.Bar(state, other) is not null, hasMoved, kept.NowMs);
-            options = options with { Former = FormerOf(state, options.Peers) };
+
+            // To advertise nothing any more would cost a restart, seconds after a site behind NAT has joined.
+            _advertised = options.Advertise ?? _advertised;
+            options = options with { Former = FormerOf(state, options.Peers), Advertise = _advertised };
             var wanted = string.Join('\n', [.. options.Peers.Select(peer => peer.ToString()), .. options.Former.Select(peer => peer.Site), .. options.Doors.Select(door => door.Id), $"{options.Listen} {options.Advertise}"]);
             if (wanted == _applied && !_files.HaveChanged) return;
             _done = null;
@@ -181,6 +189,9 @@ internal sealed class MemberLinks(MembersParts parts, KeptMembership kept) : IDi
         return state.WithOwn(SiteEntry.Make(facts, kept.Authority.Sign)) with { Listen = listen.ToString() };
     }
 
+    /// <summary>Has the next step look at the machine's addresses, however lately that was done.</summary>
+    public void LookAnew() => _done = null;
+
     /// <summary>Has this site show another certificate from the next step on.</summary>
     public void ShowAnew() => (_shownAt, _done) = (default, null);
 
@@ -212,6 +223,7 @@ internal sealed class MemberLinks(MembersParts parts, KeptMembership kept) : IDi
         kept.Forget();
         (_shown, _start) = ([], NewStart());
         await CloseAsync();
+        _files.Release();
         _files = new MemberFiles(_directory);
         if (Directory.Exists(_directory)) Directory.Delete(_directory, recursive: true);
     }
@@ -226,5 +238,9 @@ internal sealed class MemberLinks(MembersParts parts, KeptMembership kept) : IDi
     }
 
     /// <inheritdoc/>
-    public void Dispose() => Turn.Dispose();
+    public void Dispose()
+    {
+        _files.Release();
+        Turn.Dispose();
+    }
 }

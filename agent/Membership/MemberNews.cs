@@ -17,6 +17,12 @@ internal sealed class MemberNews(MembersParts parts, KeptMembership kept)
     // Members of the version before take the whole catalog only: what each has of it.
     private readonly ConcurrentDictionary<string, long> _older = new();
 
+    // This site's place in the order of joining, as a member has heard it. It changes with a move.
+    private long _toldJoined = kept.State?.Own.Joined ?? 0;
+
+    /// <summary>Whether this site has moved, and nobody has heard where to. If the others move now too, it is lost.</summary>
+    public bool OwesAddress => kept.State is { } state && state.Own.Joined != _toldJoined;
+
     /// <summary>What is still told to members that may not answer.</summary>
     public Task Told => Task.WhenAll(_telling.Values);
 
@@ -51,13 +57,15 @@ internal sealed class MemberNews(MembersParts parts, KeptMembership kept)
         var hasCompared = false;
         try
         {
-            var question = kept.State is { } state ? Telling.Of(state.Heard, news, compares) : null;
+            if (kept.State is not { } state) return !compares;
+            var question = Telling.Of(state.Heard, OwesAddress ? news.With(state.Own) : news, compares);
             for (var left = Bounds.NewsStepsMax; question is not null && left > 0; left--)
             {
                 var answer = await parts.CallAsync(other, MemberCalls.NewsPath, question.Write(kept.NowMs));
                 if (answer.Status == 403) return await ExchangeAsync(other);
                 if (answer.Status != 200) return false;
                 _older.TryRemove(other, out _);
+                _toldJoined = state.Own.Joined;
                 await Scheduling.Yield();
                 if (kept.State is null || Telling.Read(answer.Body, kept.State.Heard) is not { } told) return false;
                 kept.Clocks.Note(other, told.Time, kept.NowMs);
@@ -91,6 +99,7 @@ internal sealed class MemberNews(MembersParts parts, KeptMembership kept)
             if (reader.Failed) return false;
             Learn(theirs);
             kept.HasHeard = true;
+            _toldJoined = state.Own.Joined;
             _older[other] = theirs.Digest;
             return true;
         }

@@ -45,14 +45,14 @@ internal sealed class MemberTalk(MembersParts parts, KeptMembership kept, Cancel
         if (!_asking.IsCompleted) return;
 
         // Who does not answer holds up nobody else.
-        _asking = AskAsync(state, up, [.. state.Others.Where(other => !up.Contains(other) && (kept.IsLinked(state, other) || kept.IsShutOut(state, other)) && state.Own.Dials(other) && state.Certificates.ContainsKey(other.Key))]);
+        _asking = AskAsync([.. state.Others.Where(other => !up.Contains(other) && (kept.IsLinked(state, other) || kept.IsShutOut(state, other)) && state.Own.Dials(other) && state.Certificates.ContainsKey(other.Key))]);
     }
 
-    private async Task AskAsync(MemberState state, SiteEntry[] up, SiteEntry[] silent)
+    private async Task AskAsync(SiteEntry[] silent)
     {
         try
         {
-            await Reach.FindReachedAsync(state, up);
+            await Reach.FindReachedAsync();
             await AskWhyAsync(silent);
         }
         catch (Exception e) when (e is IOException or CryptographicException)
@@ -166,7 +166,7 @@ internal sealed class MemberTalk(MembersParts parts, KeptMembership kept, Cancel
     /// <summary>Keeps certificates with which a site is dialed.</summary>
     public void Keep(GivenCertificates given)
     {
-        kept.Change(one => one.Catalog.Of(given.By) is null ? one : one with { Certificates = one.Certificates.SetItem(given.By, given) });
+        kept.Note(one => one.Catalog.Of(given.By) is null ? one : one with { Certificates = one.Certificates.SetItem(given.By, given) });
         kept.Wake();
     }
 
@@ -208,14 +208,20 @@ internal sealed class MemberTalk(MembersParts parts, KeptMembership kept, Cancel
             var answer = await parts.CallAsync(asked.Site, path, question);
             if (answer.Status != 200) return null;
             await Scheduling.Yield();
-            var reader = new EntryReader(answer.Body);
-            var given = GivenCertificates.Read(ref reader);
-            return !reader.Failed && given.By == by && IsCertificate(given.Control) && IsCertificate(given.Bulk) ? given : null;
+            return ReadGiven(answer.Body, by);
         }
         catch (IOException)
         {
             return null;
         }
+    }
+
+    /// <summary>Reads the certificates that a key has given; null when they are none.</summary>
+    public static GivenCertificates? ReadGiven(ReadOnlyMemory<byte> written, string by)
+    {
+        var reader = new EntryReader(written);
+        var given = GivenCertificates.Read(ref reader);
+        return !reader.Failed && given.By == by && IsCertificate(given.Control) && IsCertificate(given.Bulk) ? given : null;
     }
 
     private static bool IsCertificate(ReadOnlyMemory<byte> der)

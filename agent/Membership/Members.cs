@@ -32,7 +32,7 @@ internal sealed class Members : IAsyncDisposable
         _kept = new KeptMembership(parts);
         _links = new MemberLinks(parts, _kept);
         _talk = new MemberTalk(parts, _kept, _closing.Token);
-        _inviter = new Inviter(parts, _kept, _links, Run);
+        _inviter = new Inviter(parts, _kept, _links, _talk.Reach, Run);
         _newcomers = new Newcomers(parts, _kept, _links, _talk);
         _departures = new Departures(parts, _kept, _links, _talk);
         Renewal = new KeyRenewal(parts, _kept, _links, _talk);
@@ -113,6 +113,7 @@ internal sealed class Members : IAsyncDisposable
     public async Task StartAsync()
     {
         if (_kept.State is null) return;
+        _talk.Reach.ExpectLinks();
         try
         {
             await _links.StepAsync();
@@ -182,10 +183,24 @@ internal sealed class Members : IAsyncDisposable
         }
 
         _parts.Tell($"joined the mesh of {line.Inviter}");
+        _talk.Reach.ExpectLinks();
         await _links.StepAsync();
         Run();
         return true;
     }
+
+    /// <summary>Something was heard of a site. After a start or a move, the first link that is up is used at once.</summary>
+    public void Notice(string site)
+    {
+        if (_running is not { IsCompleted: false } || (_kept.HasHeard && !_talk.News.OwesAddress)) return;
+        if (!_parts.IsUnproven(site) && _parts.Mesh.Sites.Any(one => one.Name == site && one.State == SiteState.Up)) _kept.Wake();
+    }
+
+    /// <summary>Whether two other members take each other, and are linked only when they need it.</summary>
+    public bool LinkOnDemand(string site, string other) =>
+        _kept.State is { } state && state.Other(site) is { } first && state.Other(other) is { } second
+        && !_kept.NeighbourhoodOf(state).AreLinked(first, second)
+        && first.Admits(other) && second.Admits(site) && !first.Refuses(second) && !second.Refuses(first);
 
     private void Run() => _running ??= RunAsync();
 

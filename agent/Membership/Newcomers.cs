@@ -12,11 +12,16 @@ internal sealed class Newcomers(MembersParts parts, KeptMembership kept, MemberL
         if (what == JoinTalk.Sites && kept.State?.WhyRefused(id) is { } reason) return JoinTalk.Answer(new Welcome(reason, []));
         if (kept.State is not { } state || state.Invitations.FirstOrDefault(one => one.Id == id) is not { } invitation)
             return JoinTalk.Refuse("");
-        var entry = what == JoinTalk.Enter ? SiteEntry.Read(request) : null;
+        var entry = JoinTalk.ReadEntry(what, request, out var offered);
         if (entry is null && what != JoinTalk.Greet) return JoinTalk.Refuse("");
         if (invitation.Refusal(entry is null ? "" : KnownKeyOf(state, entry), kept.NowMs, parts.Site) is { } refusal)
             return JoinTalk.Refuse(refusal);
-        if (entry is null) return JoinTalk.Answer(new Greeting(kept.NowMs, state.Catalog.Members.Max(one => one.Joined) + 1));
+        if (entry is null)
+        {
+            var place = state.Catalog.Members.Max(one => one.Joined) + 1;
+            return JoinTalk.Answer(new Greeting(kept.NowMs, place) { Entry = state.Own.Written });
+        }
+
         if (entry.Site != invitation.Site) return JoinTalk.Refuse($"the invitation is for {invitation.Site}, not for {entry.Site}");
         try
         {
@@ -35,6 +40,7 @@ internal sealed class Newcomers(MembersParts parts, KeptMembership kept, MemberL
                 };
             });
             if (why.Length > 0) return JoinTalk.Refuse(why);
+            if (MemberTalk.ReadGiven(offered, entry.Key) is { } given) talk.Keep(given);
             await links.StepAsync();
             parts.Tell($"{entry.Site} has joined");
             var certificates = (await talk.CertificatesForAsync(state, entry)).OfType<GivenCertificates>().ToArray();

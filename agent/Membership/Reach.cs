@@ -19,22 +19,60 @@ namespace Cheops.Agent.Membership;
 /// <param name="closing">Ends everything.</param>
 internal sealed class Reach(MembersParts parts, KeptMembership kept, CancellationToken closing)
 {
+    private readonly Lock _gate = new();
     private string _answered = "";
     private long _answeredAt;
     private int _answerLifeMs;
     private long _unansweredAt;
+    private long? _expectedAt;
+    private bool _wasLost;
+    private Task _finding = Task.CompletedTask;
 
-    /// <summary>Finds out at which of its addresses this machine is reached.</summary>
-    public async Task FindReachedAsync(MemberState state, SiteEntry[] up)
+    /// <summary>The agent has started, or joined: its links are about to come up.</summary>
+    public void ExpectLinks() => _expectedAt = parts.Time.GetTimestamp();
+
+    /// <summary>Whether others do not reach this machine. Where that is being found out, it waits for the answer.</summary>
+    public async Task<bool> IsHiddenAsync()
+    {
+        while (kept.State is { } state && state.Others.Any())
+        {
+            if (state.Own.IsReached && !state.GivenAddresses.IsEmpty) return false;
+            var isLinked = Direct(state).Length > 0;
+            if (!IsHidden(state)) await FindReachedAsync();
+            var isEarly = _expectedAt is { } at && parts.Time.GetElapsedTime(at).TotalMilliseconds < Bounds.JoinLinkTimeMaxMs;
+            if ((isLinked && !_wasLost) || !isEarly || !state.Others.Any(state.Own.Dials) || closing.IsCancellationRequested)
+                return kept.State is { } now && IsHidden(now);
+            await Task.Delay(TimeSpan.FromMilliseconds(Bounds.JoinRoundPauseMs), parts.Time, CancellationToken.None);
+        }
+
+        return false;
+    }
+
+    // The entry follows a step later.
+    private static bool IsHidden(MemberState state) => state.Own.Facts.Addresses.All(state.Unreached.Contains);
+
+    private SiteEntry[] Direct(MemberState state)
+    {
+        var direct = parts.Mesh.Sites.Where(site => site.Through.Length == 0).Select(site => site.Name).ToHashSet();
+        return [.. kept.UpNow(state).Where(other => direct.Contains(other.Site))];
+    }
+
+    /// <summary>Finds out at which of its addresses this machine is reached. Who calls meanwhile waits for the same answer.</summary>
+    public Task FindReachedAsync()
+    {
+        lock (_gate) return _finding = _finding.IsCompleted && kept.State is { } state ? FindReachedAsync(state) : _finding;
+    }
+
+    private async Task FindReachedAsync(MemberState state)
     {
         // Whoever is dialed by somebody is reached, unless the link goes through another site.
-        var direct = parts.Mesh.Sites.Where(site => site.Through.Length == 0).Select(site => site.Name).ToHashSet();
-        up = [.. up.Where(other => direct.Contains(other.Site))];
+        var up = Direct(state);
         if (up.Length == 0 || up.Any(other => other.Dials(state.Own))) return;
         var all = kept.AddressesOf(state).RemoveRange(state.GivenAddresses);
         var asked = $"{string.Join(',', all)} {string.Join(',', up.Select(other => other.Key))}";
         var isKnown = asked == _answered && kept.NowMs >= _answeredAt && kept.NowMs - _answeredAt < _answerLifeMs;
         if (isKnown || all.IsEmpty || kept.NowMs - _unansweredAt is >= 0 and < Bounds.MemberTickMs) return;
+        _wasLost = false;
         var told = (await Task.WhenAll(up.Take(Bounds.ReachAskedMax).Select(other => ReachedAsync(other, all)))).OfType<string[]>().ToArray();
         if (told.Length == 0)
         {
@@ -43,10 +81,11 @@ internal sealed class Reach(MembersParts parts, KeptMembership kept, Cancellatio
             return;
         }
 
+        _wasLost = false;
         ImmutableArray<string> unreached = [.. all.Except(told.SelectMany(one => one))];
         if (!unreached.SequenceEqual(state.Unreached))
         {
-            kept.Change(now => now with { Unreached = unreached });
+            kept.Note(now => now with { Unreached = unreached });
             kept.Wake();
             _answerLifeMs = 0;
             parts.Tell(unreached.IsEmpty
@@ -73,6 +112,7 @@ internal sealed class Reach(MembersParts parts, KeptMembership kept, Cancellatio
         }
         catch (IOException)
         {
+            _wasLost = true;
             return null;
         }
     }

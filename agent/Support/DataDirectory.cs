@@ -96,6 +96,21 @@ public sealed class DataDirectory : IDisposable
         }
     }
 
+    /// <summary>Deletes a file in it.</summary>
+    /// <exception cref="IOException">It may be there again after a crash.</exception>
+    public void Delete(string name)
+    {
+        try
+        {
+            File.Delete(PathOf(name));
+            LinuxFile.SyncDirectory(Path);
+        }
+        catch (UnauthorizedAccessException e)
+        {
+            throw new IOException(e.Message, e);
+        }
+    }
+
     private static FileStream Lock(string path)
     {
         var file = System.IO.Path.Combine(path, "lock");

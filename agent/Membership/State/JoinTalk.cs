@@ -7,7 +7,11 @@ namespace Cheops.Agent.Membership.State;
 /// <summary>What a site tells a newcomer that greets it, before anything is dated.</summary>
 /// <param name="Time">Its clock, in milliseconds since 1970.</param>
 /// <param name="Joined">The newcomer's place in the order of joining.</param>
-internal sealed record Greeting(long Time, long Joined);
+internal sealed record Greeting(long Time, long Joined)
+{
+    /// <summary>Its entry, if it takes <see cref="JoinTalk.Exchange"/>; released agents do not.</summary>
+    public ReadOnlyMemory<byte> Entry { get; init; }
+}
 
 /// <summary>What a newcomer is given when it is let in.</summary>
 /// <param name="Catalog">All sites, or as many as fit into a message, those whose certificates it has among them.</param>
@@ -30,12 +34,16 @@ internal static class JoinTalk
     public const string Greet = "greet";
     public const string Enter = "enter";
 
+    /// <summary>As <see cref="Enter"/>, with certificates by which the site dials the newcomer: it may move at any time.</summary>
+    public const string Exchange = "exchange";
+
     /// <summary>What a site that is not linked asks: why.</summary>
     public const string Sites = "sites";
 
     public static ReadOnlyMemory<byte> Refuse(string why) => new EntryWriter().Byte(0).Text(why).Written;
 
-    public static ReadOnlyMemory<byte> Answer(Greeting greeting) => new EntryWriter().Byte(1).Number(greeting.Time).Number(greeting.Joined).Written;
+    public static ReadOnlyMemory<byte> Answer(Greeting greeting) =>
+        new EntryWriter().Byte(1).Number(greeting.Time).Number(greeting.Joined).Bytes(greeting.Entry.Span).Written;
 
     public static ReadOnlyMemory<byte> Answer(Welcome welcome)
     {
@@ -50,6 +58,7 @@ internal static class JoinTalk
     {
         var reader = Begin(answer, out refusal);
         var greeting = new Greeting(reader.Number(), reader.Number());
+        if (!reader.IsWhole) greeting = greeting with { Entry = reader.Bytes(2 * Bounds.SiteEntrySizeMax) };
         return reader.Failed || refusal.Length > 0 ? null : greeting;
     }
 
@@ -65,6 +74,20 @@ internal static class JoinTalk
         if (reader.IsWhole) return welcome;
         welcome = welcome with { Declined = Catalog.Read(ref reader).ReadDeeds(ref reader), Further = reader.Texts(Bounds.MembersMax, 32) };
         return reader.Failed ? null : welcome;
+    }
+
+    public static ReadOnlyMemory<byte> AskExchange(SiteEntry own, GivenCertificates given) =>
+        new EntryWriter().Bytes(own.Written.Span).Bytes(given.Write(new EntryWriter()).Written.Span).Written;
+
+    /// <summary>Reads the newcomer's entry in <see cref="Enter"/> or <see cref="Exchange"/>; null when there is none.</summary>
+    public static SiteEntry? ReadEntry(string what, ReadOnlyMemory<byte> question, out ReadOnlyMemory<byte> certificates)
+    {
+        certificates = default;
+        if (what != Exchange) return what == Enter ? SiteEntry.Read(question) : null;
+        var reader = new EntryReader(question);
+        var entry = reader.Bytes(2 * Bounds.SiteEntrySizeMax);
+        certificates = reader.Bytes(3 * Bounds.SiteEntrySizeMax);
+        return reader.Failed ? null : SiteEntry.Read(entry);
     }
 
     private static EntryReader Begin(ReadOnlyMemory<byte> answer, out string refusal)

@@ -129,6 +129,16 @@ internal sealed record MemberState
         Own.Facts.Addresses is var told && told.Except(now).Any() && now.Except(told).Except(Unreached).Any() && !told.Intersect(GivenAddresses).Any()
         && Others.Any(other => other.IsReached && other.Dials(Own));
 
+    /// <summary>
+    /// Where nobody reaches this site, a new address counts as unreached until a member has tried it. Else the site would stop dialing
+    /// those who joined later, and wait for them behind its NAT.
+    /// </summary>
+    /// <param name="now">The addresses that the machine has now.</param>
+    public MemberState StillHidden(ImmutableArray<string> now) =>
+        !Own.IsReached && !Unreached.IsEmpty && now.Except(GivenAddresses).Except(Unreached).Any() && Others.Any(other => other.IsReached)
+            ? this with { Unreached = now.RemoveRange(GivenAddresses) }
+            : this;
+
     /// <summary>With another entry of the site's own.</summary>
     public MemberState WithOwn(SiteEntry own) => this with { Own = own, Catalog = Catalog.With(own), Heard = Heard.With(own) };
 

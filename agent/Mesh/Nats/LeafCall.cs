@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
+using Cheops.Agent.Transport;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Mesh.Nats;
@@ -52,6 +53,7 @@ internal sealed class LeafCall : IAsyncDisposable
     private int _start;
     private int _end;
     private int _questions;
+    private TimeSpan _patience;
 
     private LeafCall(TcpClient socket, Stream stream, string address) => (_socket, _stream, _address) = (socket, stream, address);
 
@@ -70,11 +72,15 @@ internal sealed class LeafCall : IAsyncDisposable
         using var connecting = CancellationTokenSource.CreateLinkedTokenSource(reached.Token, cancellation);
         using var opening = CancellationTokenSource.CreateLinkedTokenSource(answered.Token, cancellation);
         var socket = new TcpClient { NoDelay = true };
-        var address = $"{host}:{port}";
+        var address = HostPort.Print(host, port);
         try
         {
             var call = new LeafCall(socket, await OffloadingStream.ConnectAsync(socket.Client, host, port, connecting.Token), address);
+            var begun = TimeProvider.System.GetTimestamp();
             await call.OpenAsync(certificate, isSite, opening.Token);
+
+            // That took three round trips. The agent there may ask other sites, over the same line, before it answers.
+            call._patience = TimeSpan.FromMilliseconds(Bounds.JoinAnswerTimeMaxMs) + (3 * TimeProvider.System.GetElapsedTime(begun));
             return call;
         }
         catch (Exception e)
@@ -157,7 +163,7 @@ internal sealed class LeafCall : IAsyncDisposable
         return false;
     }
 
-    /// <summary>Asks, and waits for the answer.</summary>
+    /// <summary>Asks, and waits for the answer: for as long as more of it arrives.</summary>
     /// <param name="what">What is asked, a word.</param>
     /// <param name="question">What comes with it.</param>
     /// <param name="cancellation">Ends the waiting.</param>
@@ -165,6 +171,9 @@ internal sealed class LeafCall : IAsyncDisposable
     public async Task<ReadOnlyMemory<byte>> AskAsync(string what, ReadOnlyMemory<byte> question, CancellationToken cancellation)
     {
         var answer = $"answer.{++_questions}";
+        using var silence = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        silence.CancelAfter(_patience);
+        cancellation = silence.Token;
         try
         {
             await SendAsync(string.Create(CultureInfo.InvariantCulture, $"LMSG ask.{what}.{_questions} {question.Length}\r\n"), question, cancellation);
@@ -175,7 +184,7 @@ internal sealed class LeafCall : IAsyncDisposable
                 if (!line.StartsWith("LMSG ", StringComparison.Ordinal)) continue;
                 var words = line.Split(' ');
                 if (!int.TryParse(words[^1], NumberStyles.None, CultureInfo.InvariantCulture, out var size) || size > 2 * 1024 * 1024) throw new IOException("what it sends is no message");
-                var payload = await ReadAsync(size, cancellation);
+                var payload = await ReadAsync(size, silence);
                 if (words[1] == answer) return payload;
             }
         }
@@ -214,9 +223,16 @@ internal sealed class LeafCall : IAsyncDisposable
         }
     }
 
-    private async Task<ReadOnlyMemory<byte>> ReadAsync(int size, CancellationToken cancellation)
+    private async Task<ReadOnlyMemory<byte>> ReadAsync(int size, CancellationTokenSource silence)
     {
-        while (_end - _start < size + 2) await FillAsync(cancellation);
+        while (_end - _start < size + 2)
+        {
+            // The server's pings wait behind a long message, and it hangs up unless they are answered.
+            await SendAsync("PONG\r\n", default, silence.Token);
+            await FillAsync(silence.Token);
+            silence.CancelAfter(_patience);
+        }
+
         var payload = _buffer.AsSpan(_start, size).ToArray();
         _start += size + 2;
         return payload;

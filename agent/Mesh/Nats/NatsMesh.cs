@@ -158,6 +158,14 @@ public sealed class NatsMesh : IAsyncDisposable
     /// <summary>What the server of the invited sites says of their port: null for nothing yet, empty when it listens, else why it does not.</summary>
     public string? MembersPort => _membersServer?.LeafPort;
 
+    /// <summary>What is wrong with the server here that links a site, for a person; null for nothing.</summary>
+    public string? TroubleOf(string peer) => (_options.Peers.Any(one => one.Site == peer) ? _server : _membersServer) switch
+    {
+        { LeafPort: { Length: > 0 } problem } => $"nats-server does not run at this site: {problem}",
+        { ProcessId: null } => "nats-server does not run at this site; the agent's log says why",
+        _ => null,
+    };
+
     /// <summary>Takes over the invited sites, and who may enter. Not at once with <see cref="ReloadAsync"/>; after the start.</summary>
     /// <param name="members">The invited sites, none of which is among the other peers; null when there is no membership any more.</param>
     /// <exception cref="IOException">The server cannot be started, or refuses its configuration; all stays as it was.</exception>

@@ -27,6 +27,7 @@ internal sealed partial class NatsServerProcess : IDisposable
     private readonly SemaphoreSlim _reloading = new(1, 1);
     private readonly Action<string, bool> _log;
     private readonly Thread _thread;
+    private readonly ServerFolder _folder;
     private readonly ManualResetEventSlim _stopping = new();
     private readonly TaskCompletionSource _firstStart = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly ServerLines _lines = new();
@@ -47,6 +48,7 @@ internal sealed partial class NatsServerProcess : IDisposable
     private volatile Process? _process;
     private volatile TaskCompletionSource? _reloaded;
     private volatile string? _leafPort;
+    private volatile string? _file;
 
     /// <summary>Prepares to run the server.</summary>
     /// <param name="options">What to configure it for.</param>
@@ -55,6 +57,7 @@ internal sealed partial class NatsServerProcess : IDisposable
     {
         _options = options;
         _log = log;
+        _folder = new ServerFolder(options.Directory);
 
         // The kernel ends the child when the thread that started it ends, so that thread lives as long as the agent.
         _thread = new Thread(Supervise) { IsBackground = true, Name = "nats-server" };
@@ -111,7 +114,7 @@ internal sealed partial class NatsServerProcess : IDisposable
                 if (_access is null || _portTaken) _access = new NatsAccess(FreePort(), _password) { NameEnd = _nameEnd };
                 _portTaken = false;
                 _restarting = false;
-                var file = WriteConfiguration(_access);
+                var file = _file = WriteConfiguration(_access);
                 Check(file);
                 KeepQuiet(Quiet);
                 Run(file);
@@ -154,18 +157,7 @@ internal sealed partial class NatsServerProcess : IDisposable
     {
         lock (_writing)
         {
-            Directory.CreateDirectory(options.Directory);
-            var path = Path.Combine(options.Directory, name);
-            var temporary = path + ".new";
-            var ownersAlone = new FileStreamOptions
-            {
-                Mode = FileMode.Create,
-                Access = FileAccess.Write,
-                UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
-            };
-            using (var writer = new StreamWriter(temporary, ownersAlone)) writer.Write(NatsConfiguration.Generate(_addresses.In(options), access) + (_debugs ? "debug: true\n" : ""));
-            File.Move(temporary, path, overwrite: true);
-            return path;
+            return _folder.Write(name, NatsConfiguration.Generate(_addresses.In(options), access) + (_debugs ? "debug: true\n" : ""));
         }
     }
 
@@ -274,13 +266,14 @@ internal sealed partial class NatsServerProcess : IDisposable
         if (_access is not { } access) throw new IOException("nats-server has not been started yet");
         await _addresses.RefreshAsync(options);
         Check(WriteConfiguration(options, access, ConfigurationFile + ".check"));
-        var restarts = NatsConfiguration.NeedsRestart(_options, options);
+        var restarts = NatsConfiguration.NeedsRestart(_options, options) || _options.Tls != options.Tls;
         await InTurnAsync(async () =>
         {
             KeepQuiet(Quiet + TimeSpan.FromMilliseconds(ReloadTimeMaxMs));
             _options = options;
-            WriteConfiguration(access);
-            if (restarts) Restart();
+
+            // A reload reads the file with which the server was started.
+            if (WriteConfiguration(access) != _file || restarts) Restart();
             else await SignalReloadAsync();
             KeepQuiet(Quiet);
         });
@@ -353,5 +346,7 @@ internal sealed partial class NatsServerProcess : IDisposable
         {
             // It ended by itself meanwhile.
         }
+
+        lock (_writing) _folder.Release();
     }
 }

@@ -21,7 +21,7 @@ internal sealed class MeshGroupTransport : IGroupTransport
         {
             if (channel == GroupChannel && WhyShutOut(from) is null) Handler?.Invoke(from, message);
         };
-        mesh.SiteChanged = name => PeerChanged?.Invoke(name);
+        mesh.SiteChanged += name => PeerChanged?.Invoke(name);
     }
 
     /// <inheritdoc/>
@@ -63,6 +63,13 @@ internal sealed class MeshGroupTransport : IGroupTransport
 
     /// <inheritdoc/>
     public bool MayWitness(string witness, ImmutableArray<string> sites) => _mesh.MayWitness(witness, sites);
+
+    /// <summary>Returns whether two other sites get a link as soon as they need one. No heartbeat tells of those.</summary>
+    public Func<string, string, bool> LinkOnDemand { get; init; } = static (_, _) => false;
+
+    /// <inheritdoc/>
+    public bool Links(string at, string other) =>
+        _mesh.Sites.Any(known => known.Name == at && known.RoundTripsFromThere.ContainsKey(other)) || LinkOnDemand(at, other);
 
     /// <inheritdoc/>
     /// <remarks>A site that honours everybody need not have heard of a removal from the mesh: it may not be an invited one.</remarks>

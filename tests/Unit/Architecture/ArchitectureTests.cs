@@ -24,7 +24,7 @@ public sealed class ArchitectureTests
         "Translation/Shares", "Workflows", "Planning",
 
         // One request at one site.
-        "Interception", "Logging", "Calls/Bodies", "Calls", "Identity", "Requests/Links", "Requests", "Api", "Membership",
+        "Interception", "Logging", "Calls/Bodies", "Calls", "Identity", "Requests/Links", "Requests", "Api", "Membership", "Pinging",
 
         // One request at several sites.
         "Otherwise", "Spread/Fetching", "Spread/Merging", "Spread/Watching", "Spread", "Spread/Known",

@@ -1,0 +1,120 @@
+using System.Security.Cryptography;
+using Cheops.Agent.Calls;
+using Cheops.Agent.Interception;
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Transport;
+using Cheops.Proto;
+
+namespace Cheops.Agent.Pinging;
+
+/// <summary>How fast one body has passed.</summary>
+/// <param name="BitsPerSecond">The rate.</param>
+/// <param name="IsLeast">Whether the largest body was too small to fill the line.</param>
+internal sealed record LinkRate(long BitsPerSecond, bool IsLeast);
+
+/// <summary>What was measured on a link, as far as it came.</summary>
+internal sealed class LinkFigures
+{
+    /// <summary>Null when the agent there has not answered at all.</summary>
+    public TimeSpan? RoundTrip { get; set; }
+
+    public LinkRate? Sending { get; set; }
+
+    public LinkRate? Receiving { get; set; }
+
+    /// <summary>Bytes of the bodies in both directions.</summary>
+    public long Bytes { get; set; }
+
+    /// <summary>What was not measured, and why; null for nothing.</summary>
+    public string? Note { get; set; }
+
+    public PingFailure? Failure { get; set; }
+}
+
+/// <summary>Measures a link by calls of <see cref="Echoes"/>, which go the way that requests go.</summary>
+internal sealed class LinkMeter(IMesh mesh, Deadlines deadlines, TimeProvider time)
+{
+    private const int RoundTrips = 3;
+
+    // Fills two packets, and fits into the target of any release.
+    private const int Padding = 3000;
+
+    public async Task<LinkFigures> MeasureAsync(string site, bool withRates)
+    {
+        var figures = new LinkFigures();
+        var step = PingStep.Agent;
+        try
+        {
+            // An earlier release answers that it has no such service, which takes a round trip as well.
+            var echoes = false;
+            for (var turn = 0; turn < RoundTrips; turn++)
+            {
+                var begun = time.GetTimestamp();
+                echoes = (await CallAsync(site, "/0", [])).Status == 200;
+                if (time.GetElapsedTime(begun) is var took && !(figures.RoundTrip < took)) figures.RoundTrip = took;
+            }
+
+            step = PingStep.PacketSize;
+            if (!echoes)
+            {
+                await CallAsync(site, $"/0?{RandomNumberGenerator.GetHexString(Padding)}", []);
+                figures.Bytes += Padding;
+                figures.Note = $"{site} runs an earlier release: no rate is measured, nor whether large packets come from there";
+            }
+            else if (!await EchoAsync(site, figures, Bounds.PingPacketsSize, Bounds.PingPacketsSize))
+            {
+                figures.Note = $"{site} allows this site nothing: no rate is measured, nor whether large packets come from there";
+            }
+            else if (withRates)
+            {
+                step = PingStep.Connection;
+                figures.Sending = await RateAsync(site, figures, sends: true);
+                figures.Receiving = await RateAsync(site, figures, sends: false);
+            }
+        }
+        catch (IOException e)
+        {
+            figures.Failure = new PingFailure(step, step switch
+            {
+                PingStep.PacketSize => $"small messages pass, a large one does not ({e.Message}). If it stays so: {PingFailure.MtuRemedy}",
+                PingStep.Connection => $"it answers, but a large body breaks off: {e.Message}",
+                _ => e.Message,
+            });
+        }
+
+        return figures;
+    }
+
+    // Bodies double until the line, and not TCP's slow start, decides how long one takes. So a slow line pays for few bytes.
+    private async Task<LinkRate> RateAsync(string site, LinkFigures figures, bool sends)
+    {
+        var roundTrip = figures.RoundTrip!.Value;
+        for (var size = Bounds.PingBodySizeMax / 32; ; size *= 2)
+        {
+            var begun = time.GetTimestamp();
+            if (!await EchoAsync(site, figures, sends ? size : 0, sends ? 0 : size)) throw new IOException($"{site} refuses it");
+            var took = time.GetElapsedTime(begun);
+            var isFilled = took >= TimeSpan.FromMilliseconds(Bounds.PingBodyTimeMs) + (3 * roundTrip);
+            if (isFilled || size >= Bounds.PingBodySizeMax)
+                return new LinkRate((long)(8.0 * size / Math.Max(1e-6, (isFilled ? took - roundTrip : took).TotalSeconds)), !isFilled);
+        }
+    }
+
+    // False when it is not allowed. The bytes are random, so that compression gains nothing.
+    private async Task<bool> EchoAsync(string site, LinkFigures figures, int sent, int wanted)
+    {
+        figures.Bytes += sent;
+        var answer = await CallAsync(site, $"/{wanted}", RandomNumberGenerator.GetBytes(sent), wanted);
+        figures.Bytes += answer.Body.Length;
+        if (answer.Status == 403) return false;
+        return answer.Status == 200 && answer.Body.Length == wanted ? true : throw new IOException($"{site} answers {answer.Status}");
+    }
+
+    private Task<BufferedResponse> CallAsync(string site, string target, byte[] body, int wanted = 0)
+    {
+        var least = TimeSpan.FromMilliseconds(Bounds.PingStepTimeMaxMs + ((body.Length + wanted) / Bounds.SlowLineBytesPerMs));
+        var bound = mesh.Sites.FirstOrDefault(one => one.Name == site)?.Timeout(least, RoundTrips) ?? least;
+        var limits = new CallLimits(Bounds.PingBodySizeMax, (int)bound.TotalMilliseconds);
+        return new AgentClient(Echoes.LinkService, limits, mesh, deadlines).PostAsync(site, target, body);
+    }
+}
