@@ -33,6 +33,9 @@ public sealed class MemoryNetwork
     /// <summary>A site that may not be a witness; null for none.</summary>
     public string? UnfitWitness { get; set; }
 
+    /// <summary>Whether the heartbeats of the first site have told of a link with the second.</summary>
+    public Func<string, string, bool> Links { get; set; } = static (_, _) => true;
+
     /// <summary>Told of each message that is sent: from where, to where, and its header.</summary>
     internal Action<string, string, GroupFrame>? Sent { get; set; }
 
@@ -131,6 +134,8 @@ public sealed class MemoryNetwork
         public bool Bars(string at, string other) => network.Bars(at, other);
 
         public bool MayWitness(string witness, ImmutableArray<string> sites) => witness != network.UnfitWitness;
+
+        public bool Links(string at, string other) => network.Links(at, other);
 
         public bool Honours(string asker, string removed) => asker == site || network.Honours(site, asker);
 

@@ -187,6 +187,25 @@ public sealed class RaftHostTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_witness_is_one_that_both_link_with_and_nobody_is_asked_where_heartbeats_tell_it()
+    {
+        _cluster.Network.Cut("B", "V", true);
+        foreach (var site in new[] { "A", "B", "V", "W" }) await _cluster.StartAsync(site);
+        var asked = 0;
+        _cluster.Network.Sent = (_, _, frame) => Interlocked.Add(ref asked, frame.Kind == GroupFrameKind.HasMet ? 1 : 0);
+        _cluster.Network.Links = (_, other) => other == "W";
+        Assert.Equal("W", await ChooseAsync("V", "W"));
+        Assert.Equal(0, asked);
+        Assert.Null(await ChooseAsync("V"));
+
+        _cluster.Network.Links = (_, _) => false;
+        Assert.Equal("W", await ChooseAsync("V", "W"));
+
+        Task<string?> ChooseAsync(params string[] candidates) =>
+            _cluster.RunAsync(_cluster.Host("A").ChooseWitnessAsync(["A", "B"], [.. candidates]).AsTask());
+    }
+
+    [Fact]
     public async Task A_site_that_only_one_of_two_has_met_is_their_witness_only_while_it_is_there()
     {
         _cluster.Network.Cut("B", "W", true);

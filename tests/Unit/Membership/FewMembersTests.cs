@@ -175,6 +175,16 @@ public sealed class FewMembersTests
     }
 
     [Fact]
+    public async Task A_site_finds_out_whether_it_is_reached_before_it_invites()
+    {
+        await using var sites = new FewMembers("Site1", "Site2");
+        sites.Of("Site1").Probes = () => [];
+        await sites["Site1"].StartAsync();
+        var line = await sites["Site2"].InviteAsync("Site3", TimeSpan.FromHours(1), []);
+        Assert.Equal(("Site1", "Site2"), (line.Inviter, line.AskedBy));
+    }
+
+    [Fact]
     public async Task A_site_behind_NAT_asks_ever_more_rarely_whether_it_is_reached()
     {
         await using var sites = new FewMembers("Site1", "Site2");

@@ -4,6 +4,7 @@ using System.Security.Cryptography.X509Certificates;
 using Cheops.Agent.Membership;
 using Cheops.Agent.Membership.State;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Support;
 
 namespace Cheops.Tests.Unit.Membership;
 
@@ -27,6 +28,41 @@ public sealed class MemberStateTests
         var state = new MemberState { AuthorityKey = default, LinkKey = default, Listen = "", Own = Known.Cheap(2, 1, 2, All(told)), GivenAddresses = All(given), Unreached = ["unreached:1"] };
         Assert.Equal(hasMoved, state.Learn(Catalog.Empty.With(Known.Cheap(3, 1, 3, "later:1"))).HasMoved(All(now)));
         Assert.False(state.Learn(Catalog.Empty.With(Known.Cheap(1, 1, 1, "earlier:1"))).HasMoved(All(now)));
+    }
+
+    [Fact]
+    public void A_new_address_behind_NAT_counts_as_unreached_unless_the_operator_gave_it()
+    {
+        var alone = new MemberState { AuthorityKey = default, LinkKey = default, Listen = "", Own = Known.Cheap(2, 1, 2) };
+        var hidden = alone.Learn(Catalog.Empty.With(Known.Cheap(3, 1, 3, "later:1"))) with { Unreached = ["a:1"] };
+        Assert.Equal<string>(["b:1"], hidden.StillHidden(["b:1"]).Unreached);
+        Assert.Same(hidden, hidden.StillHidden([]));
+        Assert.Equal<string>(["b:1"], (hidden with { GivenAddresses = ["c:1"] }).StillHidden(["c:1", "b:1"]).Unreached);
+        Assert.Empty((hidden with { Unreached = [] }).StillHidden(["b:1"]).Unreached);
+    }
+
+    [Theory]
+    [InlineData(false, false, false)]
+    [InlineData(false, true, false)]
+    [InlineData(true, true, false)]
+    [InlineData(true, false, true)]
+    public void An_empty_file_is_a_loss_unless_a_released_agent_has_left_its_mesh(bool hasProven, bool hasFolder, bool hasLeft)
+    {
+        var folder = Directory.CreateTempSubdirectory("cheops-test-");
+        try
+        {
+            using var data = DataDirectory.Open(folder.FullName);
+            Assert.Null(KeptMembership.Read(data, "Site1"));
+            data.Keep(KeptMembership.FileName, "");
+            if (hasProven) data.Keep(ProvenNames.FileName, "Site2\n");
+            if (hasFolder) folder.CreateSubdirectory(KeptMembership.FolderName);
+            if (hasLeft) Assert.Null(KeptMembership.Read(data, "Site1"));
+            else Assert.Matches("is empty.*remove Site1", Assert.Throws<IOException>(() => KeptMembership.Read(data, "Site1")).Message);
+        }
+        finally
+        {
+            folder.Delete(recursive: true);
+        }
     }
 
     [Fact]
