@@ -261,6 +261,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
     {
         _mesh.Node.Drain();
         await _listeners.DrainAsync();
+        await _mesh.Node.SettleAsync();
     }
 
     /// <inheritdoc/>

@@ -41,9 +41,9 @@ internal static class MemberCalls
     public static Task<BufferedResponse> CallAsync(
         this MembersParts parts, string other, string path, ReadOnlyMemory<byte> request, CallLimits? limits = null)
     {
-        // The member may ask another one before it answers, and news may be long.
+        // The member may ask another one before it answers, over the same line.
         var least = limits ?? Limits;
-        var time = parts.TimeFor(other, least.TimeMaxMs + (request.Length / Bounds.SlowLineBytesPerMs), roundTrips: 3);
+        var time = parts.TimeFor(other, least.TimeMaxMs, roundTrips: 3);
         return new AgentClient(LinkService, least with { TimeMaxMs = (int)time.TotalMilliseconds }, parts.Mesh, parts.Deadlines)
             .PostAsync(other, path, request);
     }

@@ -45,7 +45,8 @@ internal sealed class MemberTalk(MembersParts parts, KeptMembership kept, Cancel
         if (!_asking.IsCompleted) return;
 
         // Who does not answer holds up nobody else.
-        _asking = AskAsync([.. state.Others.Where(other => !up.Contains(other) && (kept.IsLinked(state, other) || kept.IsShutOut(state, other)) && state.Own.Dials(other) && state.Certificates.ContainsKey(other.Key))]);
+        var silent = state.Others.Where(other => !up.Contains(other) && (kept.IsLinked(state, other) || kept.IsShutOut(state, other)));
+        _asking = AskAsync([.. silent.Where(other => state.Own.Dials(other) && state.Certificates.ContainsKey(other.Key))]);
     }
 
     private async Task AskAsync(SiteEntry[] silent)

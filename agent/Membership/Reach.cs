@@ -39,8 +39,9 @@ internal sealed class Reach(MembersParts parts, KeptMembership kept, Cancellatio
             if (state.Own.IsReached && !state.GivenAddresses.IsEmpty) return false;
             var isLinked = Direct(state).Length > 0;
             if (!IsHidden(state)) await FindReachedAsync();
+            if (isLinked && !_wasLost) _expectedAt = null;
             var isEarly = _expectedAt is { } at && parts.Time.GetElapsedTime(at).TotalMilliseconds < Bounds.JoinLinkTimeMaxMs;
-            if ((isLinked && !_wasLost) || !isEarly || !state.Others.Any(state.Own.Dials) || closing.IsCancellationRequested)
+            if (!isEarly || !state.Others.Any(state.Own.Dials) || closing.IsCancellationRequested)
                 return kept.State is { } now && IsHidden(now);
             await Task.Delay(TimeSpan.FromMilliseconds(Bounds.JoinRoundPauseMs), parts.Time, CancellationToken.None);
         }

@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using Cheops.Agent.Calls;
-using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
@@ -39,6 +38,8 @@ internal sealed class LinkMeter(IMesh mesh, Deadlines deadlines, TimeProvider ti
     // Fills two packets, and fits into the target of any release.
     private const int Padding = 3000;
 
+    private readonly AgentClient _echoes = new(Echoes.LinkService, new(Bounds.PingBodySizeMax, Bounds.PingStepTimeMaxMs), mesh, deadlines);
+
     public async Task<LinkFigures> MeasureAsync(string site, bool withRates)
     {
         var figures = new LinkFigures();
@@ -50,14 +51,14 @@ internal sealed class LinkMeter(IMesh mesh, Deadlines deadlines, TimeProvider ti
             for (var turn = 0; turn < RoundTrips; turn++)
             {
                 var begun = time.GetTimestamp();
-                echoes = (await CallAsync(site, "/0", [])).Status == 200;
+                echoes = (await _echoes.PostAsync(site, "/0", default)).Status == 200;
                 if (time.GetElapsedTime(begun) is var took && !(figures.RoundTrip < took)) figures.RoundTrip = took;
             }
 
             step = PingStep.PacketSize;
             if (!echoes)
             {
-                await CallAsync(site, $"/0?{RandomNumberGenerator.GetHexString(Padding)}", []);
+                await _echoes.PostAsync(site, $"/0?{RandomNumberGenerator.GetHexString(Padding)}", default);
                 figures.Bytes += Padding;
                 figures.Note = $"{site} runs an earlier release: no rate is measured, nor whether large packets come from there";
             }
@@ -104,17 +105,9 @@ internal sealed class LinkMeter(IMesh mesh, Deadlines deadlines, TimeProvider ti
     private async Task<bool> EchoAsync(string site, LinkFigures figures, int sent, int wanted)
     {
         figures.Bytes += sent;
-        var answer = await CallAsync(site, $"/{wanted}", RandomNumberGenerator.GetBytes(sent), wanted);
+        var answer = await _echoes.PostAsync(site, $"/{wanted}", RandomNumberGenerator.GetBytes(sent));
         figures.Bytes += answer.Body.Length;
         if (answer.Status == 403) return false;
         return answer.Status == 200 && answer.Body.Length == wanted ? true : throw new IOException($"{site} answers {answer.Status}");
-    }
-
-    private Task<BufferedResponse> CallAsync(string site, string target, byte[] body, int wanted = 0)
-    {
-        var least = TimeSpan.FromMilliseconds(Bounds.PingStepTimeMaxMs + ((body.Length + wanted) / Bounds.SlowLineBytesPerMs));
-        var bound = mesh.Sites.FirstOrDefault(one => one.Name == site)?.Timeout(least, RoundTrips) ?? least;
-        var limits = new CallLimits(Bounds.PingBodySizeMax, (int)bound.TotalMilliseconds);
-        return new AgentClient(Echoes.LinkService, limits, mesh, deadlines).PostAsync(site, target, body);
     }
 }
