@@ -1232,7 +1232,7 @@ public static class Bounds
     /// <summary>Largest body by which a rate is measured. Each is twice the one before.</summary>
     public const int PingBodySizeMax = 512 * 1024;
 
-    /// <summary>No larger body follows one that took this long, and three round trips.</summary>
+    /// <summary>A body tells the rate of a line only if it took this long, and three round trips.</summary>
     public const int PingBodyTimeMs = 250;
 
     /// <summary>How often a newcomer tries the addresses of a line while the site there is not ready.</summary>

@@ -86,20 +86,25 @@ internal sealed class LinkMeter(IMesh mesh, Deadlines deadlines, TimeProvider ti
         return figures;
     }
 
-    // Bodies double until the line, and not TCP's slow start, decides how long one takes. So a slow line pays for few bytes.
+    // Bodies double until the line, and no window that still grows, decides how long one takes. So a slow line pays for few bytes.
     private async Task<LinkRate> RateAsync(string site, LinkFigures figures, bool sends)
     {
         var roundTrip = figures.RoundTrip!.Value;
+        var before = 0L;
         for (var size = Bounds.PingBodySizeMax / 32; ; size *= 2)
         {
             var begun = time.GetTimestamp();
             if (!await EchoAsync(site, figures, sends ? size : 0, sends ? 0 : size)) throw new IOException($"{site} refuses it");
             var took = time.GetElapsedTime(begun);
-            var isFilled = took >= TimeSpan.FromMilliseconds(Bounds.PingBodyTimeMs) + (3 * roundTrip);
-            if (isFilled || size >= Bounds.PingBodySizeMax)
-                return new LinkRate((long)(8.0 * size / Math.Max(1e-6, (isFilled ? took - roundTrip : took).TotalSeconds)), !isFilled);
+            var isLong = took >= TimeSpan.FromMilliseconds(Bounds.PingBodyTimeMs) + (3 * roundTrip);
+            var rate = BitsPerSecond(size, took - roundTrip);
+            if (isLong && rate < 1.5 * before) return new LinkRate(rate, IsLeast: false);
+            if (size >= Bounds.PingBodySizeMax) return new LinkRate(BitsPerSecond(size, took), IsLeast: true);
+            before = rate;
         }
     }
+
+    private static long BitsPerSecond(int size, TimeSpan took) => (long)(8.0 * size / Math.Max(1e-6, took.TotalSeconds));
 
     // False when it is not allowed. The bytes are random, so that compression gains nothing.
     private async Task<bool> EchoAsync(string site, LinkFigures figures, int sent, int wanted)

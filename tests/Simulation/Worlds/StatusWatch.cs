@@ -29,11 +29,12 @@ internal sealed class StatusWatch : IReplicationTruth
     {
         var scenario = world.Scenario;
         var everyMs = BeatSchedule.RestOf(scenario.Sites.Length - 1) * Bounds.LinkTickMs;
+        var lineMs = scenario.Lines?.MsFor(Bounds.FramePayloadSizeMax) ?? 0;
         (_world, _sites) = (world, sites);
         _replicationJudge = new ReplicationJudge(this);
         _sitesJudge = new SitesJudge(scenario.Sites, world.Reachability, new SitesPromise(
             SilentMax: Ms(everyMs * (Bounds.HeartbeatsMissedMax + 1) + (2 * Bounds.LinkTickMs)),
-            DelayMax: Ms(scenario.JitterMs + scenario.BulkDelayMs + 3),
+            DelayMax: Ms(scenario.JitterMs + scenario.BulkDelayMs + 3 + lineMs),
             MetMax: Ms(10_000),
             LosesNothing: scenario.Loss == 0));
     }
@@ -95,7 +96,8 @@ internal sealed class StatusWatch : IReplicationTruth
             foreach (var lie in _sitesJudge.Judge(site.Name, _world.Now, sites.RootElement.GetProperty("sites"))) _world.Violate(Promise, lie);
         }
 
-        using var groups = site.LookAt(ReplicationPaths.Groups)!;
+        using var groups = site.LookAt(ReplicationPaths.Groups);
+        if (groups is null) return false;
         using var replicants = site.LookAt(ReplicationPaths.Replicants + "?look=0")!;
         using var operations = site.LookAt(ReplicationPaths.Operations + "?all=1")!;
         var told = new ToldReplication(site.Name, ListIn(groups, "groups"), ListIn(replicants, "replicants"), ListIn(operations, "operations"));
