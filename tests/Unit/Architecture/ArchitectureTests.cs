@@ -14,7 +14,7 @@ public sealed class ArchitectureTests
     private static readonly string[] Order =
     [
         // Helpers, bytes and sockets.
-        "Support", "Translation/Text", "Translation/Json", "Transport",
+        "Support", "Translation/Text", "Translation/Json", "Transport", "Transport/Compression",
 
         // Links between sites, and the settings, which name them.
         "Mesh", "Mesh/Protocol", "Mesh/Relaying", "Mesh/Node", "Mesh/Nats", "Membership/State", "Settings", "Redirection",
@@ -24,7 +24,7 @@ public sealed class ArchitectureTests
         "Translation/Shares", "Workflows", "Planning",
 
         // One request at one site.
-        "Interception", "Logging", "Calls/Bodies", "Calls", "Identity", "Requests/Links", "Requests", "Api", "Membership",
+        "Interception", "Logging", "Calls/Bodies", "Calls", "Identity", "Requests/Links", "Requests", "Api", "Membership", "Pinging",
 
         // One request at several sites.
         "Otherwise", "Spread/Fetching", "Spread/Merging", "Spread/Watching", "Spread", "Spread/Known",
