@@ -49,12 +49,24 @@ internal sealed class ApplyReads(
 
         if (await (request.IsStrong ? ReadCurrentAsync(request) : ReadAsync(request, reader)) is not { } response) return;
         if (response.Status == 200 && Excerpt.Of(response.Body, request.Profile.Apply!.Keeps) is { } excerpt
-            && !await probe.AreAllEqualAsync(reader.WithBody(response.Body), sites))
+            && !await AreAllEqualAsync(reader.WithBody(response.Body), sites))
         {
             response = response with { Body = excerpt };
         }
 
         await exchange.RespondAsync(response);
+    }
+
+    private async Task<bool> AreAllEqualAsync(Operation described, ImmutableArray<string> sites)
+    {
+        try
+        {
+            return await probe.AreAllEqualAsync(described, sites);
+        }
+        catch (OperationCanceledException) when (context.Closing.IsCancellationRequested)
+        {
+            return false;
+        }
     }
 
     // Null when the client has its response.

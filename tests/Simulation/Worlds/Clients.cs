@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Globalization;
 using System.Text.Json;
 using Cheops.Agent.Api;
 using Cheops.Tests.Simulation.Checkers;
@@ -10,9 +9,6 @@ namespace Cheops.Tests.Simulation.Worlds;
 /// <summary>The clients of a world. What they were told goes into the history; none may wait past its bound.</summary>
 internal sealed partial class Clients(World world)
 {
-    // What is replicated is answered within 50 s; more for the way there and a machine that is slow at times.
-    private static readonly TimeSpan AnswerMax = TimeSpan.FromSeconds(70);
-
     private readonly Life _life = world.NewLife("clients");
     private readonly Dictionary<string, string> _ids = new(StringComparer.Ordinal);
     private readonly HashSet<(string Site, string Thing)> _knownAt = [];
@@ -215,7 +211,7 @@ internal sealed partial class Clients(World world)
                 channel.Abort();
             },
             null,
-            AnswerMax,
+            world.AnswerMax,
             Timeout.InfiniteTimeSpan);
         using var abort = world.Clock.CreateTimer(
             _ => channel.Abort(), null, ask.AbortsAfterMs > 0 ? TimeSpan.FromMilliseconds(ask.AbortsAfterMs) : Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
@@ -234,7 +230,7 @@ internal sealed partial class Clients(World world)
         finally
         {
             _waiting--;
-            if (isLate) world.Violate("no hang", string.Create(CultureInfo.InvariantCulture, $"{ask.Thing}: {operation} at {ask.Site} had no answer after {AnswerMax.TotalSeconds} s"));
+            if (isLate) world.Violate("no hang", $"{ask.Thing}: {operation} at {ask.Site} had no answer after {world.AnswerMax}");
             await channel.DisposeAsync();
         }
     }

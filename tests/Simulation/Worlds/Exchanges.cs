@@ -3,8 +3,6 @@ namespace Cheops.Tests.Simulation.Worlds;
 /// <summary>How clients of a world's other applications speak with an agent: one request on a connection, and none may wait past its bound.</summary>
 internal static class Exchanges
 {
-    private static readonly TimeSpan AnswerMax = TimeSpan.FromSeconds(70);
-
     /// <summary>Asks at a site; null for no answer.</summary>
     /// <param name="world">The world.</param>
     /// <param name="site">Where.</param>
@@ -21,7 +19,7 @@ internal static class Exchanges
                 isLate = true;
                 channel.Abort();
             },
-            null, AnswerMax, Timeout.InfiniteTimeSpan);
+            null, world.AnswerMax, Timeout.InfiniteTimeSpan);
         try
         {
             await channel.Output.WriteAsync(request);
@@ -33,7 +31,7 @@ internal static class Exchanges
         }
         finally
         {
-            if (isLate) world.Violate("no hang", $"{what} at {site} had no answer after {AnswerMax.TotalSeconds:0} s");
+            if (isLate) world.Violate("no hang", $"{what} at {site} had no answer after {world.AnswerMax.TotalSeconds:0} s");
             await channel.DisposeAsync();
         }
     }

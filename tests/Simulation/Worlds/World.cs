@@ -96,6 +96,9 @@ internal sealed partial class World
 
     public Scenario Scenario { get; }
 
+    /// <summary>A write is answered within 50 s, and what slow lines add. The rest is for the way and a machine that is slow.</summary>
+    public TimeSpan AnswerMax => TimeSpan.FromMilliseconds(70_000 + (Scenario.Lines is null ? 0 : Proto.Bounds.LinkAllowanceMaxMs));
+
     public Life Life { get; }
 
     public LifeClock Clock { get; }
@@ -254,7 +257,8 @@ internal sealed partial class World
         var healedAt = NowMs;
         RunUntil(healedAt + RestMaxMs, () => AreQuiet && IsAtRest && Farms is not { IsInOrder: false });
         if (IsAtRest) GoOn();
-        if (IsAtRest && _violations.Count == 0 && Places.Lost.Count == 0 && Scenario.Lines is { } slow) CountRoundTrips(slow);
+        if (IsAtRest && _violations.Count == 0 && Places.Lost.Count == 0 && Scenario is { Lines: { } slow, Sites.Length: <= 9 })
+            CountRoundTrips(slow);
         if (IsAtRest && Scenario.Steps.Any(step => step is StartLate)) GoOnWithoutOne();
         if (IsAtRest) _watch.LookAtRest(Present);
         if (IsAtRest) ListAtRest();

@@ -38,7 +38,16 @@ internal sealed class GroupProposer(
             await ProposeOnceAsync(operation, cancellation);
             var state = await group.WaitAsync(
                 operation.Id, static state => state.Decision is not null || state.Steps.Contains(SiteStep.InDoubt), cancellation);
-            return (state, await IsResponseValidAsync(state, cancellation) ? dispatcher.ResponseTo(operation.Id) : null);
+            if (!await IsResponseValidAsync(state, cancellation)) return (state, null);
+
+            // While the table lacks a new replica, the response would have this site's own id.
+            if (state is { Kind: OperationKind.Create, Decision: Decision.Accepted } && group.Read(_ => group.IsAheadOfTable)
+                && parts.Index.Find(founding.Id, state.Key)?.LocalIds.ContainsKey(parts.Site) != true)
+            {
+                await group.TableCaughtUpAsync(cancellation);
+            }
+
+            return (state, dispatcher.ResponseTo(operation.Id));
         }
         finally
         {
