@@ -19,7 +19,7 @@ internal static class PingCommand
         Details = """
             The steps are: name, connection, TLS, packet size, agent. If one fails, the exit code is 1.
             Of a link through another site it also tells why there is no direct one.
-            Rates cost some 100 kB on a slow line, and 2 MB on a fast one.
+            Rates cost 100 to 250 kB on a slow line, and 2 MB on a fast one.
             """,
         Positionals = [new("SITE", "the other site")],
         Options = [NoRate, CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],

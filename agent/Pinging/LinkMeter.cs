@@ -8,7 +8,7 @@ namespace Cheops.Agent.Pinging;
 
 /// <summary>How fast one body has passed.</summary>
 /// <param name="BitsPerSecond">The rate.</param>
-/// <param name="IsLeast">Whether the largest body was too small to fill the line.</param>
+/// <param name="IsLeast">Whether the line was not seen to be full.</param>
 internal sealed record LinkRate(long BitsPerSecond, bool IsLeast);
 
 /// <summary>What was measured on a link, as far as it came.</summary>
@@ -37,6 +37,8 @@ internal sealed class LinkMeter(IMesh mesh, Deadlines deadlines, TimeProvider ti
 
     // Fills two packets, and fits into the target of any release.
     private const int Padding = 3000;
+
+    private static readonly TimeSpan Jitter = TimeSpan.FromMilliseconds(10);
 
     private readonly AgentClient _echoes = new(Echoes.LinkService, new(Bounds.PingBodySizeMax, Bounds.PingStepTimeMaxMs), mesh, deadlines);
 
@@ -93,15 +95,39 @@ internal sealed class LinkMeter(IMesh mesh, Deadlines deadlines, TimeProvider ti
         var before = 0L;
         for (var size = Bounds.PingBodySizeMax / 32; ; size *= 2)
         {
-            var begun = time.GetTimestamp();
-            if (!await EchoAsync(site, figures, sends ? size : 0, sends ? 0 : size)) throw new IOException($"{site} refuses it");
-            var took = time.GetElapsedTime(begun);
+            var took = TimeSpan.Zero;
+            var body = PassAsync();
+            var isQueued = await IsQueuedAsync(site, body, roundTrip);
+            await body;
             var isLong = took >= TimeSpan.FromMilliseconds(Bounds.PingBodyTimeMs) + (3 * roundTrip);
             var rate = BitsPerSecond(size, took - roundTrip);
-            if (isLong && rate < 1.5 * before) return new LinkRate(rate, IsLeast: false);
-            if (size >= Bounds.PingBodySizeMax) return new LinkRate(BitsPerSecond(size, took), IsLeast: true);
+            if (isQueued && isLong && rate < 1.5 * before) return new LinkRate(rate, IsLeast: false);
+            if (size >= Bounds.PingBodySizeMax || took >= TimeSpan.FromMilliseconds(Bounds.PingStepTimeMaxMs))
+                return new LinkRate(BitsPerSecond(size, took), IsLeast: true);
             before = rate;
+
+            async Task PassAsync()
+            {
+                var begun = time.GetTimestamp();
+                if (!await EchoAsync(site, figures, sends ? size : 0, sends ? 0 : size)) throw new IOException($"{site} refuses it");
+                took = time.GetElapsedTime(begun);
+            }
         }
+    }
+
+    // On a long way a small window is as slow as a narrow line. But only a full line delays the empty calls beside the body.
+    private async Task<bool> IsQueuedAsync(string site, Task body, TimeSpan roundTrip)
+    {
+        var (calls, late) = (0, 0);
+        while (await Task.WhenAny(body, Task.Delay(TimeSpan.FromMilliseconds(Bounds.PingBodyTimeMs), time)) != body)
+        {
+            var begun = time.GetTimestamp();
+            await _echoes.PostAsync(site, "/0", default);
+            calls++;
+            if (time.GetElapsedTime(begun) > (1.1 * roundTrip) + Jitter) late++;
+        }
+
+        return late > 0 && 2 * late >= calls;
     }
 
     private static long BitsPerSecond(int size, TimeSpan took) => (long)(8.0 * size / Math.Max(1e-6, took.TotalSeconds));
