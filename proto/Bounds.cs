@@ -43,6 +43,48 @@ public static class Bounds
     /// <summary>Most sites that one plan names, counted before what occurs twice is dropped.</summary>
     public const int PlanSiteCountMax = 4096;
 
+    /// <summary>How many of a site's last responses <c>fastest</c> goes by.</summary>
+    public const int FastestSampleCountMax = 7;
+
+    /// <summary>How many responses show that a site is faster than another.</summary>
+    public const int FastestSampleCountMin = 3;
+
+    /// <summary>The least difference that changes the order of <c>fastest</c>.</summary>
+    public const int FastestMarginMs = 5;
+
+    /// <summary>What each recent failure adds to a site's time.</summary>
+    public const int FastestFailureMs = 5_000;
+
+    /// <summary>The shortest wait without a response that counts against a site; also the guess for one at an unknown distance.</summary>
+    public const int FastestStallMinMs = 1_000;
+
+    /// <summary>After how long without a request a site's times are forgotten.</summary>
+    public const int FastestMemoryMs = 600_000;
+
+    /// <summary>Of so many reads with <c>fastest</c>, one also measures a site further back.</summary>
+    public const int FastestReadsPerProbe = 20;
+
+    /// <summary>The same for a site that was last measured <see cref="FastestProbeAgeMs"/> ago.</summary>
+    public const int FastestReadsPerRareProbe = 5;
+
+    /// <summary>From which age on a site's time is renewed after fewer reads.</summary>
+    public const int FastestProbeAgeMs = 10_000;
+
+    /// <summary>How long a probe waits for its response.</summary>
+    public const int FastestProbeTimeMaxMs = 30_000;
+
+    /// <summary>How many of the first places of <c>fastest</c> are given by speed.</summary>
+    public const int FastestPlaceCountMax = 16;
+
+    /// <summary>How many orders of <c>fastest</c> are kept.</summary>
+    public const int FastestOrderCountMax = 128;
+
+    /// <summary>Of how many lists it is kept at which site they began.</summary>
+    public const int FastestListCountMax = 8192;
+
+    /// <summary>How long an unused order, or the site of a list, is kept. Longer than Kubernetes lets a watch last.</summary>
+    public const int FastestOrderLifeMs = 7_200_000;
+
     /// <summary>Most locations that the <c>Cheops-Plan</c> header tells of one by one.</summary>
     public const int PlanTrailCountMax = 32;
 
@@ -126,6 +168,39 @@ public static class Bounds
 
     /// <summary>Largest body that is kept.</summary>
     public const long BodySpillSizeMax = 16L * 1024 * 1024 * 1024;
+
+    /// <summary>The least round-trip time of a link whose bodies are compressed. A nearer site is reached faster without.</summary>
+    public const int CompressionRoundTripMinMs = 3;
+
+    /// <summary>The smallest body that is compressed.</summary>
+    public const int CompressedBodySizeMin = 512;
+
+    /// <summary>The smallest piece of a body that is compressed.</summary>
+    public const int CompressedBlockSizeMin = 64;
+
+    /// <summary>The most bytes that one compressed block inflates to. Part of the format.</summary>
+    public const int CompressedBlockSizeMax = 64 * 1024;
+
+    /// <summary>Bytes of a body's earlier blocks that a compressed block may refer to. Part of the format.</summary>
+    public const int CompressionHistorySize = 16 * 1024;
+
+    /// <summary>Bytes of a body after which it is judged whether compressing pays.</summary>
+    public const int CompressionTrialSize = 8 * 1024;
+
+    /// <summary>From this size on a body gets a quicker level, and must shrink by half instead of an eighth.</summary>
+    public const int CompressedDownloadSizeMin = 1024 * 1024;
+
+    /// <summary>The most bytes that stay plain before a body that does not shrink is tried again.</summary>
+    public const int IncompressibleSizeMax = 8 * 1024 * 1024;
+
+    /// <summary>A link compresses for at most one part in so many of the time.</summary>
+    public const int CompressionTimeShare = 5;
+
+    /// <summary>For how long a link may compress beyond its share, after a pause.</summary>
+    public const int CompressionBurstMs = 250;
+
+    /// <summary>Bytes of a body that stay plain when its link's time for compressing is spent.</summary>
+    public const int CompressionPauseSize = 256 * 1024;
 
     /// <summary>Disk that all kept bodies together may take.</summary>
     public const long BodySpillTotalMax = 32L * 1024 * 1024 * 1024;
@@ -597,9 +672,6 @@ public static class Bounds
 
     /// <summary>Bytes in flight to a follower, behind which no further append leaves.</summary>
     public const int GroupPipelineSizeMax = 16 * 1024;
-
-    /// <summary>Bytes of a group's message that surely keeps its place among the others on a link.</summary>
-    public const int GroupOrderedSizeMax = 1024;
 
     /// <summary>Bytes a second that time-outs expect of a line at least: a quarter of 128 kbit/s, since transfers share it.</summary>
     public const int LineRateMin = 4_000;

@@ -44,8 +44,8 @@ internal static class MemberCalls
         // The member may ask another one before it answers, over the same line.
         var least = limits ?? Limits;
         var time = parts.TimeFor(other, least.TimeMaxMs, roundTrips: 3);
-        return new AgentClient(LinkService, least with { TimeMaxMs = (int)time.TotalMilliseconds }, parts.Mesh, parts.Deadlines)
-            .PostAsync(other, path, request);
+        return new AgentClient(LinkService, Limits, parts.Mesh, parts.Deadlines) { Compresses = path == CatalogPath }
+            .PostAsync(other, path, request, least with { TimeMaxMs = (int)time.TotalMilliseconds });
     }
 
     /// <summary>How long some round trips with a member may take.</summary>

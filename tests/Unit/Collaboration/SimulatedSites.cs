@@ -124,10 +124,16 @@ internal sealed class SimulatedSites : IAsyncDisposable
 
     public TimeSpan Heartbeat { get; set; }
 
+    /// <summary>What each site has measured of the others. Nothing is delayed by it.</summary>
+    public TimeSpan? RoundTrip { get; set; }
+
     public Site this[string name] => _sites[name];
 
     /// <summary>What the sites announce that are not old.</summary>
     public byte EntryVersion { get; set; } = GroupEntry.Newest;
+
+    /// <summary>The round-trip time that links report.</summary>
+    public TimeSpan? RoundTrip { get; init; }
 
     public HashSet<string> Down { get; } = [];
 
@@ -389,12 +395,14 @@ internal sealed class SimulatedSites : IAsyncDisposable
             {
                 Name = site,
                 IsSelf = site == Name,
+                RoundTrip = _all.RoundTrip,
                 State = _all.Down.Contains(site) || !_all.Hears(Name, site) ? SiteState.Down : SiteState.Up,
                 SealingKey = _all.Unheard.Contains(site) || _all.Idle.Contains(site) ? "" : _all._sites[site]._sealingKey,
                 Grant = _all.HearsGrants ? _all._sites[site].GrantTo(Name) : Grant.All,
                 Policy = _all.HearsGrants && site != Name ? _all._sites[site].Policy : SitePolicy.Open,
                 Digests = _all._sites[site].Digests,
                 Heartbeat = _all.Heartbeat,
+                RoundTrip = site == Name ? null : _all.RoundTrip,
                 IsOccasional = _all.Idle.Contains(site),
                 EntryVersion = _all.Old.Contains(site) ? (byte)1 : _all.EntryVersion,
                 HoldsReplicants = _all._sites[site].Replication?.Index.Any == true,
