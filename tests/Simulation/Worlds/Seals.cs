@@ -16,7 +16,11 @@ internal static class Seals
         var directory = Directory.CreateTempSubdirectory("cheops-simulation-");
         try
         {
-            return CredentialSeal.Open(Path.Combine(directory.FullName, "key"));
+            // JSON escapes a '+', and on a slow line the length of a heartbeat decides when it arrives.
+            var seal = CredentialSeal.Open(Path.Combine(directory.FullName, "key"));
+            if (!seal.PublicKey.Contains('+', StringComparison.Ordinal)) return seal;
+            seal.Dispose();
+            return Make();
         }
         finally
         {

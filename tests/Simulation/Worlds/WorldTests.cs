@@ -81,14 +81,17 @@ public sealed partial class WorldTests(ITestOutputHelper output)
     }
 
     // Hash codes of strings, for one, are others in each process.
-    [Fact]
-    public void The_same_seed_is_the_same_run_in_another_process()
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public void The_same_seed_is_the_same_run_in_another_process(int slow)
     {
-        var program = new ProcessStartInfo("dotnet", [typeof(WorldTests).Assembly.Location, "--seeds", "1", "--seed", $"{First}"]) { RedirectStandardOutput = true };
+        string[] arguments = [typeof(WorldTests).Assembly.Location, "--seeds", "1", "--seed", $"{First}", "--slow", $"{slow}"];
+        var program = new ProcessStartInfo("dotnet", arguments) { RedirectStandardOutput = true };
         using var process = Process.Start(program)!;
         var there = Trace().Match(process.StandardOutput.ReadToEnd()).Groups[1].Value;
         process.WaitForExit();
-        Assert.Equal($"{World.Run(Scenario.Of(First, new Wishes())).Trace:x16}", there);
+        Assert.Equal($"{World.Run(Scenario.Of(First, new Wishes { Slow = slow == 1 })).Trace:x16}", there);
     }
 
     private void AllPass(int first, int count)

@@ -132,9 +132,6 @@ internal sealed class SimulatedSites : IAsyncDisposable
     /// <summary>What the sites announce that are not old.</summary>
     public byte EntryVersion { get; set; } = GroupEntry.Newest;
 
-    /// <summary>The round-trip time that links report.</summary>
-    public TimeSpan? RoundTrip { get; init; }
-
     public HashSet<string> Down { get; } = [];
 
     /// <summary>Sites that were removed from the mesh for good, as a site has heard it.</summary>
@@ -395,7 +392,6 @@ internal sealed class SimulatedSites : IAsyncDisposable
             {
                 Name = site,
                 IsSelf = site == Name,
-                RoundTrip = _all.RoundTrip,
                 State = _all.Down.Contains(site) || !_all.Hears(Name, site) ? SiteState.Down : SiteState.Up,
                 SealingKey = _all.Unheard.Contains(site) || _all.Idle.Contains(site) ? "" : _all._sites[site]._sealingKey,
                 Grant = _all.HearsGrants ? _all._sites[site].GrantTo(Name) : Grant.All,

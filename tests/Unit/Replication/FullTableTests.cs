@@ -12,14 +12,14 @@ public sealed class FullTableTests
         await using var shops = await StartAsync();
         var site = shops.Sites["Site1"];
         await shops.ChangeAsync("POST", "/v1/names", """{"name":"first"}""", All);
-        site.Table.IsFull = true;
+        site.Table.Capacity = site.Table.DiskBytes;
         var create = site.AskAsync("shop", "POST", "/v1/numbers", $"Scope: {All}\r\nContent-Type: application/json\r\n", """{"n":1}""");
         await shops.Sites.PassAsync(200);
         var open = Assert.Single(site.Replication!.Protocol.Groups.Single().Open(_ => true));
         site.Machines.Values.Single().Reported("Site2", new AppliedManyEntry("Site2", [(open.Id, new(201, "200", ""))]).Encode());
         await shops.Sites.PassAsync(2_000);
 
-        site.Table.IsFull = false;
+        site.Table.Capacity = long.MaxValue;
         Assert.Equal(open.Key.MetaId, IdIn(await shops.Sites.WithTimeAsync(create)));
         Assert.NotEqual("100", open.Key.MetaId);
     }
