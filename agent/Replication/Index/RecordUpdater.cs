@@ -299,11 +299,10 @@ internal sealed class RecordUpdater(string site, ReplicantStore store, GroupNote
     }
 
     // While entries are applied again, the table may be ahead of one group's log and behind another's.
-    private ReplicantRecord? Newest(GroupId group, ReplicantKey key) => (store.Find(group, key), store.Find(key)) switch
-    {
-        ({ } inGroup, { } byPath) => byPath.Moves > inGroup.Moves ? byPath : inGroup,
-        var (inGroup, byPath) => inGroup ?? byPath,
-    };
+    private ReplicantRecord? Newest(GroupId group, ReplicantKey key) =>
+        store.Find(group, key) is not { } inGroup ? store.Find(key)
+        : !store.IsFoundByKey(inGroup) && store.Find(key) is { } byPath && byPath.Moves > inGroup.Moves ? byPath
+        : inGroup;
 
     // ---- merging records ----
 

@@ -52,6 +52,21 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
     /// <summary>Finds a replicant in whichever group it is now.</summary>
     public ReplicantRecord? Find(ReplicantKey key) => AtItemByMetaId(key.Service, IndexKeys.ItemPath(key, key.MetaId));
 
+    /// <summary>Whether <see cref="Find(ReplicantKey)"/> leads to a record that exists, without reading it. False says nothing.</summary>
+    public bool IsFoundByKey(ReplicantRecord record)
+    {
+        var alias = IndexKeys.Path(' ', record.Key.Service, IndexKeys.ItemPath(record.Key, record.Key.MetaId));
+        var target = new ArrayBufferWriter<byte>(128);
+        foreach (var space in alias.Length <= Bounds.TableKeySizeMax ? MetaIdSpaces : [])
+        {
+            alias[0] = space;
+            if (table.MayHold(alias) && table.TryGet(alias, target))
+                return target.WrittenSpan.SequenceEqual(ReplicantRecord.TableKey(record.Group, record.Key));
+        }
+
+        return false;
+    }
+
     /// <summary>Visits all replicants until the visitor returns false.</summary>
     public void Visit(Func<ReplicantRecord, bool> visitor) =>
         table.Visit(IndexKeys.Records, (_, value) => ReplicantRecord.Decode(value.ToArray()) is not { } record || visitor(record));

@@ -18,6 +18,9 @@ internal static class ActingHeaders
     {
         if (OperationHeaders.IsForAgents(name)) return false;
 
+        // Nearly every request has these, and the search costs 2 % of a replicated write.
+        if (name is "Host" or "Content-Type" or "content-type" or "Accept" or "X-Forwarded-Proto" or "X-Forwarded-Host") return false;
+
         var lower = name.ToLowerInvariant();
         foreach (var word in Words)
         {
