@@ -18,7 +18,7 @@ public interface IMesh
     /// <exception cref="LinkException">The site is not known, known as down, draining, or has too many streams open.</exception>
     Channel OpenStream(string site, StreamOpening opening);
 
-    /// <summary>Before a stream is opened: has a link made to a site that has none until it is needed. At once for any other site.</summary>
+    /// <summary>Before a stream is opened: makes a link to a site that has none until it is needed. At once for any other site.</summary>
     /// <exception cref="LinkException">It is not reached now; nothing was sent.</exception>
     ValueTask ReachAsync(string site) => default;
 
