@@ -74,6 +74,9 @@ internal sealed class Liveness(uint session, BeatSchedule beats)
     private long _judgedUs = -1;
     private long _upUs;
 
+    // How long the last heartbeat had waited for this process.
+    private long _unreadUs;
+
     // Silence counts from here at the earliest: when this process awoke, and, on a link that is needed, when the peer was asked.
     private long _awakeUs = -1;
     private long _askedUs = -1;
@@ -151,7 +154,7 @@ internal sealed class Liveness(uint session, BeatSchedule beats)
         return (frame, status with
         {
             Echo = _peerBeat,
-            HeldMicroseconds = _peerBeat == 0 ? 0 : (ulong)(now - HeardUs),
+            HeldMicroseconds = _peerBeat == 0 ? 0 : (ulong)(now - HeardUs + _unreadUs),
             HearsTwo = HasTwin(now),
             IsSecond = IsSecond(now),
             Asks = _peerRest > BeatSchedule.Least && (_isQuick || !IsUp),
@@ -215,6 +218,10 @@ internal sealed class Liveness(uint session, BeatSchedule beats)
         _peerBeat = frame.Offset;
         _peerRest = status.RestMs / Bounds.LinkTickMs;
         HeardUs = now;
+
+        // The time in which this process stood still is not the line's, and must not make either end more patient.
+        var hasStoodStill = (_judgedUs >= 0 && now - _judgedUs > StoodStillUs) || now - (lateMs * 1000) < _awakeUs;
+        _unreadUs = hasStoodStill ? Math.Max(0, lateMs) * 1000 : 0;
         var hearsUs = IsHeardBy(frame);
         if (hearsUs || frame.ToSession == 0) _othersSinceUs = -1;
         else if (_othersSinceUs < 0) _othersSinceUs = now;
@@ -325,7 +332,7 @@ internal sealed class Liveness(uint session, BeatSchedule beats)
     private void OnEcho(long now, long sentUs, ulong heldUs)
     {
         _echoedUs = Math.Max(_echoedUs, sentUs);
-        var sample = now - sentUs - (long)Math.Min(heldUs, int.MaxValue);
+        var sample = now - sentUs - _unreadUs - (long)Math.Min(heldUs, int.MaxValue);
         if (sample < 0) return;
         _roundTrip.Add(sample, now);
         RoundTripAtUs = now;
