@@ -1,3 +1,4 @@
+using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Operations;
 using Cheops.Tests.Simulation.Checkers;
 using Cheops.Tests.Simulation.Linearizability;
@@ -9,6 +10,7 @@ internal sealed partial class World
 {
     private readonly Dictionary<GroupId, LogHistory> _logs = [];
     private readonly Dictionary<string, string> _operations = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, string> _optimistic = new(StringComparer.Ordinal);
 
     /// <summary>Ticks of 100 ns since the world began.</summary>
     public long Now => _scheduler.Now;
@@ -34,7 +36,15 @@ internal sealed partial class World
     {
         if (GroupEntry.Decode(entry) is not ProposedEntry { Operation: var operation }) return;
         if (operation.Replicant.Service != Service) Depots?.OnProposed(operation);
-        else if (GroupLogs.NameOf(operation) is { } name) _operations[operation.Id.ToString()] = name;
+        else if (GroupLogs.NameOf(operation) is { } name) Name(operation, name);
+    }
+
+    // A write to which a site has objected is proposed again under another id. Only that one stands for the client's request.
+    private void Name(Operation operation, string name)
+    {
+        if (_optimistic.Remove(name, out var withdrawn)) _operations.Remove(withdrawn);
+        if (operation.IsOptimistic()) _optimistic[name] = operation.Id.ToString();
+        _operations[operation.Id.ToString()] = name;
     }
 
     private IEnumerable<Violation> JudgeLogs() =>
