@@ -21,7 +21,7 @@ internal sealed partial class Clients(World world)
     public bool AreQuiet => _waiting == 0 && _trying == 0;
 
     /// <summary>How long the last write has taken, and what its answer says of the sites.</summary>
-    public (TimeSpan Took, string? Replicas) LastWrite { get; private set; }
+    public (TimeSpan Took, string? Replicas) LastWrite { get; set; }
 
     /// <summary>Begins what a client asks for.</summary>
     public void Begin(Ask ask) => _life.Run(() => world.Watch($"client of operation {ask.Number}", AskAsync(ask)));

@@ -315,8 +315,9 @@ internal sealed partial class World
         string? Change(bool isAtLeader)
         {
             var site = Scenario.Sites.First(one => (one == group.Leader) == isAtLeader);
+            _clients.LastWrite = default;
             _clients.Begin(new Ask(0, ++number, site, Deed.Put, Scenario.LastThingOf(Scenario.Sites.IndexOf(site)), false, 0));
-            RunUntil(NowMs + RestMaxMs, () => _clients.AreQuiet && IsAtRest);
+            RunUntil(NowMs + RestMaxMs, () => _clients.LastWrite != default && IsAtRest);
             var (took, replicas) = _clients.LastWrite;
             var roundTrips = (took.TotalMilliseconds - ServicesMs) / slow.RoundTripMs;
             return RoundTripJudge.Judge(roundTrips, group.Voters.Length, isAtLeader, replicas);
