@@ -135,7 +135,7 @@ public sealed record SiteStatus
     /// <summary>How long a round trip may take now, with the line's queue; zero when not measured.</summary>
     public TimeSpan Delay { get; init; }
 
-    /// <summary>The time-out for an exchange of some round trips with this site, which is <paramref name="least"/> on a fast link.</summary>
+    /// <summary>The time-out for some round trips with this site, which is <paramref name="least"/> on a fast link.</summary>
     public TimeSpan Timeout(TimeSpan least, int roundTrips) => least + (roundTrips * Delay);
 
     /// <summary>When <see cref="RoundTrip"/> was last updated.</summary>

@@ -1,5 +1,3 @@
-using System.Collections;
-using Cheops.Raft.Log;
 using Cheops.Raft.Protocol;
 using DotNext.IO;
 using DotNext.IO.Log;

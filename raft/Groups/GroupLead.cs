@@ -1,7 +1,6 @@
 using System.Text;
 using Cheops.Proto.Operations;
 using Cheops.Raft.Consensus;
-using Cheops.Raft.Leading;
 using Cheops.Raft.Log;
 using Cheops.Raft.Protocol;
 using DotNext.Net.Cluster.Consensus.Raft;
@@ -54,7 +53,8 @@ internal sealed class GroupLead(
             async _ =>
             {
                 var node = await _node.WakeAsync(campaigns: _site.IsHere(site), cancellation);
-                if (await _node.EstablishedAsync(node, cancellation) is not null) return await LeadFromHereAsync(node, site, cancellation) ? 1 : 0;
+                if (await _node.EstablishedAsync(node, cancellation) is not null)
+                    return await LeadFromHereAsync(node, site, cancellation) ? 1 : 0;
                 if (node.Leader is not { IsRemote: true } leader) return await _node.WaitForLeaderAsync(node, cancellation);
                 return await AskForHandOverAsync(leader.Site, site, cancellation) ? 1 : await _node.PauseAsync(cancellation);
             },

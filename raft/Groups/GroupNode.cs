@@ -1,13 +1,11 @@
 using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
-using System.Threading.Channels;
 using Cheops.Proto.Operations;
 using Cheops.Raft.Consensus;
 using Cheops.Raft.Leading;
 using Cheops.Raft.Log;
 using Cheops.Store.Log;
 using DotNext.Net.Cluster;
-using DotNext.Net.Cluster.Consensus.Raft;
 
 namespace Cheops.Raft.Groups;
 

@@ -4,8 +4,6 @@ using Cheops.Raft.Leading;
 using Cheops.Raft.Log;
 using Cheops.Raft.Protocol;
 using Cheops.Store.Log;
-using DotNext.Net.Cluster;
-using DotNext.Net.Cluster.Consensus.Raft;
 
 namespace Cheops.Raft.Groups;
 

@@ -2,14 +2,14 @@ using Cheops.Raft.Protocol;
 
 namespace Cheops.Raft.Groups;
 
-/// <summary>Hands a group its leader's messages one at a time, in the order of their arrival, since each continues the one before.</summary>
+/// <summary>Hands a group its leader's messages one at a time and in order, since each continues the one before.</summary>
 /// <param name="answer">Takes a message, and never throws. It completes when the next one may be taken.</param>
 internal sealed class LeaderMessages(Func<string, GroupMessage, Task> answer)
 {
     private readonly Queue<Arrived> _waiting = new();
     private bool _isRunning;
 
-    /// <summary>Whether a message belongs here. The end of a snapshot does not: heartbeats must pass while the machine is replaced.</summary>
+    /// <summary>Whether a message belongs here. The end of a snapshot does not: heartbeats must pass during a restore.</summary>
     public static bool IsOrdered(in GroupFrame frame) =>
         frame.Kind is GroupFrameKind.Append or GroupFrameKind.Committed || (frame.Kind == GroupFrameKind.Snapshot && (frame.D & 1) == 0);
 

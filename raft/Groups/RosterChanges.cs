@@ -71,7 +71,8 @@ internal sealed class RosterChanges(GroupSite site, GroupMembers members, GroupN
             async _ =>
             {
                 var node = await _node.WakeAsync(campaigns: true, cancellation);
-                if (await _node.EstablishedAsync(node, cancellation) is not null) return await ChangeAsync(node, record => record.WithWitness(site, incarnation), cancellation);
+                if (await _node.EstablishedAsync(node, cancellation) is not null)
+                    return await ChangeAsync(node, record => record.WithWitness(site, incarnation), cancellation);
                 return node.Leader is { IsRemote: true } ? 1 : await _node.WaitForLeaderAsync(node, cancellation);
             },
             cancellation);

@@ -48,7 +48,10 @@ internal sealed class Preflight(
     {
         if (!create.BodyHash.IsEmpty || (context.ProfileOf(create.Replicant).Trial is null && !names.MayConflict(create))) return null;
         var asked = Askable(create, sites).Where(site => !HasPrerequisiteLeft(site.Name, create));
-        var request = new ProposedEntry(create).Encode();
+
+        // A look at the name needs no body, which would cross the line twice. An objection is asked again, with all of the request.
+        var isByName = create.IsOptimistic() && context.ProfileOf(create.Replicant).Trial is null && !names.HasUniqueKey(create);
+        var request = new ProposedEntry(isByName ? create.WithBody(default) : create).Encode();
         var refusals = await Task.WhenAll(asked.Select(site => AskAsync(site.Name, "/", request)));
 
         // A 403 does not count from a site that has yet to execute what may grant the permission.

@@ -41,11 +41,11 @@ internal sealed class KnownReplicants(
             if (context.Mesh.WhyNotAmong(record.Key.Service, site, [context.Site]) is not null) return "not-allowed";
             var isUp = mesh.FirstOrDefault(known => known.Name == site) is { State: SiteState.Up or SiteState.Draining };
             if (site != context.Site && !isUp) return "unreachable";
-            if (backlog.OpenAt(site) is > 0 and var behind) return $"pending({behind})";
+            if (backlog.Queue.Count(operation => operation.IsLeftAt(site)) is > 0 and var behind) return $"pending({behind})";
             if (site == context.Site && index.Unverified.Find(record.Key) is { HasLapsed: true }) return "behind";
             if (backlog.HasLapsedAt(site)) return "behind";
             if (backlog.HasFailedAt(site) && record.LocalIds.ContainsKey(site)) return "failed";
-            return record.LocalIds.ContainsKey(site) ? "applied" : "missing";
+            return record.LocalIds.ContainsKey(site) || backlog.IsAwaitedAt(site) ? "applied" : "missing";
         }
     }
 }
