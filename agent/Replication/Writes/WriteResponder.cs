@@ -8,7 +8,6 @@ using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Requests;
 using Cheops.Agent.Translation.Changes;
-using Cheops.Proto;
 using Cheops.Proto.Http;
 using Cheops.Proto.Operations;
 using Cheops.Proto.Problems;
@@ -41,7 +40,7 @@ internal sealed class WriteResponder(
                 write.Hold?.Dispose();
             }
         }
-        catch (Exception e) when (ProblemOf(e, write.LastOperationId) is { } problem)
+        catch (Exception e) when (ProblemOf(e, write.LastOperationId, write.WaitMs) is { } problem)
         {
             outcome = new WriteOutcome.Reject(problem);
         }
@@ -187,14 +186,14 @@ internal sealed class WriteResponder(
     }
 
     // Null when the client is lost, or the exception is a bug.
-    private Problem? ProblemOf(Exception error, OperationId id) => error switch
+    private Problem? ProblemOf(Exception error, OperationId id, int waitMs) => error switch
     {
         HttpRefusalException refused => ReplicationProblems.BadBody(refused),
         ContentException notStored => ReplicationProblems.BodyNotStored(notStored),
         ReplicantMovedException moved => RequestProblems.Refused(
             new PlanRefusal(PlanRefusalKind.OtherSites, moved.Message, 409), context.Mesh.Sites.Select(site => site.Name)),
         GroupException group => ReplicationProblems.NotReplicated(group, id),
-        OperationCanceledException => ReplicationProblems.Undecided(id, $"not decided within {Bounds.OperationWaitMaxMs / 1000} s", 504),
+        OperationCanceledException => ReplicationProblems.Undecided(id, $"not decided within {waitMs / 1000} s", 504),
         IOException disk when DiskErrors.IsOfDisk(disk) => Problems.OfDisk(disk),
         _ => null,
     };

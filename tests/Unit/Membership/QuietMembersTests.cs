@@ -1,5 +1,4 @@
 using Cheops.Agent.Membership;
-using Cheops.Tests.Unit.Running;
 
 namespace Cheops.Tests.Unit.Membership;
 

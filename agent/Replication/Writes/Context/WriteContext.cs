@@ -117,6 +117,9 @@ internal sealed class WriteContext(PlannedRequest request, AllPlan plan, Operato
 
     public ISiteGroup Group { get; set; } = null!;
 
+    /// <summary>How long the client waits for a decision.</summary>
+    public int WaitMs { get; set; } = Proto.Bounds.OperationWaitMaxMs;
+
     /// <summary>Cancelled when the client has waited long enough for a decision.</summary>
     public CancellationToken Cancellation => _deadline?.Token ?? default;
 

@@ -14,8 +14,12 @@ internal sealed class OpenGroup(ReplicationContext context, GroupRegistry groups
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
         write.Request.Exchange.WatchClient();
-        var carryingMs = context.IsAnyFar(write.Sites) ? write.Operation.Body.Length / (Bounds.LineRateMin / 1000) : 0;
-        write.StartDeadline(context.GroupDeadlineIn(Bounds.OperationWaitMaxMs + carryingMs));
+
+        // A large body waits on a slow line behind those of other clients, and so does its outcome.
+        write.WaitMs = write.Operation.Body.Length > Bounds.SmallWriteSizeMax && context.IsAnyFar(write.Sites)
+            ? Bounds.OperationWaitMaxMs + Bounds.LinkAllowanceMaxMs
+            : context.TimeoutMs(Bounds.OperationWaitMaxMs, LinkDelays.GroupRoundTrips, write.Sites);
+        write.StartDeadline(context.DeadlineIn(write.WaitMs));
         write.Group = write.Replicant is not { } record ? await write.Policy.Protocol.OpenAsync(write.Sites, write.Cancellation)
             : groups.Find(record.Group) is { IsReady: true } group ? group
             : throw new GroupException(
