@@ -56,7 +56,7 @@ internal sealed class LeafProbe(SslClientAuthenticationOptions? tls, bool signsI
     // A stall may be chance, so the size is blamed only when it decides twice.
     private async Task<PingFailure?> TrySizesAsync(IPEndPoint at)
     {
-        var failure = await DialAsync(at, isSmall: false);
+        var failure = await DialAsync(at, isSmall: false, isFirst: true);
         if (failure is not { IsStall: true } || await DialAsync(at, isSmall: true) is { IsStall: true } or { Step: PingStep.Connection })
             return failure;
         failure = await DialAsync(at, isSmall: false);
@@ -65,7 +65,7 @@ internal sealed class LeafProbe(SslClientAuthenticationOptions? tls, bool signsI
             : failure;
     }
 
-    private async Task<PingFailure?> DialAsync(IPEndPoint at, bool isSmall)
+    private async Task<PingFailure?> DialAsync(IPEndPoint at, bool isSmall, bool isFirst = false)
     {
         using var end = new CancellationTokenSource(Bounds.PingStepTimeMaxMs);
         var silence = "does not answer: the machine is off or has another address, or a firewall drops TCP to that port";
@@ -78,13 +78,16 @@ internal sealed class LeafProbe(SslClientAuthenticationOptions? tls, bool signsI
             if (roundTrip > ServerWaits)
                 return new(PingStep.Connection, $"{at} answers after {roundTrip.TotalMilliseconds:0} ms, and nats-server waits for 1 s");
 
-            end.CancelAfter(TimeSpan.FromMilliseconds(Bounds.PingStepTimeMaxMs) + (8 * roundTrip));
+            // Beside a stalled handshake, nats-server 2.10 may greet nobody until that has timed out.
+            var step = TimeSpan.FromMilliseconds(Bounds.PingStepTimeMaxMs) + (8 * roundTrip);
+            end.CancelAfter(isFirst ? step : step + TimeSpan.FromSeconds(Bounds.NatsPatienceS));
             silence = "takes the connection and says nothing: it is no port for links between sites, or its nats-server stands still";
             var info = await ReadUntilAsync(stream, "\n", end.Token);
             if (!info.StartsWith("INFO ", StringComparison.Ordinal) || !info.Contains("\"leafnode_urls\"", StringComparison.Ordinal))
                 return new(PingStep.Connection, $"what answers at {at} is no port for links between sites");
             if (info.Contains("\"tls_required\":true", StringComparison.Ordinal) != tls is not null)
                 return new(PingStep.Tls, $"only {(tls is null ? $"{at}" : "this site")} has certificates: set CHEOPS_MESH_CERT at both");
+            end.CancelAfter(step);
             return tls is null ? null : await ShakeHandsAsync(at, stream, tls, end.Token);
         }
         catch (OperationCanceledException)

@@ -233,7 +233,17 @@ internal sealed class ReplicaIdentityCheck(
         var reply = await replicas.ReadItemAsync(attempt.Job, attempt.Cancellation);
         if (reply.Response is not { } item || ServiceStatus.IsTransient(item.Status))
             return new(ReplicaPresence.Unknown, $"whether its name is taken cannot be told: {reply.Describe()}");
-        if (item.Status != 200 || creates.MayHaveMade(attempt.Job, item) == true) return IdentityCheckResult.Here;
+        if (item.Status != 200) return IdentityCheckResult.Here;
+
+        // A resource with quite other fields contradicts nothing either. Only a request that may have been sent can have made it.
+        var (job, resource) = (attempt.Job, context.ResourceOf(attempt.Operation));
+        if (creates.MayHaveMade(job, item) == true
+            && (attempt.Retry.MayBeExecuted || ReplicaIds.IsUnique(resource, job.View.Key.MetaId)
+                || ResourceDiff.Differences(resource, item.Body, requests.Desired(job.Operation), isWhole: false) is { IsEmpty: true }))
+        {
+            return IdentityCheckResult.Here;
+        }
+
         return new(ReplicaPresence.NameInUse, $"{_site} has another thing of that name, which is not replaced");
     }
 

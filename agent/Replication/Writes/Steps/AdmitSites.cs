@@ -83,6 +83,9 @@ internal sealed class AdmitSites(ReplicationContext context, GroupRegistry group
 
         if (WhyNot(write, group, record) is { } problem) return problem;
 
+        // The write may have been admitted by a removal of this very moment.
+        sites = SitesOf(group);
+
         // A create tries to take removed sites back, and warns of those that stay out.
         foreach (var removed in write.IsPlanned ? group.Sites.RemoveRange(sites) : [])
         {
