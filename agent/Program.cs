@@ -14,6 +14,12 @@ var context = new CliContext
     Compose = static parts => new Agent(parts),
 };
 
+context = context with
+{
+    OutTerminal = Terminal.Of(1, context.Out, context.Environment),
+    ErrorTerminal = Terminal.Of(2, context.Error, context.Environment),
+};
+
 // .NET looks for a certificate store in the home directory whenever it checks a certificate, and throws for a user who has none.
 if (context.Environment.GetValueOrDefault("HOME", "").Length == 0
     && Environment.GetFolderPath(Environment.SpecialFolder.UserProfile, Environment.SpecialFolderOption.DoNotVerify) is "" or "/")

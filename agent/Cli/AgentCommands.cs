@@ -1,11 +1,9 @@
-using System.Text.Json;
 using Cheops.Agent.Api;
 using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Mesh.Nats;
 using Cheops.Agent.Settings;
 using Cheops.Agent.Support;
-using Cheops.Proto;
 using Microsoft.Extensions.Logging;
 
 namespace Cheops.Agent.Cli;
@@ -187,24 +185,6 @@ internal static partial class AgentCommands
             return ExitCode.Ok;
         }
 
-        return invocation.Fail(ExitCode.Failed, $"not ready: {ReasonOf(reply)}");
-    }
-
-    internal static string ReasonOf(ApiReply reply)
-    {
-        try
-        {
-            using var document = JsonDocument.Parse(reply.Body);
-            foreach (var name in new[] { "reason", "detail", "error" })
-            {
-                if (document.RootElement.TryGetProperty(name, out var text)) return Printable.Line(text.ToString());
-            }
-        }
-        catch (JsonException)
-        {
-            // Told by the status alone.
-        }
-
-        return $"the agent answered {reply.Status}";
+        return invocation.Fail(ExitCode.Failed, $"not ready: {reply.Reason()}");
     }
 }

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Cli.Named;
+using Cheops.Agent.Cli.Replication;
 using Cheops.Agent.Cli.Running;
 
 namespace Cheops.Agent.Cli;
@@ -23,25 +24,25 @@ internal static class CommandTable
         MeshCommands.Config,
         MeshCommands.Renew,
         RemoveSiteCommand.Command,
-        ReplicationCommands.Replicants,
-        ReplicationCommands.Lead,
-        ReplicationCommands.AddSite,
-        ReplicationCommands.RemoveReplicaSite,
+        ReplicantsCommand.Command,
+        GroupCommands.Lead,
+        ReplicaSiteCommands.AddSite,
+        ReplicaSiteCommands.RemoveSite,
         CheckReplicantsCommand.Command,
         AtRiskCommand.Command,
-        ReplicationCommands.Repair,
-        ReplicationCommands.Reset,
-        ReplicationCommands.Mode,
-        ReplicationCommands.Divide,
-        ReplicationCommands.Confirm,
-        ReplicationCommands.Operations,
-        ReplicationCommands.Retry,
-        ReplicationCommands.Skip,
-        ReplicationCommands.Done,
+        RepairCommand.Command,
+        ReplicantChangeCommands.Reset,
+        ReplicantChangeCommands.Mode,
+        ReplicantChangeCommands.Divide,
+        ReplicantChangeCommands.Confirm,
+        OperationsCommand.Command,
+        ResolveCommands.Retry,
+        ResolveCommands.Skip,
+        ResolveCommands.Done,
         ConflictCommands.List,
         ConflictCommands.Restore,
         ConflictCommands.Dismiss,
-        ReplicationCommands.Groups,
+        GroupCommands.Groups,
         ExplainCommand.Command,
         RunCommand.Command,
         ContextsCommand.Command,

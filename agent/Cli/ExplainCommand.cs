@@ -44,7 +44,7 @@ internal static class ExplainCommand
         if (ApiClient.From(invocation, out mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
         var query = $"?scope={Uri.EscapeDataString(scope)}&service={Uri.EscapeDataString(service)}{(invocation.WantsJson ? "" : "&format=text")}";
         var reply = await client.GetAsync(AgentApi.ExplainPath + query);
-        if (reply.Status is not (200 or 422)) return invocation.Fail(ExitCode.Failed, AgentCommands.ReasonOf(reply));
+        if (reply.Status is not (200 or 422)) return invocation.Fail(ExitCode.Failed, reply.Reason());
         await invocation.Out.WriteAsync(reply.Body);
         return reply.Status == 200 ? ExitCode.Ok : ExitCode.Mistake;
     }

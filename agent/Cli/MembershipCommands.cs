@@ -131,7 +131,7 @@ internal static class MembershipCommands
     }
 
     internal static int Failed(Invocation invocation, ApiReply reply) =>
-        invocation.Fail(reply.Status == 422 ? ExitCode.Mistake : ExitCode.Failed, AgentCommands.ReasonOf(reply));
+        invocation.Fail(reply.Status == 422 ? ExitCode.Mistake : ExitCode.Failed, reply.Reason());
 
     private static async Task<int> ListAsync(Invocation given)
     {

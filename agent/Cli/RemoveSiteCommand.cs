@@ -37,8 +37,8 @@ internal static class RemoveSiteCommand
         if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
         var target = $"{ReplicationPaths.RemovedSites}/{Uri.EscapeDataString(invocation.Positionals[0])}?force={(invocation.Has(Force) ? 1 : 0)}{(invocation.Value(Key) is { } key ? $"&key={Uri.EscapeDataString(key)}" : "")}";
         var reply = await client.PostAsync(target, Bounds.SiteRemovalAnswerTimeMaxMs);
-        if (reply.Status == 422) return invocation.Fail(ExitCode.Mistake, AgentCommands.ReasonOf(reply));
-        if (reply.Status != 200) return invocation.Fail(ExitCode.Failed, AgentCommands.ReasonOf(reply));
+        if (reply.Status == 422) return invocation.Fail(ExitCode.Mistake, reply.Reason());
+        if (reply.Status != 200) return invocation.Fail(ExitCode.Failed, reply.Reason());
         try
         {
             using var document = JsonDocument.Parse(reply.Body);

@@ -31,7 +31,7 @@ internal static class SitesCommand
     {
         if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
         var reply = await client.GetAsync(AgentApi.SitesPath);
-        if (reply.Status != 200) return invocation.Fail(ExitCode.Failed, AgentCommands.ReasonOf(reply));
+        if (reply.Status != 200) return invocation.Fail(ExitCode.Failed, reply.Reason());
         await invocation.Out.WriteAsync(invocation.WantsJson ? reply.Body : Table(reply.Body));
         return ExitCode.Ok;
     }

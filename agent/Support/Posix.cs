@@ -12,6 +12,7 @@ internal static partial class Posix
     public const int SignalTerminate = 15;
 
     private const int AdviseDontNeed = 4; // MADV_DONTNEED
+    private const nuint GetWindowSize = 0x5413; // TIOCGWINSZ
 
     [LibraryImport("libc", EntryPoint = "kill", SetLastError = true)]
     public static partial int Kill(int process, int signal);
@@ -30,6 +31,16 @@ internal static partial class Posix
 
     [LibraryImport("libc", EntryPoint = "madvise", SetLastError = true)]
     private static partial int Advise(nint start, nint length, int advice);
+
+    [LibraryImport("libc", EntryPoint = "ioctl")]
+    private static partial int Control(int file, nuint request, Span<ushort> argument);
+
+    /// <summary>The columns of a terminal; 0 when it does not say.</summary>
+    public static int TerminalWidth(int file)
+    {
+        Span<ushort> size = stackalloc ushort[4]; // struct winsize: rows, columns, and two sizes in pixels
+        return Control(file, GetWindowSize, size) == 0 ? size[1] : 0;
+    }
 
     /// <summary>Drops the pages of a mapping; of a file that was not changed in memory they come back from it. 0 when done.</summary>
     public static int Forget(nint start, nint length) => Advise(start, length, AdviseDontNeed);

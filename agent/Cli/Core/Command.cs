@@ -100,6 +100,12 @@ internal sealed record CliContext
 
     public required TextWriter Error { get; init; }
 
+    /// <summary>The terminal that <see cref="Out"/> goes to; null for a pipe or a file, whose text scripts rely on.</summary>
+    public Terminal? OutTerminal { get; init; }
+
+    /// <summary>The terminal that <see cref="Error"/> goes to; null for a pipe or a file.</summary>
+    public Terminal? ErrorTerminal { get; init; }
+
     public required IReadOnlyDictionary<string, string> Environment { get; init; }
 
     /// <summary>Standard input, opened when it is asked for.</summary>

@@ -43,7 +43,7 @@ public sealed class ArchitectureTests
         // The applications' own code, the composition, the command line, and Program.cs.
         "Applications/Rest", "Applications/Kubernetes", "Applications/OpenStack",
         "Applications/Registry", "Applications/S3", "Applications/Gitea", "Applications/Alertmanager",
-        "Hosting/Lifecycle", "Hosting", "Cli/Core", "Cli/Named", "Cli/Running", "Cli", Top,
+        "Hosting/Lifecycle", "Hosting", "Cli/Core", "Cli/Named", "Cli/Running", "Cli/Replication", "Cli", Top,
     ];
 
     private static readonly string[] ApplicationWords =

@@ -2,7 +2,7 @@ using System.Text.Json;
 using Cheops.Agent.Api;
 using Cheops.Agent.Cli.Core;
 
-namespace Cheops.Agent.Cli;
+namespace Cheops.Agent.Cli.Replication;
 
 /// <summary><c>cheops replicants at-risk</c>.</summary>
 internal static class AtRiskCommand
@@ -21,7 +21,7 @@ internal static class AtRiskCommand
             """,
         Options = [Service, Limit, CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
         Examples = ["cheops replicants at-risk", "cheops replicants at-risk -o json | jq '.resources[].path'"],
-        Run = static invocation => ReplicationCommands.ShowAsync(
+        Run = static invocation => ReplicationRequests.ShowAsync(
             invocation,
             $"{ReplicationPaths.Replicants}/at-risk?service={Uri.EscapeDataString(invocation.Value(Service) ?? "")}"
             + $"&limit={Uri.EscapeDataString(invocation.Value(Limit) ?? "")}",

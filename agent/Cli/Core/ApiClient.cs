@@ -1,16 +1,36 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
-using Cheops.Agent.Cli.Core;
+using System.Text.Json;
 using Cheops.Agent.Settings;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
 using Cheops.Proto.Http;
 
-namespace Cheops.Agent.Cli;
+namespace Cheops.Agent.Cli.Core;
 
 /// <summary>An answer of an agent's API.</summary>
-internal sealed record ApiReply(int Status, string Body);
+internal sealed record ApiReply(int Status, string Body)
+{
+    /// <summary>Why the request has failed, as the agent says it.</summary>
+    public string Reason()
+    {
+        try
+        {
+            using var document = JsonDocument.Parse(Body);
+            foreach (var name in new[] { "reason", "detail", "error" })
+            {
+                if (document.RootElement.TryGetProperty(name, out var text)) return Printable.Line(text.ToString());
+            }
+        }
+        catch (JsonException)
+        {
+            // Told by the status alone.
+        }
+
+        return $"the agent answered {Status}";
+    }
+}
 
 /// <summary>The agent was not reached, or what answered is none.</summary>
 internal sealed class ApiUnreachableException(string message, Exception? inner = null) : IOException(message, inner);
@@ -36,7 +56,8 @@ internal sealed class ApiClient(HostPort address, TimeProvider time)
         if (wrongSetting is not null) mistake = wrongSetting.ToString();
         else if (listen is null) mistake = "CHEOPS_API_LISTEN is empty: the agent of this site has no API; say --api HOST:PORT";
         if (listen is null || wrongSetting is not null) return null;
-        var host = listen.Address.Equals(IPAddress.Any) ? "127.0.0.1" : listen.Address.Equals(IPAddress.IPv6Any) ? "::1" : listen.Address.ToString();
+        var host = listen.Address.Equals(IPAddress.Any) ? "127.0.0.1"
+            : listen.Address.Equals(IPAddress.IPv6Any) ? "::1" : listen.Address.ToString();
         return new ApiClient(new HostPort(host, listen.Port), invocation.Context.Time);
     }
 
@@ -62,7 +83,8 @@ internal sealed class ApiClient(HostPort address, TimeProvider time)
             await using var stream = new NetworkStream(socket);
 
             // By its address: whatever name it is known by here, the agent must see that it is meant.
-            var request = $"{method} {target} HTTP/1.1\r\nHost: {AddressOf((IPEndPoint)socket.RemoteEndPoint!)}\r\nUser-Agent: cheops\r\n{(body.Length > 0 ? $"Content-Length: {body.Length}\r\n" : "")}Connection: close\r\n\r\n{body}";
+            var request = $"{method} {target} HTTP/1.1\r\nHost: {AddressOf((IPEndPoint)socket.RemoteEndPoint!)}\r\n"
+                + $"User-Agent: cheops\r\n{(body.Length > 0 ? $"Content-Length: {body.Length}\r\n" : "")}Connection: close\r\n\r\n{body}";
             await stream.WriteAsync(Encoding.ASCII.GetBytes(request), limit.Token);
             return Read(await ReadToEndAsync(stream, limit.Token));
         }
@@ -72,11 +94,13 @@ internal sealed class ApiClient(HostPort address, TimeProvider time)
         }
         catch (Exception e) when (e is SocketException or IOException and not ApiUnreachableException)
         {
-            throw new ApiUnreachableException($"no agent answers at {address} ({e.Message}); is it running? --api or CHEOPS_API_LISTEN says where it is", e);
+            throw new ApiUnreachableException(
+                $"no agent answers at {address} ({e.Message}); is it running? --api or CHEOPS_API_LISTEN says where it is", e);
         }
     }
 
-    private static IPEndPoint AddressOf(IPEndPoint end) => end.Address.IsIPv4MappedToIPv6 ? new IPEndPoint(end.Address.MapToIPv4(), end.Port) : end;
+    private static IPEndPoint AddressOf(IPEndPoint end) =>
+        end.Address.IsIPv4MappedToIPv6 ? new IPEndPoint(end.Address.MapToIPv4(), end.Port) : end;
 
     private static async Task<ReadOnlyMemory<byte>> ReadToEndAsync(NetworkStream stream, CancellationToken cancellation)
     {
@@ -99,9 +123,11 @@ internal sealed class ApiClient(HostPort address, TimeProvider time)
         var body = all[(int)consumed..];
         return head.Framing switch
         {
-            BodyFraming.Length when body.Length < head.ContentLength => throw new ApiUnreachableException($"the answer from {address} is incomplete"),
+            BodyFraming.Length when body.Length < head.ContentLength =>
+                throw new ApiUnreachableException($"the answer from {address} is incomplete"),
             BodyFraming.Length => new ApiReply(head.Status, Encoding.UTF8.GetString(body.Span[..(int)head.ContentLength])),
-            BodyFraming.Chunked => throw new ApiUnreachableException($"what answers at {address} is no agent: an agent's answers are not chunked"),
+            BodyFraming.Chunked =>
+                throw new ApiUnreachableException($"what answers at {address} is no agent: an agent's answers are not chunked"),
             _ => new ApiReply(head.Status, Encoding.UTF8.GetString(body.Span)),
         };
     }

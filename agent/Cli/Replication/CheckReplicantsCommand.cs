@@ -3,7 +3,7 @@ using Cheops.Agent.Api;
 using Cheops.Agent.Cli.Core;
 using Cheops.Proto;
 
-namespace Cheops.Agent.Cli;
+namespace Cheops.Agent.Cli.Replication;
 
 /// <summary><c>cheops replicants check</c>.</summary>
 internal static class CheckReplicantsCommand
@@ -37,8 +37,10 @@ internal static class CheckReplicantsCommand
             .. invocation.Value(Service) is { } service ? [$"service={Uri.EscapeDataString(service)}"] : (string[])[],
             .. invocation.Value(Limit) is { } limit ? [$"limit={limit}"] : (string[])[],
         ];
-        var reply = await client.PostAsync($"{ReplicationPaths.Replicants}/check{(query.Length > 0 ? "?" : "")}{string.Join('&', query)}", Bounds.CheckTimeMaxMs + Bounds.ApiTimeMaxMs);
-        if (reply.Status != 200) return invocation.Fail(reply.Status == 422 ? ExitCode.Mistake : ExitCode.Failed, AgentCommands.ReasonOf(reply));
+        var reply = await client.PostAsync(
+            $"{ReplicationPaths.Replicants}/check{(query.Length > 0 ? "?" : "")}{string.Join('&', query)}",
+            Bounds.CheckTimeMaxMs + Bounds.ApiTimeMaxMs);
+        if (reply.Status != 200) return invocation.Fail(reply.Status == 422 ? ExitCode.Mistake : ExitCode.Failed, reply.Reason());
         using var told = JsonDocument.Parse(reply.Body);
         var all = told.RootElement.GetProperty("replicants").EnumerateArray().ToArray();
         string[][] wrong =
@@ -47,17 +49,19 @@ internal static class CheckReplicantsCommand
                from at in replicant.GetProperty("sites").EnumerateObject()
                let state = at.Value.GetProperty("state").GetString()!
                where state != "same"
-               select (string[])[replicant.GetProperty("path").GetString()!, at.Name, state, at.Value.TryGetProperty("detail", out var detail) ? detail.GetString()! : ""],
+               select (string[])[replicant.GetProperty("path").GetString()!, at.Name, state,
+                   at.Value.TryGetProperty("detail", out var detail) ? detail.GetString()! : ""],
         ];
         if (invocation.WantsJson) await invocation.Out.WriteAsync(reply.Body);
         else
         {
             if (wrong.Length > 0) await invocation.Out.WriteAsync(TextTable.Format(["REPLICANT", "SITE", "STATE", "DETAIL"], wrong));
-            foreach (var replicant in all) await invocation.Out.WriteAsync(ReplicationCommands.NotCompared(replicant));
+            foreach (var replicant in all) await invocation.Out.WriteAsync(RepairCommand.NotCompared(replicant));
             if (told.RootElement.TryGetProperty("forgotten", out var forgotten))
                 await invocation.Out.WriteLineAsync($"{forgotten.GetArrayLength()} forgotten, since no site has a replica any more");
-            await invocation.Out.WriteLineAsync(
-                $"{all.Length} checked, {(wrong.Length == 0 ? "all as they should be" : $"{wrong.Select(row => row[0]).Distinct().Count()} not as they should be")}{(told.RootElement.GetProperty("more").GetBoolean() ? "; there are more: --limit" : "")}");
+            var result = wrong.Length == 0 ? "all" : $"{wrong.Select(row => row[0]).Distinct().Count()} not";
+            var more = told.RootElement.GetProperty("more").GetBoolean() ? "; there are more: --limit" : "";
+            await invocation.Out.WriteLineAsync($"{all.Length} checked, {result} as they should be{more}");
         }
 
         return wrong.Length == 0 ? ExitCode.Ok : ExitCode.Failed;

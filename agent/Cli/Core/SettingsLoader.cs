@@ -1,10 +1,9 @@
 using System.Collections.Immutable;
-using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Settings;
 using Cheops.Proto;
 
-namespace Cheops.Agent.Cli;
+namespace Cheops.Agent.Cli.Core;
 
 /// <summary>Reads settings for commands: from the environment and the file that <c>--env-file</c> names.</summary>
 internal static class SettingsLoader
@@ -57,9 +56,11 @@ internal static class SettingsLoader
 
         // Files, programs and profiles are looked at also when there is a mistake elsewhere: whoever mends it must not find the next.
         var settings = SettingsReader.ReadWhatIsRight(variables, out var wrong);
-        wrong = [.. CommentsIn(invocation.Context.Environment), .. wrong, .. SettingsFiles.Check(settings, wrong, invocation.Context.Time, invocation.Context.SearchPath)];
+        var inFiles = SettingsFiles.Check(settings, wrong, invocation.Context.Time, invocation.Context.SearchPath);
+        wrong = [.. CommentsIn(invocation.Context.Environment), .. wrong, .. inFiles];
         var profiles = ProfileLoader.Load(settings.Profiles, out var inProfiles, [.. settings.Services.Select(service => service.Name)]);
-        wrong = [.. wrong, .. inProfiles, .. inProfiles.All(static one => one.IsWarning) ? ProfileLoader.CheckDefaultScopes(settings, profiles) : []];
+        wrong = [.. wrong, .. inProfiles];
+        if (inProfiles.All(static one => one.IsWarning)) wrong = [.. wrong, .. ProfileLoader.CheckDefaultScopes(settings, profiles)];
         wrong = [.. wrong, .. ScopedListener.Warnings(settings, profiles.ServiceNames)];
         mistakes = [.. wrong.Where(one => !one.IsWarning).Select(one => one.ToString())];
         return mistakes.IsEmpty ? settings with { Warnings = wrong } : null;
@@ -70,5 +71,8 @@ internal static class SettingsLoader
         from variable in environment
         where variable.Key.StartsWith(Settings.Variables.Prefix, StringComparison.Ordinal) && EnvironmentFile.CommentIn(variable.Value) >= 0
         orderby variable.Key
-        select new SettingMistake(variable.Key, "the value holds a comment (#), since whatever read the file of variables took it for a part of it; put the comment on a line of its own");
+        select new SettingMistake(
+            variable.Key,
+            "the value holds a comment (#), since whatever read the file of variables took it for a part of it; "
+            + "put the comment on a line of its own");
 }

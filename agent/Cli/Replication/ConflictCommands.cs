@@ -4,9 +4,10 @@ using System.Text.Json;
 using Cheops.Agent.Api;
 using Cheops.Agent.Cli.Core;
 using Cheops.Proto;
-using static Cheops.Agent.Cli.ReplicationCommands;
+using static Cheops.Agent.Cli.Core.ApiJson;
+using static Cheops.Agent.Cli.Replication.ReplicationRequests;
 
-namespace Cheops.Agent.Cli;
+namespace Cheops.Agent.Cli.Replication;
 
 /// <summary><c>cheops conflicts</c>, and its <c>restore</c> and <c>dismiss</c>.</summary>
 internal static class ConflictCommands
@@ -74,7 +75,7 @@ internal static class ConflictCommands
         if (target is null) return invocation.Fail(ExitCode.Mistake, "give either a conflict's ID or --all");
         if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
         var reply = await client.PostAsync(target, Bounds.OperationWaitMaxMs + Bounds.ApiTimeMaxMs);
-        if (reply.Status != 200) return invocation.Fail(ExitCode.Failed, AgentCommands.ReasonOf(reply));
+        if (reply.Status != 200) return invocation.Fail(ExitCode.Failed, reply.Reason());
 
         var exitCode = ExitCode.Ok;
         var told = Format(reply.Body, root =>

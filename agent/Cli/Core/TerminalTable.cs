@@ -1,0 +1,87 @@
+using Cheops.Proto;
+
+namespace Cheops.Agent.Cli.Core;
+
+/// <summary>
+/// A table for people: styled cells, sorted rows, and notes below a row for what is too long for a cell. <see cref="TextTable"/> is
+/// the one for output that scripts read.
+/// </summary>
+/// <param name="headings">The headings; none for a table without that line.</param>
+internal sealed class TerminalTable(params string[] headings)
+{
+    private const int Gap = 3;
+    private const int CutWidthMin = 24;
+
+    private readonly List<Row> _rows = [];
+
+    /// <summary>The column whose cells are cut in the middle when the table is too wide; -1 for none.</summary>
+    public int CutColumn { get; init; } = -1;
+
+    /// <summary>Whether rows stay in the order in which they were added. Otherwise they are sorted by their keys.</summary>
+    public bool KeepsOrder { get; init; }
+
+    /// <summary>What stands before each line.</summary>
+    public string Indent { get; init; } = "";
+
+    public int Count => _rows.Count;
+
+    /// <summary>Adds a row, whose key is its cells from left to right.</summary>
+    public Row Add(params Styled[] cells)
+    {
+        _rows.Add(new Row([.. cells.Select(static cell => new Styled(Printable.Line(cell.Text), cell.Style))]));
+        return _rows[^1];
+    }
+
+    /// <summary>Lays the table out for a terminal with so many columns.</summary>
+    public StyledText Render(int width = int.MaxValue)
+    {
+        List<Row> rows = KeepsOrder ? [.. _rows] : [.. _rows.OrderBy(static row => row.Key, NaturalOrder.Instance)];
+        if (headings.Length > 0) rows.Insert(0, new Row([.. headings.Select(static heading => new Styled(heading, Style.Strong))]));
+        var text = new StyledText();
+        if (rows.Count == 0) return text;
+
+        var widths = new int[rows[0].Cells.Length];
+        var total = Indent.Length - Gap;
+        for (var i = 0; i < widths.Length; i++)
+        {
+            foreach (var row in rows) widths[i] = Math.Max(widths[i], Columns.Of(row.Cells[i].Text));
+            total += widths[i] + Gap;
+        }
+
+        if (CutColumn >= 0 && total > width)
+            widths[CutColumn] = Math.Min(widths[CutColumn], Math.Max(CutWidthMin, widths[CutColumn] - (total - width)));
+        foreach (var row in rows) Append(text, row, widths);
+        return text;
+    }
+
+    private void Append(StyledText text, Row row, int[] widths)
+    {
+        var padding = Indent;
+        for (var i = 0; i < widths.Length; i++)
+        {
+            var cell = Columns.CutMiddle(row.Cells[i].Text, widths[i]);
+            if (cell.Length > 0) text.Append(padding).Append(cell, row.Cells[i].Style);
+            padding = (cell.Length > 0 ? "" : padding) + new string(' ', widths[i] - Columns.Of(cell) + Gap);
+        }
+
+        text.Line();
+        foreach (var note in row.Notes) text.Append(Indent + "  ").Line(note.Text, note.Style);
+    }
+
+    internal sealed class Row(Styled[] cells)
+    {
+        public Styled[] Cells => cells;
+
+        public List<Styled> Notes { get; } = [];
+
+        /// <summary>What rows are sorted by, in <see cref="NaturalOrder"/>.</summary>
+        public string Key { get; set; } = string.Join('\0', cells.Select(static cell => cell.Text));
+
+        /// <summary>Adds a line below the row. It is never cut or wrapped, so that a command in it can be copied.</summary>
+        public Row Note(string text, Style style = Style.Plain)
+        {
+            Notes.Add(new Styled(Printable.Line(text), style));
+            return this;
+        }
+    }
+}

@@ -1,0 +1,46 @@
+using System.Text.Json;
+using Cheops.Agent.Cli.Core;
+using static Cheops.Agent.Cli.Core.ApiJson;
+using static Cheops.Agent.Cli.Replication.ReplicationRequests;
+
+namespace Cheops.Agent.Cli.Replication;
+
+/// <summary><c>cheops replicants repair</c>.</summary>
+internal static class RepairCommand
+{
+    private static readonly Option Recreate = new("--recreate", "", "delete a replica that cannot be changed in place, and copy it anew");
+
+    /// <summary><c>cheops replicants repair</c>.</summary>
+    public static readonly Command Command = new()
+    {
+        Name = "replicants repair",
+        Summary = "bring the other sites' replicas to what this site has",
+        Details = """
+            A site that has lost its replica gets a new one; one that was changed there alone is changed back. Run it at a site whose
+            replica is right. Exit code 0 only when all sites were reached, and have what this site has.
+            """,
+        Positionals = [Replicant],
+        Options = [Recreate, Service, CommonOptions.Api, CommonOptions.EnvFile],
+        Examples = ["cheops replicants repair /api/v1/namespaces/default/configmaps/web"],
+        Run = RunRepairAsync,
+    };
+
+    private static Task<int> RunRepairAsync(Invocation invocation) => ChangeAsync(
+        invocation,
+        $"{PathOf(invocation)}/repair{Query(invocation, invocation.Has(Recreate) ? "stuck=recreate" : null)}",
+        static body => Format(body, static root => NotCompared(root)
+            + string.Concat(root.GetProperty("sites").EnumerateObject().Select(one => $"{one.Name}: {RepairedText(one.Value)}\n"))));
+
+    /// <summary>The line on a replicant's fields that are this site's own; empty for none.</summary>
+    public static string NotCompared(JsonElement replicant) => !replicant.TryGetProperty("notCompared", out var names) ? ""
+        : $"{Text(replicant, "path")}: this site keeps its own {string.Join(", ", names.EnumerateArray())}. "
+            + "To compare that between the others, run this at one of them\n";
+
+    private static string RepairedText(JsonElement seen) => (Text(seen, "was"), Text(seen, "detail")) switch
+    {
+        ("same", _) => "was as it should be",
+        ("missing", _) => "had none, and has one now",
+        ("different", var fields) => $"was different ({fields}), and is changed",
+        (_, var why) => $"is not known: {why}",
+    };
+}

@@ -1,0 +1,110 @@
+using System.Text.Json;
+using Cheops.Agent.Api;
+using Cheops.Agent.Cli.Core;
+using static Cheops.Agent.Cli.Core.ApiJson;
+using static Cheops.Agent.Cli.Replication.ReplicationRequests;
+
+namespace Cheops.Agent.Cli.Replication;
+
+/// <summary><c>cheops operations retry</c>, <c>skip</c> and <c>done</c>.</summary>
+internal static class ResolveCommands
+{
+    private static readonly Option AllWaiting = new("--all", "", "every operation that waits at the site");
+
+    private static readonly Option AtSite = new("--site", "SITE", "the site at which it failed or is in doubt (default: this one)");
+
+    private static readonly Option LocalId = new("--local-id", "ID", "of a create: the id that the service there gave to what was created");
+
+    private static readonly Positional Id = new("ID", "the operation's id, as 'cheops operations' and the field Cheops-Operation tell it");
+
+    /// <summary><c>cheops operations retry</c>.</summary>
+    public static readonly Command Retry = Resolving(
+        "retry", "carry out again what failed, or is in doubt, at a site; or what waits for its user, as the site itself", AllWaiting) with
+    {
+        Details = """
+            --all serves a site that comes back after its users' tokens have expired: wherever its service
+            refuses the user's credential of an operation that waits now, the site uses its own. It lists what
+            it leaves out: what belongs to a user, such as key pairs, what has failed, and what is in doubt.
+            """,
+        Positionals = [Id with { IsOptional = true }],
+        Examples = ["cheops operations retry 0123456789abcdef0123456789abcdef --site Site2", "cheops operations retry --all --site Site2"],
+        Run = RunRetryAsync,
+    };
+
+    /// <summary><c>cheops operations skip</c>.</summary>
+    public static readonly Command Skip = Resolving("skip", "leave out what waits, failed, or is in doubt, at a site") with
+    {
+        Details = "Of a change that waits for a job, it gives up that wait instead: the site executes all changes that the job held up.",
+        Run = RunSkipAsync,
+    };
+
+    /// <summary><c>cheops operations done</c>.</summary>
+    public static readonly Command Done = Resolving("done", "say that what waits, failed, or is in doubt, was executed at a site", LocalId);
+
+    private static Command Resolving(string verb, string summary, params Option[] more) => new()
+    {
+        Name = $"operations {verb}",
+        Summary = summary,
+        Positionals = [Id],
+        Options = [AtSite, .. more, CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
+        Examples = [$"cheops operations {verb} 0123456789abcdef0123456789abcdef --site Site2"],
+        Run = invocation => ResolveAsync(invocation, verb),
+    };
+
+    private static string SiteQuery(Invocation invocation) => Query(
+        invocation,
+        invocation.Has(AllWaiting) ? "all=1" : null,
+        Parameter("site", invocation.Value(AtSite)),
+        Parameter("localId", invocation.Value(LocalId)));
+
+    private static Task<int> ResolveAsync(Invocation invocation, string verb) => ChangeAsync(
+        invocation, $"{ReplicationPaths.Operations}/{Uri.EscapeDataString(invocation.Positionals[0])}/{verb}{SiteQuery(invocation)}", null);
+
+    private static Task<int> RunRetryAsync(Invocation invocation) => (invocation.Positionals, invocation.Has(AllWaiting)) switch
+    {
+        ([{ Length: > 0 }], false) => ResolveAsync(invocation, "retry"),
+        ([], true) => ChangeAsync(
+            invocation,
+            $"{ReplicationPaths.Operations}/retry{SiteQuery(invocation)}",
+            invocation.WantsJson ? null : static body => Format(body, RetriedText),
+            static body => Format(body, ProblemsText).Length == 0),
+        _ => Task.FromResult(invocation.Fail(ExitCode.Mistake, "give either an operation's ID or --all")),
+    };
+
+    private static string RetriedText(JsonElement root) =>
+        $"{Text(root, "site")} may use its own credential for {Number(root, "retried")} waiting operation(s); "
+        + "'cheops operations' shows how far it is\n"
+        + string.Concat(root.GetProperty("leftOut").EnumerateArray().Select(static one =>
+            $"left out: {Text(one, "id")} {Text(one, "request")}: {Text(one, "reason")}\n"))
+        + (root.GetProperty("more").GetBoolean() ? "(more are left out than these)\n" : "")
+        + ProblemsText(root);
+
+    private static string ProblemsText(JsonElement root) =>
+        string.Concat(root.GetProperty("problems").EnumerateArray().Select(static one => $"not all are retried in {one.GetString()}\n"));
+
+    // What each site has then is said before anything is changed.
+    private static async Task<int> RunSkipAsync(Invocation invocation)
+    {
+        if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
+        var target = $"{ReplicationPaths.Operations}/{Uri.EscapeDataString(invocation.Positionals[0])}";
+        var reply = await client.GetAsync(target);
+        if (reply.Status != 200) return invocation.Fail(ExitCode.Failed, reply.Reason());
+        var text = invocation.WantsJson ? "" : Format(reply.Body, operation => LeftOutText(operation, invocation.Value(AtSite)));
+        target += $"/skip{SiteQuery(invocation)}";
+        return await ChangeAsync(invocation, target, body => invocation.WantsJson ? body : Format(body, root =>
+            Text(root, "gaveUp") is var run and not "-"
+                ? $"{invocation.Value(AtSite) ?? "this site"} no longer waits for {run}; it keeps the changes that waited, and goes on\n"
+                : text + body));
+    }
+
+    private static string LeftOutText(JsonElement operation, string? at)
+    {
+        if (Text(operation, "kind") == "move") return $"{Text(operation, "request")}: called off; its sites stay as they are\n";
+        var isDecided = Text(operation, "decision") != "none";
+        var sites = operation.GetProperty("sites").EnumerateObject().Select(site => (site.Name, Step: Text(site.Value, "step"))).ToArray();
+        var done = sites.Where(site => site.Step == "applied").Select(site => site.Name).ToArray();
+        var executed = done.Length == 0 ? "no site has carried it out" : $"carried out at {string.Join(" and ", done)}";
+        return $"{Text(operation, "request")}: {executed}; "
+            + $"{(isDecided ? $"left out at {at ?? "this site"}" : "left out everywhere")}, which stays as it is\n";
+    }
+}
