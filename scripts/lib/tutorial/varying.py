@@ -1,0 +1,31 @@
+"""What may differ between a page and a run. Everything else must be equal."""
+import re
+
+INVITATION = re.compile(r"cheops1-[\w-]{20,}")
+INVITATION_ON_PAGE = "cheops1-…"
+# A response waits only briefly for the other site, so a busy machine adds this warning. The page says so.
+SLOW_REPLICA = re.compile(r"Warning: \S+ at \w+: still under way there\b")
+
+MASKS = [(re.compile(pattern), mask) for pattern, mask in [
+    (r"^\[(\d)\] \d+$", r"[\1] PID"),
+    (r"^Date: .* GMT$", "Date: TIME"),
+    (r"\bPython/[\d.]+", "Python/VERSION"),
+    (r"\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:\d\d(\.\d+)?)?|\b\d\d:\d\d:\d\d\b", "TIME"),
+    # What Kubernetes appends to the name of a Deployment's pod.
+    (r"-[bcdf4-9]{6,10}-[a-z0-9]{5}\b", "-POD"),
+    (r"\b[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\b|\b[0-9a-f]{8,}\b", "ID"),
+    (r"(?<![\w.])<?(\d+(\.\d+)? ?(ms|s|min|m))+\b", "DURATION"),
+    # Columns are as wide as their values.
+    (r"(?<=\S) {2,}", "  "),
+]]
+
+
+def for_page(lines: list[str]) -> list[str]:
+    """With the invitation shortened, which has hundreds of characters."""
+    return [INVITATION.sub(INVITATION_ON_PAGE, line) for line in lines if not SLOW_REPLICA.match(line)]
+
+
+def masked(lines: list[str]) -> list[str]:
+    for pattern, mask in MASKS:
+        lines = [pattern.sub(mask, line) for line in lines]
+    return lines
