@@ -160,7 +160,8 @@ internal sealed class SiteReplication : IAsyncDisposable
         // Status and commands.
         var handovers = new HandoverRequests(shared, groups, driver);
         var administration = Administration = new SiteAdministration(groups, Index.Handovers, handovers);
-        var finder = new ReplicantFinder(context, new ReplicantSearch(parts.Site, parts.Profiles, parts.Table, Index));
+        var search = new ReplicantSearch(parts.Site, parts.Profiles, parts.Table, Index, context.Time);
+        var finder = new ReplicantFinder(context, search);
         var confirmation = new ReplicaConfirmation(context, groups, Index, instance);
         Status = new ReplicationStatus(parts.Site, parts.Mesh, groups, administration, Index, checks, conflicts, _locator);
         var (outcomes, gone) = (new RepairOutcomes(context, Index, reconciler), new GoneReplicants(groups, Index, checks));
@@ -173,6 +174,8 @@ internal sealed class SiteReplication : IAsyncDisposable
             () => Task.WhenAll(Protocol.Groups.Select(group => context.AwaitReportsAsync(group))),
             new ReplicantCommands(
                 context, groups, finder, Status, checks, reconciler, outcomes, gone, confirmation, divider, Index.Differences),
+            new DescribeCommand(
+                parts.Site, finder, Status, checks, new ReplicantRelations(context, Index, search, needs, parts.Loans, parts.Lent)),
             siteCommands,
             new DeepAddition(context, finder, Index, needs, carrier, siteCommands, service => OfOneSite(service)),
             new ResetCommand(context, groups, finder, checks, differenceCalls),

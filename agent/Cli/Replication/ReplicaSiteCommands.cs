@@ -48,8 +48,8 @@ internal static class ReplicaSiteCommands
     {
         Name = "replicants remove-site",
         Summary = "let a site leave a replicant",
-        Details =
-            "The site's replica stays there as an ordinary resource, or is deleted. The last site cannot leave: delete the resource instead.",
+        Details = "The site's replica stays there as an ordinary resource, or is deleted. "
+            + "The last site cannot leave: delete the resource instead.",
         Positionals = [Replicant, new("SITE", "the site")],
         Options = [KeepReplica, DeleteReplica, Service, CommonOptions.Api, CommonOptions.EnvFile],
         Examples = ["cheops replicants remove-site /api/v1/namespaces/default/pods/web Site3 --delete-replica"],

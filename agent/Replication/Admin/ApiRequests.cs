@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Cheops.Agent.Api;
+using Cheops.Agent.Replication.Index;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Replication.Admin;
@@ -20,6 +21,15 @@ internal static class ApiRequests
         int.TryParse(request.Parameter("limit"), NumberStyles.None, CultureInfo.InvariantCulture, out var limit)
             ? Math.Clamp(limit, 1, LimitMax)
             : LimitDefault;
+
+    /// <summary>The error for an abbreviation that fits several ids.</summary>
+    public static ApiAnswer Ambiguous(string self, string text, string what, List<string> ids) => ApiAnswer.Failure(
+        self,
+        422,
+        "ambiguous-id",
+        "The abbreviation fits several ids",
+        $"{text} fits {ids.Count} {what}: {string.Join(", ", ids.Order(StringComparer.Ordinal).Take(ReplicantSearch.FoundMax))}"
+        + $"{(ids.Count > ReplicantSearch.FoundMax ? " and more" : "")}; give more of the id");
 
     /// <summary>The error for a site that is not among those of a group or an operation.</summary>
     public static ApiAnswer NoMember(string self, string name, ImmutableArray<string> members) => ApiAnswer.Failure(

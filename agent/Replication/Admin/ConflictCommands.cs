@@ -9,6 +9,7 @@ using Cheops.Agent.Replication.Merging.Documents;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Status;
+using Cheops.Agent.Translation.Text;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Replication.Admin;
@@ -36,15 +37,17 @@ internal sealed class ConflictCommands(ReplicationContext context, GroupRegistry
         });
     }
 
-    public ApiAnswer Show(string id, ApiRequest request) => All().Find(one => one.Conflict.Id == id) is { } found
-        ? ApiAnswer.Json(200, json => Write(json, found.Conflict, request))
-        : Unknown(id);
+    public ApiAnswer Show(string id, ApiRequest request)
+    {
+        var found = All().FindAll(one => IdAbbreviation.Matches(id, one.Conflict.Id));
+        return WhyNotOne(id, found) ?? ApiAnswer.Json(200, json => Write(json, found[0].Conflict, request));
+    }
 
     /// <summary>Ends one conflict, or with null all.</summary>
     public async Task<ApiAnswer> EndAsync(string? id, bool restores)
     {
-        var chosen = All().FindAll(one => id is null || one.Conflict.Id == id);
-        if (id is not null && chosen.Count == 0) return Unknown(id);
+        var chosen = All().FindAll(one => id is null || IdAbbreviation.Matches(id, one.Conflict.Id));
+        if (id is not null && WhyNotOne(id, chosen) is { } error) return error;
 
         // Documents go first, since fields need their resource. Of several values for one place, only a person can choose.
         var (ended, failed) = (new List<string>(), new Dictionary<string, string>(StringComparer.Ordinal));
@@ -84,7 +87,7 @@ internal sealed class ConflictCommands(ReplicationContext context, GroupRegistry
         }
 
         await merging.CheckpointAsync();
-        if (id is not null && failed.TryGetValue(id, out var why))
+        if (id is not null && failed.TryGetValue(chosen[0].Conflict.Id, out var why))
             return ApiAnswer.Failure(_site, 409, "not-restored", "The conflict is not restored", why).QuotingService();
 
         return ApiAnswer.Json(200, json =>
@@ -167,6 +170,14 @@ internal sealed class ConflictCommands(ReplicationContext context, GroupRegistry
             : one.AtUnixMs.CompareTo(other.AtUnixMs));
         return all;
     }
+
+    // During a move, two groups may have the same conflict.
+    private ApiAnswer? WhyNotOne(string id, List<Listed> found) => found.Select(static one => one.Conflict.Id).Distinct().ToList() switch
+    {
+        [] => Unknown(id),
+        [_] => null,
+        var ids => ApiRequests.Ambiguous(_site, id, "conflicts", ids),
+    };
 
     private ApiAnswer Unknown(string id) => ApiAnswer.Failure(
         _site, 404, "no-conflict", "The conflict is not known here", $"{_site} has no conflict {id}; 'cheops conflicts' lists them");

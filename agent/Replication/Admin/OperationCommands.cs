@@ -3,6 +3,7 @@ using Cheops.Agent.Api;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Runs;
 using Cheops.Agent.Replication.Status;
+using Cheops.Agent.Translation.Text;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
@@ -20,15 +21,7 @@ internal sealed class OperationCommands(
         return ApiAnswer.Json(200, json =>
         {
             json.WriteString("site", _site);
-            json.WriteStartArray("operations");
-            foreach (var group in activity.Items)
-            {
-                foreach (var move in group.Moves) json.WriteObject(move, (json, shown) => StatusJson.Move(json, shown, request));
-                foreach (var operation in group.Operations)
-                    json.WriteObject(operation, (json, shown) => StatusJson.Operation(json, shown, _site, request));
-            }
-
-            json.WriteEndArray();
+            StatusJson.Operations(json, activity.Items, _site, request);
             json.WriteBoolean("more", activity.HasMore);
         });
     }
@@ -36,7 +29,7 @@ internal sealed class OperationCommands(
     /// <summary>Shows one operation. With <c>wait=SECONDS</c> it first waits that long for the operation to finish.</summary>
     public async Task<ApiAnswer> ShowAsync(string text, ApiRequest request)
     {
-        if (!OperationId.TryParse(text, out var id)) return Unknown(text);
+        if (ReadId(text, out var id) is { } error) return error;
         if (status.FindMove(id) is { } move) return ApiAnswer.Json(200, json => StatusJson.Move(json, move, request));
         if (status.FindOperation(id) is not var (group, operation)) return Unknown(text);
 
@@ -53,7 +46,7 @@ internal sealed class OperationCommands(
     /// <summary>Takes <c>site=…</c>, and for <c>done</c> <c>localId=…</c>.</summary>
     public async Task<ApiAnswer> ResolveAsync(string text, Resolve how, ApiRequest request)
     {
-        if (!OperationId.TryParse(text, out var id)) return Unknown(text);
+        if (ReadId(text, out var id) is { } error) return error;
         using var deadline = context.GroupDeadlineIn(Bounds.ApiTimeMaxMs);
         if (status.FindMove(id) is { } move)
         {
@@ -110,6 +103,15 @@ internal sealed class OperationCommands(
             json.WriteNames("sites", isCancelled ? move.From : move.To);
             json.WriteBoolean("calledOff", isCancelled);
         });
+    }
+
+    // Finished operations count too, so the abbreviation of one that has just finished does not pass to another.
+    private ApiAnswer? ReadId(string text, out OperationId id)
+    {
+        if (OperationId.TryParse(text, out id)) return null;
+        var ids = IdAbbreviation.IsOne(text) ? status.OperationIdsFor(text) : [];
+        if (ids.Count > 1) return ApiRequests.Ambiguous(_site, text, "operations", ids);
+        return ids is [var whole] && OperationId.TryParse(whole, out id) ? null : Unknown(text);
     }
 
     private ApiAnswer Show(ISiteGroup group, OperationView operation, ApiRequest request) =>

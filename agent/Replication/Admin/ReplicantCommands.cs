@@ -34,9 +34,13 @@ internal sealed class ReplicantCommands(
     private readonly string _site = context.Site;
 
     /// <summary>Checks the listed replicants first, unless <c>look=0</c> asks for what is known already.</summary>
+    /// <remarks>With <c>search=TEXT</c>, <c>more</c> is also true when the search has run out of time.</remarks>
     public async Task<ApiAnswer> ListAsync(ApiRequest request)
     {
-        var records = status.Records(request.Parameter("service"), request.Limit());
+        var (service, limit) = (request.Parameter("service"), request.Limit());
+        var records = request.Parameter("search") is { Length: > 0 } text && finder.Containing(text, service, limit + 1) is var matches
+            ? new([.. matches.Found.Take(limit)], matches.Found.Count > limit || !matches.IsExhaustive)
+            : status.Records(service, limit);
         if (request.Parameter("look") != "0") await checks.RefreshAsync(records.Items);
         var views = records.Items.OrderBy(record => record.Key.ToString(), StringComparer.Ordinal).Select(status.Describe);
         return List(records.HasMore, views, (json, view) => StatusJson.Replicant(json, view, request));

@@ -12,6 +12,7 @@ internal sealed class ReplicationApi(
     string site,
     Func<Task> awaitReports,
     ReplicantCommands replicants,
+    DescribeCommand describe,
     SiteCommands sites,
     DeepAddition deep,
     ResetCommand reset,
@@ -38,6 +39,7 @@ internal sealed class ReplicationApi(
                 (["groups"], true) => groups.List(),
                 (["replicants"], true) => await replicants.ListAsync(request),
                 (["replicants", "at-risk"], true) => atRisk.List(request.Parameter("service"), request.Limit()),
+                (["replicants", var name], true) => await describe.RunAsync(Uri.UnescapeDataString(name), request),
                 (["operations"], true) => operations.List(request),
                 (["operations", var id], true) => await operations.ShowAsync(id, request),
                 _ when request.Method != HttpMethod.Post => NotFound(request.Path),
@@ -85,6 +87,10 @@ internal sealed class ReplicationApi(
         {
             const string Detail = "the replicas' sites or their services have not responded in time; it may be recorded still: look again";
             return ApiAnswer.Failure(site, 504, "not-recorded", "It is not recorded yet", Detail);
+        }
+        catch (CommandException e) when (request.Method != HttpMethod.Post)
+        {
+            return ApiAnswer.Failure(site, e.Status, "no-replicant", "The name does not identify a replicant", e.Message);
         }
         catch (CommandException e)
         {

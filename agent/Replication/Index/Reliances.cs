@@ -68,6 +68,9 @@ internal sealed class Reliances(ProfileSet profiles, IReplicantTable table, Repl
     /// <summary>The last scope that a replicant's operations have recorded; empty for none.</summary>
     public string ScopeOf(ReplicantKey key) => Read(RowKey(key))?.Scope ?? "";
 
+    /// <summary>The addresses (<see cref="MetaAddressOf"/>) of what a replicant relies on.</summary>
+    public List<string> AddressesOf(ReplicantKey key) => Read(RowKey(key))?.All() ?? [];
+
     /// <summary>Whether a replicant may rely on the item at a path with meta-ids; false is certain. It never blocks.</summary>
     public bool MayBeReliedOn(string service, ReadOnlySpan<byte> path) =>
         table.Count > 0 && table.MayHold(ListKey(AddressOf(service, path)));
@@ -123,7 +126,8 @@ internal sealed class Reliances(ProfileSet profiles, IReplicantTable table, Repl
         return new(profile, profile.Resources.GetValueOrDefault(resource), key.Collection, body.IsEmpty ? "" : key.ItemPath(), body);
     }
 
-    private string MetaAddressOf(string service, string path) =>
+    /// <summary>The address of the item at a path: its service, a space, and a path without the prefix or <c>/UNIQUE-ID</c>.</summary>
+    public string MetaAddressOf(string service, string path) =>
         AddressOf(service, Encoding.UTF8.GetBytes(store.MetaPathOf(service, path.TrimEnd('/'))));
 
     // A request to one service does not show below which prefix another one is mounted, and a unique id needs no path.

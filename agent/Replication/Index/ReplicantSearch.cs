@@ -1,18 +1,19 @@
 using System.Text;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Translation.Text;
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Store.Table;
 
 namespace Cheops.Agent.Replication.Index;
 
 /// <summary>The replicants that a name in a command may mean.</summary>
-/// <param name="Found">Each replicant once; at most <see cref="ReplicantSearch.FoundMax"/>.</param>
-/// <param name="IsExhaustive">Whether there certainly is no other. It is false when the search took too long.</param>
+/// <param name="Found">Each replicant once, up to a limit.</param>
+/// <param name="IsExhaustive">False when the search took too long, so that it may have missed some.</param>
 internal readonly record struct NamedReplicants(IReadOnlyList<ReplicantRecord> Found, bool IsExhaustive);
 
 /// <summary>Finds replicants by the path or the id that a person types.</summary>
-internal sealed class ReplicantSearch(string site, ProfileSet profiles, IReplicantTable table, ResourceIndex index)
+internal sealed class ReplicantSearch(string site, ProfileSet profiles, IReplicantTable table, ResourceIndex index, TimeProvider time)
 {
     /// <summary>The most matches that are collected. More are not needed to report that a name is ambiguous.</summary>
     public const int FoundMax = 10;
@@ -26,20 +27,88 @@ internal sealed class ReplicantSearch(string site, ProfileSet profiles, IReplica
     /// </remarks>
     /// <param name="name">A path with its leading slash, or an id. Neither is percent-encoded.</param>
     /// <param name="services">The services to search.</param>
-    /// <param name="shouldContinue">Asked from time to time whether the scan is to continue.</param>
-    public NamedReplicants Find(string name, IReadOnlyCollection<string> services, Func<bool> shouldContinue)
+    public NamedReplicants Find(string name, IReadOnlyCollection<string> services)
     {
         var matches = new Matches();
         var isExhaustive = true;
-        foreach (var service in services)
-        {
-            if (name.StartsWith('/')) AddByPath(service, name, matches);
-            else isExhaustive &= AddById(service, name, matches);
-        }
+        foreach (var service in services) isExhaustive &= AddFromIndex(service, name, matches);
+        if (isExhaustive || (matches.Count > 0 && IdShape.IsUnique(name))) return new(matches.InOrder(), IsExhaustive: true);
 
-        var isUnique = matches.Count > 0 && IdShape.IsUnique(name);
-        if (!isExhaustive) isExhaustive = isUnique || AddByScan(name, services, shouldContinue, matches);
-        return new NamedReplicants(matches.InOrder(), isExhaustive);
+        var scanned = Scan(
+            name,
+            record => services.Contains(record.Key.Service) && (record.Key.MetaId == name || record.AddressAt(site)?.Id == name),
+            FoundMax);
+        foreach (var record in scanned.Found) matches.Add(record);
+        return new(matches.InOrder(), scanned.IsExhaustive);
+    }
+
+    /// <summary>Like <see cref="Find"/>, without a scan.</summary>
+    public ReplicantRecord[] FindInIndex(string name, string service)
+    {
+        var matches = new Matches();
+        AddFromIndex(service, name, matches);
+        return matches.InOrder();
+    }
+
+    /// <summary>Finds replicants by an abbreviated meta-id, which stands alone or ends a path.</summary>
+    public NamedReplicants FindAbbreviated(string name, IReadOnlyCollection<string> services)
+    {
+        var id = name.StartsWith('/') ? name[(name.LastIndexOf('/') + 1)..] : name;
+        var above = name[..^id.Length];
+        return !IdAbbreviation.IsOne(id, IdAbbreviation.MetaIdLengthMin) ? new([], IsExhaustive: true) : Scan(
+            IdAbbreviation.PrefixOf(id),
+            record => services.Contains(record.Key.Service) && (above.Length == 0 || above == record.Key.Collection + "/")
+                && IdAbbreviation.IsLong(record.Key.MetaId) && IdAbbreviation.Matches(id, record.Key.MetaId),
+            FoundMax);
+    }
+
+    /// <summary>Finds the replicants whose service, path or local id at some site contains a text, ignoring case.</summary>
+    /// <param name="text">The text.</param>
+    /// <param name="service">Their service; empty for any.</param>
+    /// <param name="countMax">The most that are collected.</param>
+    public NamedReplicants Containing(string text, string service, int countMax)
+    {
+        // A record has the collection and the id apart, so only a piece without a slash is certain to be in its bytes.
+        var longest = "";
+        foreach (var piece in text.Split('/')) longest = piece.Length > longest.Length ? piece : longest;
+        return Scan(longest, IsMatch, countMax);
+
+        bool IsMatch(ReplicantRecord record) => (service.Length == 0 || record.Key.Service == service)
+            && (Has(record.Key.Service) || Has(record.Key.DisplayPath())
+                || record.LocalIds.Keys.Any(at => Has(record.AddressAt(at)!.Value.Id)));
+
+        bool Has(string value) => value.Contains(text, StringComparison.OrdinalIgnoreCase);
+    }
+
+    /// <summary>Scans the table for at most <see cref="Bounds.NameSearchTimeMaxMs"/>.</summary>
+    /// <param name="hint">A text that each wanted record contains, in any case. It spares decoding the others.</param>
+    /// <param name="isWanted">The filter.</param>
+    /// <param name="countMax">The scan ends when it has found so many.</param>
+    public NamedReplicants Scan(string hint, Func<ReplicantRecord, bool> isWanted, int countMax)
+    {
+        var (found, started, text) = (new List<ReplicantRecord>(), time.GetTimestamp(), Array.Empty<char>());
+        var (scanned, isInTime) = (0, true);
+        table.Visit(IndexKeys.Records, (_, value) =>
+        {
+            if (text.Length < value.Length) text = new char[2 * value.Length];
+            if (text.AsSpan(0, Encoding.UTF8.GetChars(value, text)).Contains(hint, StringComparison.OrdinalIgnoreCase)
+                && ReplicantRecord.Decode(value.ToArray()) is { } record && isWanted(record))
+            {
+                found.Add(record);
+            }
+
+            isInTime = ++scanned % RecordsBetweenChecks != 0 || time.GetElapsedTime(started).TotalMilliseconds < Bounds.NameSearchTimeMaxMs;
+            return isInTime && found.Count < countMax;
+        });
+        return new([.. found.OrderBy(static record => record.Key.ToString(), StringComparer.Ordinal)], isInTime);
+    }
+
+    // False when only a scan finds all.
+    private bool AddFromIndex(string service, string name, Matches matches)
+    {
+        if (!name.StartsWith('/')) return AddById(service, name, matches);
+        AddByPath(service, name, matches);
+        return true;
     }
 
     // An id may contain slashes, so each slash may be the end of the collection.
@@ -71,26 +140,6 @@ internal sealed class ReplicantSearch(string site, ProfileSet profiles, IReplica
         var item = IndexKeys.ItemPath(new ReplicantKey(service, collection, ""), id);
         matches.Add(index.Store.AtItem(service, item));
         matches.Add(index.Store.AtItemByMetaId(service, item));
-    }
-
-    // False when the scan was broken off.
-    private bool AddByScan(string id, IReadOnlyCollection<string> services, Func<bool> shouldContinue, Matches matches)
-    {
-        var bytes = Encoding.UTF8.GetBytes(id);
-        var (scanned, isExhaustive) = (0, true);
-        table.Visit(IndexKeys.Records, (_, value) =>
-        {
-            // The search for the bytes spares decoding most records.
-            if (value.IndexOf(bytes) >= 0 && ReplicantRecord.Decode(value.ToArray()) is { } record && services.Contains(record.Key.Service)
-                && (record.Key.MetaId == id || record.AddressAt(site)?.Id == id))
-            {
-                matches.Add(record);
-            }
-
-            isExhaustive = ++scanned % RecordsBetweenChecks != 0 || shouldContinue();
-            return isExhaustive && matches.Count < FoundMax;
-        });
-        return isExhaustive;
     }
 
     private sealed class Matches

@@ -5,6 +5,7 @@ using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Reads;
 using Cheops.Agent.Replication.Reconciliation;
+using Cheops.Agent.Translation.Text;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Status;
@@ -68,13 +69,15 @@ internal sealed class ReplicationStatus(
     /// <summary>Each group's moves and its newest operations, at most <paramref name="limit"/> of either.</summary>
     /// <param name="withFinished">Whether the operations that have finished lately are included.</param>
     /// <param name="limit">The limit for each group.</param>
-    public Listing<GroupActivity> Activity(bool withFinished, int limit)
+    /// <param name="of">The replicant that they are on; null for any.</param>
+    public Listing<GroupActivity> Activity(bool withFinished, int limit, ReplicantKey? of = null)
     {
         var (activity, hasMore) = (ImmutableArray.CreateBuilder<GroupActivity>(), false);
         foreach (var group in groups.All)
         {
             var moves = administration.DescribeMoves(group.Id);
             var operations = withFinished ? group.History() : group.Open(static _ => true);
+            if (of is not null) (moves, operations) = (moves.RemoveAll(one => one.Key != of), operations.RemoveAll(one => one.Key != of));
             activity.Add(new([.. moves.Take(limit)], [.. operations.TakeLast(limit).Select(operation => Describe(group, operation))]));
             hasMore |= moves.Length > limit || operations.Length > limit;
         }
@@ -94,6 +97,24 @@ internal sealed class ReplicationStatus(
         }
 
         return null;
+    }
+
+    /// <summary>The ids of all operations and moves, open or finished lately, that a text abbreviates.</summary>
+    public List<string> OperationIdsFor(string abbreviation)
+    {
+        var ids = new HashSet<string>();
+        foreach (var group in groups.All)
+        {
+            foreach (var move in administration.DescribeMoves(group.Id)) Add(move.Id);
+            foreach (var operation in group.History()) Add(operation.Id);
+        }
+
+        return [.. ids];
+
+        void Add(OperationId id)
+        {
+            if (id.ToString() is var text && IdAbbreviation.Matches(abbreviation, text)) ids.Add(text);
+        }
     }
 
     public MoveView? FindMove(OperationId id) =>

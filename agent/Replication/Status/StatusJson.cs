@@ -142,6 +142,19 @@ internal static class StatusJson
         });
     }
 
+    /// <summary>Writes the member <c>operations</c>: each group's moves, then its operations.</summary>
+    public static void Operations(Utf8JsonWriter json, ImmutableArray<GroupActivity> groups, string self, ApiRequest reader)
+    {
+        json.WriteStartArray("operations");
+        foreach (var group in groups)
+        {
+            foreach (var move in group.Moves) json.WriteObject(move, (json, shown) => Move(json, shown, reader));
+            foreach (var one in group.Operations) json.WriteObject(one, (json, shown) => Operation(json, shown, self, reader));
+        }
+
+        json.WriteEndArray();
+    }
+
     /// <summary>Writes an operation. The reason for waiting is known only for <paramref name="self"/>, which is this site.</summary>
     public static void Operation(Utf8JsonWriter json, OperationStatus status, string self, ApiRequest reader)
     {

@@ -228,6 +228,47 @@ public sealed class RelianceTests : IAsyncLifetime
         Assert.Equal(atSite2, OtherBindings.At(scope, "nova", servers, "Site2")?.ToString());
     }
 
+    [Fact]
+    public async Task One_replicant_is_described_with_its_needs_and_without_a_request()
+    {
+        await AskAsync("Site1", "POST", "/coupons", Both, """{"id":"half"}""");
+        await AskAsync("Site1", "POST", "/orders", Borrowing, """{"id":"first","item":"pen","coupon":"half"}""");
+        await _sites.PassAsync(5_000);
+        var requests = 0;
+        foreach (var name in Names)
+        {
+            _sites[name].Services["shop"] = _sites[name].Services["items"] = asked =>
+            {
+                requests++;
+                return ServeAsync(name, asked);
+            };
+        }
+
+        const string Coupon = """{"service":"shop","path":"/coupons/half","away":false}""";
+        const string Pen = """{"service":"items","path":"/items/pen","site":"Site1","away":false}""";
+        var order = await ApiAsync("Site2", HttpMethod.Get, "/%2Forders%2Ffirst", ("look", "0"));
+        Assert.Equal($"[{Pen},{Coupon}]", order["needs"]!.ToJsonString());
+        Assert.Equal(("Site2", "[]"), ((string?)order["site"], order["operations"]!.ToJsonString()));
+        Assert.Equal(["Site1", "Site2"], order["replicas"]!.AsObject().Select(replica => replica.Key));
+        var coupon = await ApiAsync("Site2", HttpMethod.Get, "/half", ("look", "0"));
+        Assert.Equal("""[{"service":"shop","path":"/orders/first","away":false}]""", coupon["neededBy"]!.ToJsonString());
+        var found = await ApiAsync("Site2", HttpMethod.Get, "", ("look", "0"), ("search", "HAL"));
+        Assert.Equal("/coupons/half", (string?)Assert.Single(found["replicants"]!.AsArray())!["path"]);
+        Assert.True((bool)(await ApiAsync("Site2", HttpMethod.Get, "", ("look", "0"), ("search", "shop"), ("limit", "1")))["more"]!);
+        Assert.Equal(0, requests);
+
+        // Site1 has its own item, which only the replica's content names.
+        Assert.Equal($"[{Coupon}]", (await ApiAsync("Site1", HttpMethod.Get, "/first", ("look", "0")))["needs"]!.ToJsonString());
+        Assert.Equal("/items/pen", (string?)(await ApiAsync("Site1", HttpMethod.Get, "/first"))["needs"]![0]!["path"]);
+        var stranger = new ApiRequest(HttpMethod.Get, ReplicationPaths.Replicants + "/first", [], MayChange: false);
+        var shown = await _sites.WithTimeAsync(_sites["Site1"].Replication!.Api.AnswerAsync(stranger).AsTask());
+        Assert.Equal(Confidential.Hidden, (string?)JsonNode.Parse(shown.Body.Span)!["needs"]![0]!["path"]);
+
+        _sites.Down.Add("Site1");
+        Assert.True((bool)(await ApiAsync("Site2", HttpMethod.Get, "/first", ("look", "0")))["needs"]![0]!["away"]!);
+        Assert.Contains("knows no replicant second", (string?)await ApiAsync("Site2", HttpMethod.Get, "/second"), StringComparison.Ordinal);
+    }
+
     private bool Has(string site) => _stored.ContainsKey($"{site}/orders/first");
 
     private Task<Asked> AskAsync(string site, string method, string path, string? scope = null, string body = "") => _sites.WithTimeAsync(

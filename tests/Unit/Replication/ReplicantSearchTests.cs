@@ -2,8 +2,10 @@ using System.Buffers;
 using System.Text;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Replication.Index;
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Store.Table;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Cheops.Tests.Unit.Replication;
 
@@ -22,6 +24,7 @@ public sealed class ReplicantSearchTests
     private static readonly string[] Services = ["shop", "kube", "other"];
 
     private readonly WatchedTable _table = new();
+    private readonly FakeTimeProvider _time = new();
     private readonly ResourceIndex _index;
     private readonly ReplicantSearch _search;
 
@@ -30,7 +33,7 @@ public sealed class ReplicantSearchTests
         Assert.True(ProfileLoader.TryRead(Encoding.UTF8.GetBytes(Profile), out var profile, out _));
         var profiles = ProfileLoader.Combine([profile!], out _);
         _index = new ResourceIndex("Site1", profiles, _table, new FixedGroups("Site1", "Site2"));
-        _search = new ReplicantSearch("Site1", profiles, _table, _index);
+        _search = new ReplicantSearch("Site1", profiles, _table, _index, _time);
         Add("shop", "orders", "/v1/orders", Order, "17");
         Add("shop", "images", "/v2/images", Image, Image);
         Add("shop", "images", "/v2/images", "a b/c", "a b/c");
@@ -48,9 +51,9 @@ public sealed class ReplicantSearchTests
         LocalIds = new ReplicantRecord { Key = new ReplicantKey("", "", ""), Resource = "", Group = default }.LocalIds.Add("Site1", localId).Add("Site2", "99"),
     });
 
-    private string[] Find(string name, string[]? services = null, Func<bool>? goesOn = null)
+    private string[] Find(string name, string[]? services = null)
     {
-        var named = _search.Find(name, services ?? Services, goesOn ?? (() => true));
+        var named = _search.Find(name, services ?? Services);
         Assert.True(named.IsExhaustive);
         return [.. named.Found.Select(record => record.Key.ToString())];
     }
@@ -101,10 +104,49 @@ public sealed class ReplicantSearchTests
     public void A_search_that_takes_too_long_is_not_whole()
     {
         for (var i = 0; i < 2_000; i++) Add("kube", "pods", "/api/v1/namespaces/c/pods", $"pod-{i}", $"pod-{i}");
-        Assert.False(_search.Find("nothing", Services, () => false).IsExhaustive);
         Assert.Empty(Find("nothing"));
-        Assert.Equal(["kube /api/v1/namespaces/c/pods/pod-1999"], Find("/api/v1/namespaces/c/pods/pod-1999", goesOn: () => false));
         Assert.Equal(["kube /api/v1/namespaces/c/pods/pod-1999"], Find("pod-1999"));
+
+        _time.AutoAdvanceAmount = TimeSpan.FromMilliseconds(Bounds.NameSearchTimeMaxMs);
+        Assert.False(_search.Find("nothing", Services).IsExhaustive);
+        Assert.False(_search.Containing("nothing", "", 10).IsExhaustive);
+        Assert.False(_search.FindAbbreviated("0b9a3f6e", Services).IsExhaustive);
+        Assert.Equal(["kube /api/v1/namespaces/c/pods/pod-1999"], Find("/api/v1/namespaces/c/pods/pod-1999"));
+    }
+
+    [Theory]
+    [InlineData("PODS/w", "", "web")]
+    [InlineData("Kube", "", "db", "web", "db")]
+    [InlineData("äpfel", "", "Äpfel")]
+    [InlineData("18", "", "5000000000000001")]
+    [InlineData("99", "other", "5000000000000001")]
+    [InlineData("/", "other", "5000000000000001")]
+    [InlineData("Site1", "")]
+    [InlineData("web/pods", "")]
+    public void A_text_is_searched_in_services_paths_and_local_ids(string text, string service, params string[] found)
+    {
+        Add("shop", "images", "/v2/images", "Äpfel", "Äpfel");
+        Assert.Equal(found, _search.Containing(text, service, 10).Found.Select(record => record.Key.MetaId));
+    }
+
+    [Fact]
+    public void A_search_ends_at_its_limit() => Assert.Equal(2, _search.Containing("pods", "", 2).Found.Count);
+
+    [Theory]
+    [InlineData("0b9a3f6e..2a77", 1)]
+    [InlineData("/v2/images/0b9a3f6e..2a77", 1)]
+    [InlineData("0B9A3F6E-55", 1)]
+    [InlineData("0b9a3f6e", 2)]
+    [InlineData("0b9a3f6", 0)]
+    [InlineData("0b9a3f6e..2a78", 0)]
+    [InlineData("/v1/orders/0b9a3f6e..2a77", 0)]
+    [InlineData("50000000", 0)]
+    [InlineData("deadbeef", 0)]
+    public void Only_a_uuid_may_be_abbreviated(string name, int count)
+    {
+        Add("shop", "images", "/v2/images", "0b9a3f6e-0000-4a53-9d0f-0f6f3c1b0000", "1");
+        Add("shop", "images", "/v2/images", "deadbeef-2", "2");
+        Assert.Equal(count, _search.FindAbbreviated(name, Services).Found.Count);
     }
 
     [Fact]
