@@ -989,6 +989,39 @@ public static class Bounds
     /// <summary>Replicants in one sample for drift.</summary>
     public const int SamplesMax = 3;
 
+    /// <summary>Most replicants whose differing replicas are remembered for the metrics.</summary>
+    public const int FindingsMax = 4_096;
+
+    /// <summary>Pause between two rounds in which differing replicas that are due are compared again.</summary>
+    public const int FindingsRoundPauseMs = 2_000;
+
+    /// <summary>Most replicants in one such round.</summary>
+    public const int FindingsPerRoundMax = 8;
+
+    /// <summary>A count of unfinished operations is reused for a millisecond per this many operations.</summary>
+    public const int VitalsOperationsPerMs = 10;
+
+    /// <summary>Pause between two evaluations of the alerts for the log.</summary>
+    public const int AlertPauseMs = 5_000;
+
+    /// <summary>A site that has an older operation pending raises an alert.</summary>
+    public const int LagAlertSeconds = 300;
+
+    /// <summary>Less free space for the data directory raises a warning.</summary>
+    public const int DiskLowSize = 256 * 1024 * 1024;
+
+    /// <summary>Less free space is a critical alert: the operation log soon cannot make its next segment.</summary>
+    public const int DiskFullSize = 16 * 1024 * 1024;
+
+    /// <summary>A certificate that ends sooner raises an alert.</summary>
+    public const int CertificateAlertSeconds = 14 * 86_400;
+
+    /// <summary>Two sites' clocks that differ by more raise an alert.</summary>
+    public const int ClockAlertSeconds = 60;
+
+    /// <summary>By how much a site's clock must be set or drift before its heartbeats tell that.</summary>
+    public const int ClockNewsMinMs = 2_000;
+
     /// <summary>Pause between two comparisons of all replicants, in milliseconds.</summary>
     public const int ComparePauseMs = 3_600_000;
 

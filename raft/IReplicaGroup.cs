@@ -15,6 +15,9 @@ public interface IReplicaGroup
     /// <summary>How it stands, as this site knows it.</summary>
     GroupStatus Status { get; }
 
+    /// <summary>The committed entries that each follower lacks. Only the leader knows them, once a follower has responded.</summary>
+    ImmutableDictionary<string, long> LagEntries => ImmutableDictionary<string, long>.Empty;
+
     /// <summary>The witness that votes; null when there is none, or it was removed.</summary>
     string? Witness => Founding.Witness is { } witness && !Status.Removed.Contains(witness) ? witness : null;
 
@@ -82,6 +85,11 @@ public sealed record GroupStatus(
     /// voted for. False says nothing, and a barrier gives the same certainty.
     /// </summary>
     public bool IsCaughtUp { get; init; }
+
+    /// <summary>Whether <see cref="Problem"/> is only an election, as a group has one whenever it wakes.</summary>
+    public bool IsElecting => Problem == Electing;
+
+    internal const string Electing = "no leader yet";
 
     /// <summary>Members that were removed, and count no longer.</summary>
     public ImmutableArray<string> Removed { get; init; } = [];

@@ -104,7 +104,7 @@ public sealed class AgentApi(IAgentStatus status, TimeProvider time, TimeSpan si
     {
         var metrics = new MetricsWriter();
         status.WriteMetrics(metrics);
-        SiteMetrics.Write(metrics, status.Sites, time.GetUtcNow(), silentAfter);
+        SiteMetrics.Write(metrics, status.Sites, time.GetUtcNow());
         return new ApiAnswer(200, MetricsWriter.MediaType, metrics.Written);
     }
 

@@ -12,16 +12,25 @@ namespace Cheops.Agent.Api;
 internal sealed class ApiHandler(AgentApi api, ChangeGuard changes) : IExchangeHandler
 {
     /// <inheritdoc/>
-    public ValueTask HandleAsync(Exchange exchange) => IsRead(exchange) && AgentApi.IsSameForAll(exchange.Path)
+    public ValueTask HandleAsync(Exchange exchange) => IsRead(exchange) && AgentApi.IsSameForAll(exchange.Path) && !IsScrape(exchange)
         ? RespondAsync(exchange, api.Answer(exchange.Request.Method, exchange.Target))
         : HandleForUserAsync(exchange);
 
     private static bool IsRead(Exchange exchange) => exchange.Request.Method is HttpMethod.Get or HttpMethod.Head;
 
+    // A scrape takes the groups' locks and asks the disk, which the thread of the sockets must not wait for.
+    private static bool IsScrape(Exchange exchange) => System.Text.Ascii.Equals(exchange.Path, AgentApi.MetricsPath);
+
     // Who asks is looked up in files and databases of the system, for which no other connection should wait.
     private async ValueTask HandleForUserAsync(Exchange exchange)
     {
         await Scheduling.Yield();
+        if (IsRead(exchange) && IsScrape(exchange))
+        {
+            await RespondAsync(exchange, api.Answer(exchange.Request.Method, exchange.Target));
+            return;
+        }
+
         var refusal = changes.Refuse(exchange.Request, exchange.Origin);
         var body = refusal is null ? await BodyAsync(exchange) : default;
         await RespondAsync(exchange, refusal is null || IsRead(exchange)

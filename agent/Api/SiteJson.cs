@@ -24,6 +24,7 @@ internal static class SiteJson
             WriteAge(json, "roundTripSecondsAgo", site.RoundTripAt, now);
         }
 
+        if (!site.IsSelf) WriteLink(json, site);
         json.WriteStartObject("services");
         foreach (var (service, version) in site.Services.OrderBy(pair => pair.Key, StringComparer.Ordinal)) json.WriteString(service, version);
         json.WriteEndObject();
@@ -38,6 +39,30 @@ internal static class SiteJson
         if (!site.IsSelf) WriteGrant(json, "allowedHere", site.Granted);
         if (site.AgentVersion.Length > 0) json.WriteString("agentVersion", site.AgentVersion);
         json.WriteEndObject();
+    }
+
+    private static void WriteLink(Utf8JsonWriter json, SiteStatus site)
+    {
+        if (site.Counts is { } counts)
+        {
+            json.WriteNumber("sentBytes", counts.Sent);
+            json.WriteNumber("receivedBytes", counts.Received);
+            json.WriteNumber("drops", counts.Drops);
+        }
+
+        if (site.ClockOffset is { } offset) json.WriteNumber("clockOffsetSeconds", offset.TotalSeconds);
+        if (!site.RoundTripsFromThere.IsEmpty)
+        {
+            json.WriteStartObject("roundTripsMs");
+            foreach (var to in site.RoundTripsFromThere.Keys.Order(StringComparer.Ordinal))
+                json.WriteNumber(to, Math.Round(site.RoundTripsFromThere[to].TotalMilliseconds, 3));
+            json.WriteEndObject();
+        }
+
+        if (site.AwayFromThere.IsEmpty) return;
+        json.WriteStartArray("unreachable");
+        foreach (var name in site.AwayFromThere) json.WriteStringValue(name);
+        json.WriteEndArray();
     }
 
     private static void WriteGrant(Utf8JsonWriter json, string name, Grant grant)

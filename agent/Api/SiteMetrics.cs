@@ -6,11 +6,9 @@ namespace Cheops.Agent.Api;
 /// <summary>Metrics of the links to other sites, from what the mesh knows of them.</summary>
 internal static class SiteMetrics
 {
-    public static void Write(MetricsWriter metrics, ImmutableArray<SiteStatus> sites, DateTimeOffset now, TimeSpan silentAfter)
+    public static void Write(MetricsWriter metrics, ImmutableArray<SiteStatus> sites, DateTimeOffset now)
     {
         var others = sites.Where(site => site is { IsSelf: false, IsIdle: false }).ToArray();
-        metrics.Metric("cheops_link_up", MetricKind.Gauge, "Whether the site at the other end of the link is up: heard from recently, taking requests. None for a site that has a link only while it is needed.");
-        foreach (var site in others) metrics.Sample(AgentApi.StateOf(site, now, silentAfter) == "up" ? 1 : 0, new MetricLabel("cheops_peer", site.Name));
         metrics.Metric("cheops_link_heard_seconds", MetricKind.Gauge, "Seconds since the site was last heard from; none when it never was.");
         foreach (var site in others.Where(site => site.HeardAt is not null))
             metrics.Sample(Math.Max(0, (now - site.HeardAt!.Value).TotalSeconds), new MetricLabel("cheops_peer", site.Name));

@@ -11,6 +11,7 @@ internal static class CommandTable
 {
     public static ImmutableArray<Command> All { get; } =
     [
+        StatusCommand.Command,
         AgentCommands.Agent,
         AgentCommands.Check,
         AgentCommands.Health,

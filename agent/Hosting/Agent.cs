@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Api;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Health;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Membership;
@@ -56,6 +57,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
     private readonly AgentReplication _replication;
     private readonly AgentMembership _membership;
     private readonly Members _members;
+    private readonly AgentHealth _health;
     private volatile AgentSettings _settings;
     private volatile bool _bound;
 
@@ -123,6 +125,8 @@ public sealed partial class Agent : IAgent, IAgentStatus
             Lent = _lent.Book,
         };
         _members.LeaveGroups = () => _replication.Opened?.Administration.LeaveAsync() ?? Task.FromResult("");
+        _health = new AgentHealth(context, this, _members, _replication);
+        _health.Load(_settings);
     }
 
     private RequestHandler MakeHandler() => RequestComposition.Compose(new RequestParts
@@ -146,10 +150,10 @@ public sealed partial class Agent : IAgent, IAgentStatus
 
     private ApiHandler MakeApi()
     {
-        var silence = TimeSpan.FromMilliseconds(Bounds.HeartbeatMs * (Bounds.HeartbeatsMissedMax + 1));
+        var status = new StatusApi(_settings.Site, AgentVersion.Text, _health.Read);
         var members = new MembersApi(_settings.Site, _members, _settings.Mesh.NatsUrl is not null, _context.Time);
         var ping = new PingApi(this, new LinkMeter(_mesh.Node, _deadlines, _context.Time), _membership.DialingOf);
-        var api = new AgentApi(this, _context.Time, silence, _replication, members, ping);
+        var api = new AgentApi(this, _context.Time, AgentHealth.SilentAfter, status, _replication, members, ping);
         return new ApiHandler(api, new ChangeGuard(_settings.Site, _settings.ApiGroup));
     }
 
@@ -189,6 +193,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
         _versions.Start();
         _watch.Start();
         _bound = true;
+        _health.Start();
         if (_settings.Join is { } line) _membership.StartJoining(line);
     }
 
@@ -223,6 +228,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
         // The files that are named now, read anew at the next handshake; all else as it was.
         await _membership.ChangeMeshAsync(async () =>
             _settings = await ReloadMeshAsync(before, fixedOnes.IsEmpty ? settings : before with { LogLevel = settings.LogLevel }));
+        _health.Load(_settings);
     }
 
     // Where a default scope names a site that is not linked yet, creates must be refused.
@@ -282,6 +288,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
+        await _health.DisposeAsync();
         await _listeners.CloseAsync();
         await _membership.StopJoiningAsync();
         _known.Dispose();
@@ -325,9 +332,8 @@ public sealed partial class Agent : IAgent, IAgentStatus
             .Select(service => new ServedService(service.Name, service.Counters));
         InterceptionMetrics.Write(metrics, [.. served, new ServedService(ServedService.Links, _listeners.LinkCounters)]);
         AgentMetrics.Write(metrics, _services.Values, _mesh, _workflows, _bodies);
-        var replication = _replication.Opened;
-        CollaborationMetrics.Write(metrics, _plans, _calls, replication?.Status.Lookups, replication?.Merging.ConflictCount ?? 0);
-        CollaborationMetrics.WriteAtRisk(metrics, replication?.AtRisk.Count ?? 0);
+        CollaborationMetrics.Write(metrics, _plans, _calls, _replication.Opened?.Status.Lookups);
+        Gauges.Write(metrics, _health.Read());
     }
 
     private void MeshLine(string line, bool serious)

@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using Cheops.Agent.Api;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Identity;
+using Cheops.Agent.Logging;
 using Cheops.Agent.Membership;
 using Cheops.Agent.Mesh.Node;
 using Cheops.Agent.Profiles;
@@ -16,6 +17,7 @@ using Cheops.Agent.Support;
 using Cheops.Agent.Transport;
 using Cheops.Agent.Workflows;
 using Cheops.Store.Log;
+using Microsoft.Extensions.Logging;
 
 namespace Cheops.Agent.Hosting;
 
@@ -36,6 +38,7 @@ internal sealed class AgentReplication(
     : IApiSection, IAsyncDisposable
 {
     private readonly string _site = context.Settings.Site;
+    private readonly ILogger _log = context.Log.CreateLogger("agent");
     private CredentialSeal? _seal;
     private ReplicationStores? _stores;
     private volatile IApiSection? _api;
@@ -107,7 +110,7 @@ internal sealed class AgentReplication(
             Workflows = Workflows,
             Loans = Loans,
             Lent = Lent,
-            Warn = warn,
+            Warn = (name, line) => _log.Event(LogLevel.Warning, name, line),
         });
         Opened = opened;
         mesh.HoldsReplicants = () => opened.Index.Any;

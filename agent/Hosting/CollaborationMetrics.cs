@@ -9,10 +9,8 @@ namespace Cheops.Agent.Hosting;
 /// <summary>Metrics of plans, and of requests sent to instances here and at other sites, under OpenTelemetry's name for HTTP clients.</summary>
 internal static class CollaborationMetrics
 {
-    public static void Write(MetricsWriter metrics, PlanCounters plans, CallCounters calls, LocatorCounters? elsewhere, int conflicts)
+    public static void Write(MetricsWriter metrics, PlanCounters plans, CallCounters calls, LocatorCounters? elsewhere)
     {
-        metrics.Metric("cheops_conflicts", MetricKind.Gauge, "Acknowledged changes that have lost in a merge, and wait for a person.");
-        metrics.Sample(conflicts);
         metrics.Metric("cheops_elsewhere_paths_total", MetricKind.Counter, "Paths that the instance here answered with 404 and that may name a replicant of other sites: these were asked, or left alone since too much was asked.");
         metrics.Sample(elsewhere?.Asked ?? 0, new MetricLabel("asked", "yes"));
         metrics.Sample(elsewhere?.Shed ?? 0, new MetricLabel("asked", "no"));
@@ -32,10 +30,6 @@ internal static class CollaborationMetrics
                 metrics.Sample(sending.Outcomes(kind), new MetricLabel("cheops_service", service), new MetricLabel("cheops_peer", peer), new MetricLabel("outcome", NameOf(kind)));
         }
     }
-
-    public static void WriteAtRisk(MetricsWriter metrics, int count) => metrics
-        .Metric("cheops_replicants_at_risk", MetricKind.Gauge, "Resources here that rely on something of a site that is away.")
-        .Sample(count);
 
     private static string NameOf(PlanFate fate) => fate switch
     {

@@ -1,5 +1,8 @@
 using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using Cheops.Agent.Health;
 using Cheops.Agent.Membership.State;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Support;
@@ -22,6 +25,7 @@ internal sealed class Members : IAsyncDisposable
     private readonly Newcomers _newcomers;
     private readonly Departures _departures;
     private readonly CancellationTokenSource _closing = new();
+    private readonly ConditionalWeakTable<GivenCertificates, object> _ends = [];
     private Task? _running;
 
     /// <summary>Reads what was kept.</summary>
@@ -93,9 +97,13 @@ internal sealed class Members : IAsyncDisposable
         {
             if (site.IsSelf)
             {
-                var contest = _links.Twin
-                    ?? (state is null ? null : state.Catalog.ContestFor(site.Name) ?? Disagreements.OfRemoval(state, state.Own));
-                return site with { InvitedBy = InviterOf(state?.Own), Reason = contest ?? site.Reason };
+                var contest = _links.Twin ?? state?.Catalog.ContestFor(site.Name);
+                return site with
+                {
+                    InvitedBy = InviterOf(state?.Own),
+                    IsDuplicated = site.IsDuplicated || _links.Twin is not null,
+                    Reason = contest ?? (state is null ? null : Disagreements.OfRemoval(state, state.Own)) ?? site.Reason,
+                };
             }
 
             if (!invited.TryGetValue(site.Name, out var other) || _parts.IsUnproven(site.Name)) return site with { IsProven = false };
@@ -104,6 +112,26 @@ internal sealed class Members : IAsyncDisposable
             return site with { IsProven = true, InvitedBy = InviterOf(other), Reason = reason, Dissents = doubting.Contains(site.Name) };
         }
     }
+
+    /// <summary>When the certificates end with which this site dials others. They are renewed only while those are reachable.</summary>
+    public IEnumerable<CertificateEnd> CertificateEnds() => _kept.State is not { } state ? [] : state.Others
+        .Where(other => state.Certificates.ContainsKey(other.Key) && _kept.IsLinked(state, other) && state.Own.Dials(other))
+        .DistinctBy(static other => other.Site)
+        .Select(other => new CertificateEnd(CertificateEnd.Invited, other.Site, EndOf(state.Certificates[other.Key])));
+
+    private DateTimeOffset EndOf(GivenCertificates given) => (DateTimeOffset)_ends.GetValue(given, static one =>
+    {
+        try
+        {
+            using var certificate = X509CertificateLoader.LoadCertificate(one.Control.Span);
+            return new DateTimeOffset(certificate.NotAfter.ToUniversalTime());
+        }
+        catch (CryptographicException)
+        {
+            // A certificate that cannot be read is of as much use as one that has ended.
+            return DateTimeOffset.UnixEpoch;
+        }
+    });
 
     private static string InviterOf(SiteEntry? site) =>
         site?.Facts is not { } facts ? "" : facts.InvitedBy.Length > 0 ? facts.InvitedBy : facts.AdmittedBy;

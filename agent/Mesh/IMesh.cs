@@ -186,6 +186,15 @@ public sealed record SiteStatus
     /// <summary>Whether its link is to carry as little as possible while nobody uses it.</summary>
     public bool IsMetered => Heartbeat.TotalMilliseconds > Bounds.HeartbeatMs;
 
+    /// <summary>Whether two machines run under its name.</summary>
+    public bool IsDuplicated { get; init; }
+
+    /// <summary>How far its clock is ahead of this site's; null when that is not known.</summary>
+    public TimeSpan? ClockOffset { get; init; }
+
+    /// <summary>What the links to it have carried; null when it has had none. These counters go on growing.</summary>
+    public LinkCounts? Counts { get; init; }
+
     /// <summary>Whether it is down although its connection seems to stand.</summary>
     public bool IsSilent { get; init; }
 

@@ -110,6 +110,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         var changes = new RecentChanges(context);
         var conflicts = new WriteConflictDetector(context, changes);
         var retrier = new FailedReplicaRetrier(context, groups, Index, changes, reconciler, instance.Origins);
+        var findings = new DriftFindings(context, groups, Index, checks);
         var deletions = new PendingDeletions(context, Index, instance);
 
         // Operators, writes and reads.
@@ -164,6 +165,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         var finder = new ReplicantFinder(context, search);
         var confirmation = new ReplicaConfirmation(context, groups, Index, instance);
         Status = new ReplicationStatus(parts.Site, parts.Mesh, groups, administration, Index, checks, conflicts, _locator);
+        Vitals = new VitalsReader(context, groups, administration, findings, conflicts, () => Merging.ConflictCount, () => AtRisk.Count);
         var (outcomes, gone) = (new RepairOutcomes(context, Index, reconciler), new GoneReplicants(groups, Index, checks));
         var siteCommands = new SiteCommands(context, groups, administration, finder, Index, checks, reconciler, outcomes);
         var needs = new NeedFinder(context, groups, Index, instance, probe, preflight, checks);
@@ -183,7 +185,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             new ModeCommand(context, groups, finder, Index, instance, handovers),
             new OperationCommands(context, groups, administration, Status, waits),
             new ConflictCommands(context, groups, Index, Merging),
-            new GroupCommands(context, groups, administration, Status, parts.RemoveFromMesh));
+            new GroupCommands(context, groups, administration, Status, Vitals, parts.RemoveFromMesh));
 
         _housekeeping = new Housekeeping(
             context,
@@ -201,6 +203,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             differenceCalls.Tick,
             new ReplicaVerifier(context, groups, Index, instance, probe, divider.RestoreAsync).Tick,
             new DriftScanner(context, groups, Index, changes, checks).Tick,
+            findings.Tick,
             new ShareRebalancer(context, groups, Index, silent, divider, parts.TakeOverAfter).Tick,
             reporter.Tick);
     }
@@ -225,6 +228,8 @@ internal sealed class SiteReplication : IAsyncDisposable
     public AtRisk AtRisk { get; }
 
     public ReplicationStatus Status { get; }
+
+    public VitalsReader Vitals { get; }
 
     public IApiSection Api { get; }
 

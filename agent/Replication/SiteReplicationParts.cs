@@ -73,6 +73,6 @@ internal sealed record SiteReplicationParts
     /// <summary>Removes an invited site from the mesh, as <see cref="GroupCommands"/> needs it.</summary>
     public Func<string, string, Task<bool>> RemoveFromMesh { get; init; } = static (_, _) => Task.FromResult(false);
 
-    /// <summary>Writes a warning to the log.</summary>
-    public required Action<string> Warn { get; init; }
+    /// <summary>Writes a warning to the log: the name of its event, and its line.</summary>
+    public required Action<string, string> Warn { get; init; }
 }

@@ -11,6 +11,9 @@ public sealed record HeartbeatStatus
     /// <summary>Bytes of a heartbeat that leaves the status out. One with a status has more.</summary>
     public const int BriefSize = 10;
 
+    // The end of the year 9999.
+    private const long ClockMaxMs = 253_402_300_799_999;
+
     /// <summary>The last sequence received from the peer; 0 for none.</summary>
     public ulong Echo { get; init; }
 
@@ -52,6 +55,9 @@ public sealed record HeartbeatStatus
 
     /// <summary>The longest <c>CHEOPS_HEARTBEAT</c> that the sender follows; 0 for any.</summary>
     public int HeartbeatMaxMs { get; init; }
+
+    /// <summary>The sender's time, in milliseconds since 1970, at which its frames' "sent at" was 0; 0 where it does not say.</summary>
+    public long ClockMs { get; init; }
 
     /// <summary>What the two sites need not compare while it is equal.</summary>
     public Digests Digests { get; init; } = Digests.None;
@@ -102,6 +108,7 @@ public sealed record HeartbeatStatus
         if (RestMs > 0) json.WriteNumber("rest", RestMs);
         if (HeartbeatMs > 0) json.WriteNumber("heartbeat", HeartbeatMs);
         if (HeartbeatMaxMs > 0) json.WriteNumber("heartbeatMax", HeartbeatMaxMs);
+        if (ClockMs != 0) json.WriteNumber("clock", ClockMs);
         if (Digests.Groups != 0) json.WriteNumber("groups", Digests.Groups);
         if (Digests.Catalog != 0) json.WriteNumber("catalog", Digests.Catalog);
         if (Digests.Samples != 0) json.WriteNumber("samples", Digests.Samples);
@@ -169,6 +176,7 @@ public sealed record HeartbeatStatus
                 RestMs = (int)Math.Clamp(Number(root, "rest"), 0, Bounds.HeartbeatRestMaxMs),
                 HeartbeatMs = (int)Math.Clamp(Number(root, "heartbeat"), 0, Bounds.HeartbeatSettingMaxMs),
                 HeartbeatMaxMs = (int)Math.Clamp(Number(root, "heartbeatMax"), 0, Bounds.HeartbeatSettingMaxMs),
+                ClockMs = Math.Clamp(Number(root, "clock"), -ClockMaxMs, ClockMaxMs),
                 Digests = new Digests(Number(root, "groups"), Number(root, "catalog"), Number(root, "samples")),
                 Away = root.TryGetProperty("away", out var away) ? [.. (away.GetString() ?? "").Split(',', Bounds.SiteCountMax)] : [],
                 Asks = root.TryGetProperty("asks", out var asks) && asks.GetBoolean(),

@@ -52,7 +52,7 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
             }
 
             if (!_members.ReachesMajority) return $"no majority: {_members.Unreached} not reached";
-            return _node.Current is { Leader: null } && Count > 0 ? "no leader yet" : "";
+            return _node.Current is { Leader: null } && Count > 0 ? GroupStatus.Electing : "";
         }
     }
 

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Cheops.Proto.Operations;
 using Cheops.Raft.Consensus;
 using Cheops.Raft.Log;
@@ -105,6 +106,9 @@ internal sealed class ReplicaGroup : IReplicaGroup
             };
         }
     }
+
+    /// <inheritdoc/>
+    public ImmutableDictionary<string, long> LagEntries => _node.Current?.Leadership?.LagEntries ?? ImmutableDictionary<string, long>.Empty;
 
     // ---- for those who use it -------------------------------------------------------------------------------------------
 

@@ -28,6 +28,9 @@ internal sealed class FollowerFeed(Leadership leader, string follower, long firs
     /// <inheritdoc cref="FollowerProgress.Match"/>
     public long MatchIndex => _progress.Match;
 
+    /// <inheritdoc cref="FollowerProgress.LastMatch"/>
+    public long LastMatchIndex => _progress.LastMatch;
+
     public int BytesInFlight => _progress.BytesInFlight;
 
     /// <summary>The last <see cref="Leadership.Round"/> in which the follower has accepted this site as its leader.</summary>

@@ -19,6 +19,9 @@ internal sealed class FollowerProgress(long next)
     /// <summary>The last index that the follower is known to hold durably; 0 when none is known.</summary>
     public long Match { get; private set; }
 
+    /// <summary>The last <see cref="Match"/> that was known. It is for people, and no commit may count on it.</summary>
+    public long LastMatch { get; private set; }
+
     public int BytesInFlight { get; private set; }
 
     /// <summary>Whether no entries are sent until the follower has responded to a heartbeat.</summary>
@@ -37,6 +40,7 @@ internal sealed class FollowerProgress(long next)
     public void Taken(long last, int bytes)
     {
         (Match, Next, _stepBack) = (Math.Max(Match, last), Math.Max(Next, last + 1), 1);
+        LastMatch = Match;
         Settle(bytes);
     }
 

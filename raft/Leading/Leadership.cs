@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Cheops.Raft.Groups;
 using Cheops.Raft.Log;
 using Cheops.Raft.Protocol;
@@ -65,6 +66,22 @@ internal sealed class Leadership
 
     /// <summary>The bytes of entries that wait for an acknowledgement.</summary>
     public int BytesInFlight => _feeds.Sum(static feed => feed.BytesInFlight);
+
+    /// <inheritdoc cref="IReplicaGroup.LagEntries"/>
+    public ImmutableDictionary<string, long> LagEntries
+    {
+        get
+        {
+            var (lags, committed) = (ImmutableDictionary<string, long>.Empty, Log.CommitIndex);
+            lock (Gate)
+            {
+                foreach (var feed in _feeds)
+                    lags = feed.LastMatchIndex > 0 ? lags.SetItem(feed.Follower, Math.Max(0, committed - feed.LastMatchIndex)) : lags;
+            }
+
+            return lags;
+        }
+    }
 
     public FollowerFeed? FeedOf(string site) => Array.Find(_feeds, feed => feed.Follower == site);
 

@@ -10,6 +10,7 @@ declare -A tests_of=(
   [old-kubernetes]="tests with the oldest Kubernetes"
   [openstack]="tests with OpenStack"
   [everyday]="tests with a registry, Gitea and the other everyday applications"
+  [promtool]="tests of the alerting rules"
   [arm64]="the executable for arm64"
   [npm]="the Dockerfile's linter"
 )
@@ -23,6 +24,7 @@ wanted_needs=() wanted_packages=() plan=()
 provide() {
   case $1 in
     kubernetes | old-kubernetes | openstack | everyday) scripts/setup-apps "${@:2}" "$1" ;;
+    promtool) scripts/lib/check-alerts --install "${@:2}" ;;
     nats-servers) scripts/lib/nats-servers "${@:2}" ;;
     releases) if long && [ -z "${RELEASES_DIR:-}" ]; then scripts/lib/releases --build "${@:2}"; else scripts/lib/releases "${@:2}"; fi ;;
     root)

@@ -465,6 +465,7 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
             IsSelf = true,
             State = _draining ? SiteState.Draining : SiteState.Up,
             Reason = Sessions.Select(link => link.Beats.Twin).FirstOrDefault(twin => twin is not null) ?? "",
+            IsDuplicated = Sessions.Any(static link => link.Beats.Twin is not null),
             HeardAt = _time.GetUtcNow(),
             RoundTrip = TimeSpan.Zero,
             RoundTripAt = _time.GetUtcNow(),

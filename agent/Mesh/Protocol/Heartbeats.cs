@@ -10,6 +10,7 @@ internal sealed class Heartbeats(
 {
     private readonly StatusExchange _statuses = new();
     private readonly LinkUse _use = new();
+    private readonly WallClocks _clocks = new();
     private HeartbeatStatus _own = new();
     private bool _isPartner;
     private bool _hasWorked;
@@ -81,6 +82,9 @@ internal sealed class Heartbeats(
                     Reason = liveness.HasTwin(NowUs)
                         ? $"two machines run as {Peer}, and the link stays with the one that was there first: end one of them"
                         : liveness.Reason,
+                    IsDuplicated = liveness.HasTwin(NowUs),
+                    ClockOffset = _clocks.Offset,
+                    Counts = Counts,
                     HeardAt = InstantOf(liveness.SignUs),
                     RoundTrip = liveness.RoundTripUs < 0 ? null : TimeSpan.FromMicroseconds(liveness.RoundTripUs),
                     Delay = TimeSpan.FromMicroseconds(liveness.DelayUs),
@@ -196,6 +200,7 @@ internal sealed class Heartbeats(
         lock (Gate)
         {
             _own = _own with { HeartbeatMs = status.HeartbeatMs, HeartbeatMaxMs = status.HeartbeatMaxMs };
+            status = status with { ClockMs = _clocks.Own(time.GetUtcNow(), NowUs) };
             (frame, status) = liveness.Next(IsMetered && liveness.IsUp ? AsMetered(status) : status with { Away = [] }, NowUs);
             payload = _statuses.Write(ref frame, status, liveness.IsUp, IsMetered);
         }
@@ -239,6 +244,7 @@ internal sealed class Heartbeats(
             if (change == LivenessChange.Ignored) return;
             if (status.RoundTrips != PeerStatus.RoundTrips)
                 _roundTripsFromThere = status.RoundTrips.ToImmutableDictionary(to => to.Key, to => TimeSpan.FromMicroseconds(to.Value));
+            _clocks.Compare(status.ClockMs, frame.SentAtMs + liveness.LatenessMs(frame.SentAtMs, now), time.GetUtcNow());
             _statuses.Keep(frame, status, liveness.IsHeardBy(frame));
             transport.PeerSharesBulk = status.SharesBulk;
             var (isNewEpoch, isTurn) = (link.Follow(frame, change), _statuses.IsMutual && liveness.JoinsIn());

@@ -18,6 +18,7 @@ internal sealed class GroupCommands(
     GroupRegistry groups,
     SiteAdministration administration,
     ReplicationStatus status,
+    VitalsReader vitals,
     Func<string, string, Task<bool>> removeFromMesh)
 {
     private readonly string _site = context.Site;
@@ -25,7 +26,11 @@ internal sealed class GroupCommands(
     public ApiAnswer List() => ApiAnswer.Json(200, json =>
     {
         json.WriteString("site", _site);
-        json.WriteArray("groups", status.Groups(), StatusJson.Group);
+        json.WriteArray("groups", status.Groups(), (json, group) =>
+        {
+            StatusJson.Group(json, group);
+            StatusJson.Members(json, group, vitals.MembersOf(group), context.Time.GetUtcNow());
+        });
     });
 
     public async Task<ApiAnswer> LeadAsync(string id, string leader)

@@ -88,6 +88,7 @@ internal sealed class OperationCommands(
             await group.ResolveAsync(resolution, deadline.Token);
         }
 
+        if (how != Resolve.Retry) context.Events.Publish(new OperationWaived(operation.Key));
         return Show(group, group.Find(id) ?? operation, request);
     }
 

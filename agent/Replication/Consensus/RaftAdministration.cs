@@ -91,6 +91,7 @@ internal sealed class RaftAdministration(string site, ReplicaGroups groups, Move
         var (open, diverged) = runner.Read(state => (state.OpenCount, state.Open.Count(operation => operation.IsDiverged)));
         string[] problems = [status.Problem, runner.Problem, groups.RiskOf(runner.Founding)];
         string[] all = [groups.WhyNotAllowed(runner), status.Dispute, problems.FirstOrDefault(problem => problem.Length > 0, "")];
+        var isRemoved = status.Removed.Contains(site);
         return new GroupView(runner.Founding.Id, runner.Founding.Sites)
         {
             Witness = runner.Group.Witness,
@@ -103,6 +104,9 @@ internal sealed class RaftAdministration(string site, ReplicaGroups groups, Move
             AppliedIndex = status.AppliedIndex,
             OpenOperations = open,
             DivergedOperations = diverged,
+            Outage = isRemoved || all[0].Length > 0 || status.IsElecting || !runner.Founding.Sites.Contains(site) ? "" : status.Problem,
+            IsRemoved = isRemoved,
+            LagEntries = runner.Group.LagEntries,
             Problem = string.Join("; ", all.Where(problem => problem.Length > 0)),
         };
     }

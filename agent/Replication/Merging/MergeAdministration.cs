@@ -14,11 +14,13 @@ internal sealed class MergeAdministration(string self, MergeProtocol protocol, R
 
     public ImmutableArray<GroupView> DescribeGroups() =>
     [
-        .. protocol.All.Select(static group => new GroupView(group.Id, group.Sites)
+        .. protocol.All.Select(group => new GroupView(group.Id, group.Sites)
         {
             Operator = Operation.Mergeable,
             OpenOperations = group.Open(static _ => true).Length,
             DivergedOperations = group.Diverged().Length,
+            Outage = group.Store.Problem?.Message ?? "",
+            IsRemoved = group.Roster.IsOut(self),
             Problem = group.Store.Problem?.Message ?? group.Roster.Problem ?? group.Partners.DescribeCut()
                 ?? group.Peers.Select(static peer => peer.Problem).FirstOrDefault(static text => text.Length > 0, ""),
         }),

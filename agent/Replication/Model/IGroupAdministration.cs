@@ -31,6 +31,15 @@ internal sealed record GroupView(GroupId Id, ImmutableArray<string> Sites)
 
     /// <summary>What is wrong with the group or threatens it, for a person; empty for nothing.</summary>
     public string Problem { get; init; } = "";
+
+    /// <summary>Why the group accepts no changes here; empty when it does, and after a narrowing or a removal.</summary>
+    public string Outage { get; init; } = "";
+
+    /// <summary>Whether this site was removed from the group.</summary>
+    public bool IsRemoved { get; init; }
+
+    /// <summary>The entries that each other voter lacks, as far as this site knows that as the leader.</summary>
+    public ImmutableDictionary<string, long> LagEntries { get; init; } = ImmutableDictionary<string, long>.Empty;
 }
 
 /// <summary>An immutable snapshot of a replicant's move that is under way.</summary>

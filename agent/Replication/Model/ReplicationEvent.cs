@@ -20,7 +20,11 @@ internal sealed record ReplicaDeleted(ReplicantRecord Replicant, Operation? Requ
 /// <summary>This site's terminating replica is gone, or has gone with its container.</summary>
 internal sealed record ReplicaGone(ReplicantRecord Replicant) : ReplicationEvent;
 
+/// <summary>A person has skipped an operation at a site, or taken it for done. That replica may differ from now on.</summary>
+internal sealed record OperationWaived(ReplicantKey Key) : ReplicationEvent;
+
 /// <summary>An event that a person should know of. Each kind has a line in the log, so none has a service's text.</summary>
+/// <remarks>The name of the type is the line's <c>event</c>, and public.</remarks>
 internal abstract record Notice : ReplicationEvent;
 
 /// <summary>An attempt did not succeed, and the operation is retried.</summary>
@@ -35,8 +39,16 @@ internal sealed record OperationFailed(OperationView Operation, string Reason) :
 /// <summary>This site's service has refused an accepted operation, or its repetition.</summary>
 internal sealed record OperationRefused(OperationView Operation, int Status, bool IsInDoubt) : Notice;
 
-/// <summary>This site may have executed an operation that another deciding site has refused.</summary>
-internal sealed record OperationInDoubt(OperationView Operation, string Reason) : Notice;
+/// <summary>This site records that it may have executed an operation, and cannot tell.</summary>
+internal sealed record OperationInDoubt(OperationView Operation, string Reason) : Notice
+{
+    /// <summary>The notice for a result. The excerpt of one with a status may be a service's text, and is left out.</summary>
+    public static OperationInDoubt Of(OperationView operation, ServiceResult result) => new(
+        operation,
+        result.Status > 0 ? $"it may have been executed despite the status {result.Status}"
+        : result.Excerpt.Length > 0 ? result.Excerpt
+        : "it may have been executed");
+}
 
 /// <summary>The resource under a replica's name may be another resource, so the operation is not sent.</summary>
 internal sealed record ReplicaUnconfirmed(OperationView Operation, string Reason) : Notice;

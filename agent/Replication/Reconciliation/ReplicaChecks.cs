@@ -20,11 +20,18 @@ internal sealed class ReplicaChecks(ReplicationContext context, GroupRegistry gr
 
     private readonly ExpiringMap<ReplicantKey, ReplicaCheck[]> _last = new(Bounds.RecentChangesMax, TimeSpan.MaxValue, context.Time);
 
+    /// <summary>Told the result of each comparison, and an empty one for a replicant that a repair has changed.</summary>
+    public Action<ReplicantKey, ReplicaCheck[]>? Checked { get; set; }
+
     /// <summary>The last check of a site's replica; null when none is remembered.</summary>
     public ReplicaCheck? LastAt(ReplicantKey key, string site) => _last.Find(key)?.FirstOrDefault(check => check.Site == site);
 
     /// <summary>Drops the last check of a replicant that a repair has changed.</summary>
-    public void Forget(ReplicantKey key) => _last.Remove(key);
+    public void Forget(ReplicantKey key)
+    {
+        _last.Remove(key);
+        Checked?.Invoke(key, []);
+    }
 
     /// <summary>Checks replicants that are about to be shown, the suspect and the stale ones first. It waits for a moment only.</summary>
     public async Task RefreshAsync(IEnumerable<ReplicantRecord> shown)
@@ -98,6 +105,7 @@ internal sealed class ReplicaChecks(ReplicationContext context, GroupRegistry gr
         var checks = await CompareAsync(record, withData, cancellation);
         _last.Set(record.Key, [.. checks.Select(check =>
             previous.FirstOrDefault(old => check.State == ReplicaState.Unknown && old.Site == check.Site) ?? check with { At = now })]);
+        Checked?.Invoke(record.Key, [.. checks]);
         return checks;
     }
 

@@ -35,6 +35,10 @@ internal sealed class WriteConflictDetector(ReplicationContext context, RecentCh
         return null;
     }
 
+    /// <summary>The replicants whose reported conflict still goes on.</summary>
+    public IEnumerable<ReplicantKey> Contested() =>
+        _reported.ToArray().Select(static one => one.Key).Where(key => WritersOf(key) is not null);
+
     /// <summary>Finds two writers whose last four changes alternate between two requests.</summary>
     /// <param name="changes">A replicant's last changes, oldest first.</param>
     /// <returns>The last change of each, the newer first; null when there are none.</returns>

@@ -11,9 +11,13 @@ internal static class ReplicationLog
 {
     private const string SeeOperations = "'cheops operations' shows it";
 
-    /// <summary>Has every notice of a site written as a warning.</summary>
-    public static void Subscribe(ReplicationContext context, Action<string> warn) =>
-        context.Events.Subscribe<Notice>(notice => warn(LineFor(notice, context.Site)));
+    /// <summary>Has every notice of a site written as a warning, with the name of its event and its line.</summary>
+    public static void Subscribe(ReplicationContext context, Action<string, string> warn) =>
+        context.Events.Subscribe<Notice>(notice => warn(EventFor(notice), LineFor(notice, context.Site)));
+
+    /// <summary>The public name of a notice's event. One name finds all failures, whatever their cause.</summary>
+    public static string EventFor(Notice notice) =>
+        notice is OperationRefused { IsInDoubt: false } or BodyLost ? nameof(OperationFailed) : notice.GetType().Name;
 
     public static string LineFor(Notice notice, string site) => notice switch
     {

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using Cheops.Agent.Api;
+using Cheops.Agent.Health;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Reconciliation;
@@ -77,6 +78,21 @@ internal static class StatusJson
         json.WriteNumber("divergedOperations", group.DivergedOperations);
         json.WriteUnlessEmpty("problem", group.Problem);
     }
+
+    /// <summary>Writes how far each member of a group is.</summary>
+    public static void Members(Utf8JsonWriter json, GroupView group, List<MemberVitals> members, DateTimeOffset now) =>
+        json.WriteBySite("members", members, static member => member.Site, member =>
+        {
+            json.WriteString("role", group.Operator == (byte)ReplicationOperator.Mergeable ? "peer"
+                : member.Site == group.Witness ? "witness"
+                : member.Site == group.Leader ? "leader"
+                : "follower");
+            json.WriteNumber("pendingOperations", member.Pending.Count);
+            json.WriteNumber("failedOperations", member.Failed.Count);
+            json.WriteNumber("inDoubtOperations", member.InDoubt.Count);
+            json.WriteNumber("oldestSeconds", member.Pending.AgeSeconds(now));
+            if (member.LagEntries is { } entries) json.WriteNumber("lagEntries", entries);
+        });
 
     public static void Replicant(Utf8JsonWriter json, ReplicantView replicant, ApiRequest reader)
     {

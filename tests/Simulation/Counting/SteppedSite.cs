@@ -94,7 +94,7 @@ internal sealed class SteppedSite(int number) : IRequestLog
                 parts,
                 machines => new(Host = new GroupHost(log, new GroupLogRecovery(), transport, machines, retention, time, new(1), Options)),
                 static () => []),
-            Warn = Warn,
+            Warn = (_, line) => Warn(line),
         });
         var handler = RequestComposition.Compose(new RequestParts
         {

@@ -263,7 +263,7 @@ internal sealed partial class Site
                     parts with { AcceptCopy = _site._isCopy ? () => _site._isCopy = false : null },
                     machines => new(_siteGroups = new SiteGroups(_world.Life, Join(founding => Life.Make(() => machines(founding))), LogOf)),
                     static () => []),
-                Warn = Warn,
+                Warn = (_, line) => Warn(line),
             });
             var handler = RequestComposition.Compose(new RequestParts
             {

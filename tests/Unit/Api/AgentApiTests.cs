@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json;
 using Cheops.Agent.Api;
+using Cheops.Agent.Health;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
@@ -16,7 +17,9 @@ public sealed class AgentApiTests
     private static readonly DateTimeOffset Now = new(2026, 3, 1, 12, 0, 0, TimeSpan.Zero);
 
     private readonly FakeTimeProvider _time = new(Now);
-    private readonly FakeStatus _status = new();
+    private readonly FakeStatus _status;
+
+    public AgentApiTests() => _status = new(_time);
 
     private ApiAnswer Get(string target, HttpMethod method = HttpMethod.Get) =>
         new AgentApi(_status, _time, TimeSpan.FromSeconds(3)).Answer(method, Encoding.ASCII.GetBytes(target));
@@ -132,7 +135,7 @@ public sealed class AgentApiTests
         Assert.Equal("Allow: GET, HEAD\r\n", Encoding.ASCII.GetString(posted.Fields!.Written));
     }
 
-    private sealed class FakeStatus : IAgentStatus
+    private sealed class FakeStatus(TimeProvider time) : IAgentStatus
     {
         public InterceptionCounters Counters { get; } = new();
 
@@ -149,6 +152,7 @@ public sealed class AgentApiTests
         {
             InterceptionMetrics.Write(metrics, [new ServedService("shop", Counters), new ServedService("glance", new InterceptionCounters())]);
             ProcessMetrics.Write(metrics, "0.1.0", "Site1", Now);
+            Gauges.Write(metrics, new Vitals(Site, time.GetUtcNow(), TimeSpan.FromSeconds(3)) { Readiness = Readiness, Sites = Sites });
         }
     }
 }

@@ -24,7 +24,8 @@ public sealed class ArchitectureTests
         "Translation/Shares", "Workflows", "Planning",
 
         // One request at one site.
-        "Interception", "Logging", "Calls/Bodies", "Calls", "Identity", "Requests/Links", "Requests", "Api", "Membership", "Pinging",
+        "Interception", "Logging", "Calls/Bodies", "Calls", "Identity", "Requests/Links", "Requests", "Api",
+        "Health", "Membership", "Pinging",
 
         // One request at several sites.
         "Otherwise", "Spread/Fetching", "Spread/Merging", "Spread/Watching", "Spread", "Spread/Known",

@@ -284,7 +284,7 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 RemoveFromMesh = (site, _) => Task.FromResult(RemoveFromMesh(site)),
                 GoneSites = () => _all.Gone(Name),
                 TakeOverAfter = _all.TakeOverAfter,
-                Warn = Warnings.Enqueue,
+                Warn = (_, line) => Warnings.Enqueue(line),
             });
             ComposeHandler();
         }

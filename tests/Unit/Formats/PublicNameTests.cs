@@ -5,6 +5,7 @@ using System.Reflection.PortableExecutable;
 using System.Text;
 using Cheops.Agent.Api;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Health;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
@@ -83,8 +84,9 @@ public sealed class PublicNameTests
         var metrics = new MetricsWriter();
         InterceptionMetrics.Write(metrics, []);
         ProcessMetrics.Write(metrics, "0.1.0", "Site1", time.GetUtcNow());
-        CollaborationMetrics.Write(metrics, new PlanCounters(), new CallCounters(time), null, 0);
-        SiteMetrics.Write(metrics, [], time.GetUtcNow(), TimeSpan.Zero);
+        CollaborationMetrics.Write(metrics, new PlanCounters(), new CallCounters(time), null);
+        SiteMetrics.Write(metrics, [], time.GetUtcNow());
+        Gauges.Write(metrics, new Vitals("Site1", time.GetUtcNow(), TimeSpan.Zero) { Readiness = new(true, ["shop"], false) });
         var lines = Encoding.UTF8.GetString(metrics.Written.Span).Split('\n');
         _golden.AddSet("types", lines.Where(line => line.StartsWith("# TYPE ", StringComparison.Ordinal)).Select(line => line[7..]));
         _golden.AddSet("samples", lines.Where(line => line.StartsWith("cheops_", StringComparison.Ordinal)));
@@ -104,6 +106,9 @@ public sealed class PublicNameTests
             .SelectMany(type => type.GetMethods(All))
             .SelectMany(method => method.GetCustomAttributes<LoggerMessageAttribute>(), (method, one) =>
                 $"{one.EventId,4} {one.EventName} {one.Level} {string.Join(' ', MembersOf(method))}"));
+        _golden.AddSet("notices of replication", Agent.GetTypes()
+            .Where(type => type.IsSubclassOf(typeof(Notice)) && !type.IsAbstract).Select(type => type.Name));
+        _golden.AddSet("alerts", AlertRules.All.Select(rule => $"{rule.Name} {rule.Severity} {rule.Topic}"));
         _golden.Check("log-events");
 
         static IEnumerable<string?> MembersOf(MethodInfo method) => method.GetParameters()

@@ -35,7 +35,7 @@ internal sealed class ExecutionBench : IDisposable
         Profiles = ProfileLoader.Combine([read!], out _);
         _seal = CredentialSeal.Open(Path.Combine(_directory.FullName, "key"));
         var context = ContextOf("Site1", Profiles, Time);
-        ReplicationLog.Subscribe(context, Warnings.Add);
+        ReplicationLog.Subscribe(context, (_, line) => Warnings.Add(line));
         Index = new ResourceIndex("Site1", Profiles, new MemoryReplicantTable(), new FixedGroups(Sites));
         Ids = new IdTranslation(Index.Store);
         Instance = new LocalInstance(context, shop, Ids, _seal, own ?? NoServiceCredentials.Instance, bytes => bytes.Fill(7));

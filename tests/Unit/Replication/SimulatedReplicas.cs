@@ -234,7 +234,7 @@ internal sealed class SimulatedReplicas : IDisposable
                 Time = all._time,
                 Closing = closing,
             };
-            ReplicationLog.Subscribe(context, all.Warnings.Enqueue);
+            ReplicationLog.Subscribe(context, (_, line) => all.Warnings.Enqueue(line));
             _groups = new ReplicaGroups(name, mesh, _table!, context.Events);
             var contents = new BlobStore(name, new MemoryContentStore(all._time), mesh, context.Deadlines, all._time);
             Index = new ResourceIndex(name, all._profiles, _table!, new FixedGroups(Names));

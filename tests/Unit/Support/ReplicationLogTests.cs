@@ -58,9 +58,9 @@ public sealed class ReplicationLogTests
     public void Notices_are_logged_and_other_events_are_not()
     {
         var (context, lines) = (ExecutionBench.ContextOf("Site1", ProfileLoader.Combine([], out _), null!), new List<string>());
-        ReplicationLog.Subscribe(context, lines.Add);
+        ReplicationLog.Subscribe(context, (name, line) => lines.Add($"{name}: {line}"));
         context.Events.Publish(new OperationDecided(Change, null));
         context.Events.Publish(new OperationWaiting(Change, "it is busy"));
-        Assert.Equal([$"operation {Change.Id} on {Change.Key} waits at Site1: it is busy; it is tried again"], lines);
+        Assert.Equal([$"OperationWaiting: operation {Change.Id} on {Change.Key} waits at Site1: it is busy; it is tried again"], lines);
     }
 }

@@ -361,6 +361,7 @@ internal sealed class OperationDispatcher
         }
 
         var site = _parts.Site;
+        if (outcome.Kind == OutcomeKind.InDoubt) _parts.Events.Publish(OperationInDoubt.Of(state.View, outcome.Result));
         GroupEntry entry = decides && outcome.Decision is { } decision
             ? new OutcomeEntry(state.Id, site, decision, outcome.MetaId, outcome.Result, claim)
             : new AppliedEntry(state.Id, site, outcome.SiteResult, outcome.Result);

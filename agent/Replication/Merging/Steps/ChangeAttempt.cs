@@ -94,6 +94,7 @@ internal sealed class ChangeAttempt
     /// <returns>True, which says that the step is over.</returns>
     public bool Pass(Action<RecordEdit>? also = null, SetbackKind? kind = null, ServiceResult? result = null)
     {
+        if (kind == SetbackKind.InDoubt) _parts.Context.Events.Publish(OperationInDoubt.Of(_parts.Store.ViewOf(Slot, Change), result!));
         _parts.Store.Edit(Slot.Key, edit =>
         {
             _prerequisites.Passed++;

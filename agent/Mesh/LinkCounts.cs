@@ -1,4 +1,4 @@
-namespace Cheops.Agent.Mesh.Protocol;
+namespace Cheops.Agent.Mesh;
 
 /// <summary>What the links to one site have carried since this agent started.</summary>
 public sealed class LinkCounts

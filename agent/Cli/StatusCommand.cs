@@ -1,0 +1,53 @@
+using System.Text.Json;
+using Cheops.Agent.Api;
+using Cheops.Agent.Cli.Core;
+using Cheops.Agent.Health;
+
+namespace Cheops.Agent.Cli;
+
+/// <summary><c>cheops status</c>: asks the agent whether all is well, and exits accordingly.</summary>
+internal static class StatusCommand
+{
+    public static readonly Command Command = new()
+    {
+        Name = "status",
+        Summary = "show whether all is well at this site, and what to do if not",
+        Details = """
+            The first line says whether all is well. The sites, the operations that wait and the alerts follow,
+            each with its command. The agent answers from what it knows, and asks no service or site.
+            Exit code 0: no alert holds. 1: one of the alerts of prometheus-alerts.yml holds. 3: no agent responds.
+            """,
+        Options = [CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
+        Examples = ["cheops status", "watch cheops status", "cheops status -o json | jq '.alerts[].summary'"],
+        Run = RunAsync,
+    };
+
+    private static async Task<int> RunAsync(Invocation invocation)
+    {
+        if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
+        var reply = await client.GetAsync(StatusApi.Path);
+        var sites = invocation.WantsJson || reply.Status != 200 ? reply : await client.GetAsync(AgentApi.SitesPath);
+
+        // Exit code 1 means an alert and nothing else.
+        if (reply.Status == 404)
+            return invocation.Fail(ExitCode.Unreachable, "no agent of 0.2.0 or later responds; after an upgrade, restart the agent");
+        if (sites.Status != 200) return invocation.Fail(ExitCode.Unreachable, sites.Reason());
+        try
+        {
+            using var status = JsonDocument.Parse(reply.Body);
+            using var known = JsonDocument.Parse(sites.Body);
+            var isWell = status.RootElement.GetProperty("ok").GetBoolean();
+            var terminal = invocation.Context.OutTerminal;
+            if (invocation.WantsJson) invocation.Out.Write(reply.Body);
+            else if (terminal is null) invocation.Out.Write(Screen(int.MaxValue).ToString());
+            else terminal.Write(Screen(terminal.Width));
+            return isWell ? ExitCode.Ok : ExitCode.Failed;
+
+            StyledText Screen(int width) => StatusScreen.Of(status.RootElement, known.RootElement, width);
+        }
+        catch (Exception e) when (e is JsonException or KeyNotFoundException or InvalidOperationException)
+        {
+            throw new ApiUnreachableException("what responds is no agent: it has no status", e);
+        }
+    }
+}

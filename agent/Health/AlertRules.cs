@@ -1,0 +1,177 @@
+using Cheops.Agent.Translation.Text;
+using Cheops.Proto;
+
+namespace Cheops.Agent.Health;
+
+/// <summary>
+/// The alerts that Cheops ships. <c>scripts/prometheus-alerts.yml</c> has the same rules for Prometheus, and a test holds the two together.
+/// </summary>
+internal static class AlertRules
+{
+    /// <summary>All rules, the most urgent first.</summary>
+    public static readonly AlertRule[] All =
+    [
+        new("CheopsDiskFull", "disk", Gauges.DiskFree, Breach.Below, Bounds.DiskFullSize) { IsCritical = true, Describe = Disk },
+        new("CheopsCertificateExpired", "certificate", Gauges.CertificateExpiry, Breach.Below, 0)
+        {
+            IsCritical = true,
+            Describe = Certificate,
+        },
+        new("CheopsSiteDuplicated", "sites", Gauges.Duplicated, Breach.Above, 0)
+        {
+            IsCritical = true,
+            Describe = static one => new(
+                $"two machines run as {one.Site}",
+                "Stop one of them and delete its data, or give it a name of its own.",
+                "cheops sites"),
+        },
+        new("CheopsOperationInDoubt", "operations", Gauges.Operations, Breach.Above, 0)
+        {
+            IsCritical = true,
+            State = "in_doubt",
+            Describe = static one => new(
+                $"{Count(one, "operation is", "operations are")} in doubt at {one.Site}",
+                "Look at the service there: say done if it has executed the operation, and retry if not. Later changes wait for that.",
+                "cheops operations",
+                Resolve("done", one),
+                Resolve("retry", one)),
+        },
+        new("CheopsOperationFailed", "operations", Gauges.Operations, Breach.Above, 0)
+        {
+            IsCritical = true,
+            State = "failed",
+            Describe = static one => new(
+                $"{Count(one, "operation has", "operations have")} failed at {one.Site}",
+                "The list has the service's response. Fix the cause and retry, or skip the operation there.",
+                "cheops operations",
+                Resolve("retry", one)),
+        },
+        new("CheopsGroupUnavailable", "groups", Gauges.UnavailableGroups, Breach.Above, 0)
+        {
+            IsCritical = true,
+            ForMinutes = 1,
+            Describe = static one => new(
+                $"{Count(one, "group accepts", "groups accept")} no changes here ({one.Detail})",
+                "A group needs a quorum of its sites. Bring an unreachable site back, or remove one that is lost for good.",
+                "cheops groups"),
+        },
+        new("CheopsServiceDown", "services", Gauges.ServiceUp, Breach.Equal, 0)
+        {
+            IsCritical = true,
+            ForMinutes = 1,
+            Describe = static one => new(
+                $"the service {one[Gauges.Service]} does not respond at {one.Site}{Because(one)}",
+                "Start the service there, or correct its address in CHEOPS_SERVICES.",
+                "cheops sites"),
+        },
+        new("CheopsNotReady", "agent", Gauges.Ready, Breach.Equal, 0)
+        {
+            IsCritical = true,
+            ForMinutes = 1,
+            Describe = static one => new(
+                $"the agent accepts no requests{Because(one)}", "Its log says what it is doing.", "journalctl -u cheops -n 50"),
+        },
+        new("CheopsSiteDown", "sites", Gauges.LinkUp, Breach.Equal, 0)
+        {
+            ForMinutes = 1,
+            Describe = static one => new(
+                $"{one.Site} is unreachable{Because(one)}",
+                "Check its agent and the network: ping names the step that fails.",
+                $"cheops ping {one.Site}"),
+        },
+        new("CheopsReplicaDiffers", "replicas", Gauges.Differing, Breach.Above, 0)
+        {
+            ForMinutes = 2,
+            Describe = static one => new(
+                $"{Count(one, "replica is", "replicas are")} missing or different at {one.Site}",
+                "Run repair at a site whose replica is right: the other sites get its content.",
+                "cheops replicants check",
+                Shell.Command("cheops replicants repair", one.Detail)),
+        },
+        new("CheopsMemberLagging", "operations", Gauges.LagSeconds, Breach.Above, Bounds.LagAlertSeconds)
+        {
+            Describe = static one => new(
+                $"{one.Site} is {Duration(one.Value)} behind",
+                "The list of operations at that site says what they wait for.",
+                "cheops operations"),
+        },
+        new("CheopsConflicts", "conflicts", Gauges.Conflicts, Breach.Above, 0)
+        {
+            Describe = static one => new(
+                $"{Count(one, "change has", "changes have")} lost in a merge", "Restore or dismiss each conflict.", "cheops conflicts"),
+        },
+        new("CheopsWritersCompete", "conflicts", Gauges.Contested, Breach.Above, 0)
+        {
+            Describe = static one => new(
+                $"two writers keep overwriting each other in {Count(one, "replicant", "replicants")}",
+                "Leave each resource to one writer.",
+                Shell.Command("cheops replicants", one.Detail)),
+        },
+        new("CheopsResourcesAtRisk", "at-risk", Gauges.AtRisk, Breach.Above, 0)
+        {
+            ForMinutes = 5,
+            Describe = static one => new(
+                $"{Count(one, "resource relies", "resources rely")} on a site that is unreachable",
+                "A change that needs the borrowed resource again fails until that site is back.",
+                "cheops replicants at-risk"),
+        },
+        new("CheopsDiskLow", "disk", Gauges.DiskFree, Breach.Below, Bounds.DiskLowSize) { Describe = Disk },
+        new("CheopsCertificateExpiring", "certificate", Gauges.CertificateExpiry, Breach.Below, Bounds.CertificateAlertSeconds)
+        {
+            Describe = Certificate,
+        },
+        new("CheopsClockSkew", "clock", Gauges.ClockOffset, Breach.Beyond, Bounds.ClockAlertSeconds)
+        {
+            ForMinutes = 1,
+            Describe = static one => new(
+                $"the clock of {one.Site} is {Duration(Math.Abs(one.Value))} {(one.Value > 0 ? "ahead of" : "behind")} the clock here",
+                "Synchronize the clock that is wrong. Certificates and merges depend on it.",
+                "timedatectl status"),
+        },
+    ];
+
+    /// <summary>The alerts that hold, the most urgent first. Of two about one series, only the more urgent is listed.</summary>
+    public static List<Alert> Holding(Vitals now) =>
+    [
+        .. All.SelectMany(rule => rule.Gauge.Read(now).Where(rule.HoldsFor).Select(reading => new Alert(rule, reading)))
+            .DistinctBy(static alert => alert.Series),
+    ];
+
+    /// <summary>A number with the words that fit it, such as <c>2 sites are</c>.</summary>
+    public static string Count(long count, string one, string many) => $"{count} {(count == 1 ? one : many)}";
+
+    /// <summary>A duration in its largest sensible unit.</summary>
+    public static string Duration(double seconds) => seconds switch
+    {
+        < 120 => Count((long)Math.Round(seconds), "second", "seconds"),
+        < 2 * 3600 => $"{Math.Round(seconds / 60)} minutes",
+        < 2 * 86400 => $"{Math.Round(seconds / 3600)} hours",
+        _ => $"{Math.Round(seconds / 86400)} days",
+    };
+
+    private static string Count(Reading reading, string one, string many) => Count((long)reading.Value, one, many);
+
+    private static string Because(Reading reading) => reading.Detail.Length > 0 ? $" ({reading.Detail})" : "";
+
+    private static string Resolve(string verb, Reading oldest) => $"cheops operations {verb} {oldest.Detail} --site {oldest.Site}";
+
+    private static AlertText Disk(Reading free) => new(
+        $"the disk of the data directory has {(long)free.Value >> 20} MiB free",
+        "Free some space. On a full disk the agent refuses replicated changes.",
+        "df -h");
+
+    private static AlertText Certificate(Reading left)
+    {
+        var when = left.Value < 0 ? $"expired {Duration(-left.Value)} ago" : $"expires in {Duration(left.Value)}";
+        var (setting, subject) = (left[Gauges.Setting], left[Gauges.Subject]);
+        return setting == CertificateEnd.Invited
+            ? new(
+                $"the certificate for the link to {subject} {when}",
+                "It renews itself while that site is reachable. After its end, invite this site there with --again.",
+                "cheops mesh renew")
+            : new(
+                $"the certificate of {setting}{(subject.Length > 0 ? $" for {subject}" : "")} {when}",
+                "Put a new certificate into that file, and reload the agent.",
+                "systemctl reload cheops");
+    }
+}

@@ -1,0 +1,182 @@
+using Cheops.Agent.Api;
+using Cheops.Agent.Mesh;
+
+namespace Cheops.Agent.Health;
+
+/// <summary>One sample of a gauge.</summary>
+internal sealed record Reading(double Value, params MetricLabel[] Labels)
+{
+    /// <summary>What an alert says beyond the labels: a reason, an id or a path.</summary>
+    public string Detail { get; init; } = "";
+
+    /// <summary>The site that it is about; empty for none.</summary>
+    public string Site => this[Gauges.Member] is { Length: > 0 } member ? member : this[Gauges.Peer];
+
+    /// <summary>The value of a label; empty when there is none.</summary>
+    public string this[string label] => Array.Find(Labels, one => one.Name == label).Value ?? "";
+}
+
+/// <summary>A metric that is computed from <see cref="Vitals"/>.</summary>
+internal sealed record Gauge(string Name, string Help, Func<Vitals, IEnumerable<Reading>> Read);
+
+/// <summary>The metrics of what may need a person. <see cref="AlertRules"/> reads the same samples that Prometheus gets.</summary>
+internal static class Gauges
+{
+    /// <summary>The label for the other end of a link.</summary>
+    public const string Peer = "cheops_peer";
+
+    /// <summary>The label for any site, this one included.</summary>
+    public const string Member = "cheops_member";
+
+    public const string Service = "cheops_service";
+    public const string State = "state";
+    public const string Setting = "setting";
+    public const string Subject = "subject";
+
+    private static readonly string[] OperationStates = ["pending", "failed", "in_doubt"];
+
+    public static readonly Gauge Ready = new(
+        "cheops_ready",
+        "Whether the agent accepts requests, as /readyz says.",
+        static now => [new(now.Readiness.IsReady ? 1 : 0) { Detail = now.Readiness.Reason }]);
+
+    public static readonly Gauge LinkUp = new(
+        "cheops_link_up",
+        "Whether the other site was heard recently and accepts requests. None for a site that has a link only while it is needed.",
+        static now => now.Sites.Where(static site => site is { IsSelf: false, IsIdle: false }).Select(site =>
+            new Reading(now.StateOf(site) == "up" ? 1 : 0, new MetricLabel(Peer, site.Name)) { Detail = site.Reason }));
+
+    public static readonly Gauge ServiceUp = new(
+        "cheops_service_up",
+        "Whether a service responds to its own site's agent. None for the services of a site that is not up.",
+        static now => now.Sites.Where(site => site.IsSelf || now.StateOf(site) == "up").SelectMany(ServicesOf));
+
+    public static readonly Gauge Duplicated = new(
+        "cheops_site_duplicated",
+        "1 for a site whose name two machines use; none otherwise.",
+        static now => now.Sites.Where(static site => site.IsDuplicated).Select(static site => Of(site.Name, 1, site.Reason)));
+
+    public static readonly Gauge ClockOffset = new(
+        "cheops_clock_offset_seconds",
+        "How far the other site's clock is ahead of this one, to a few seconds; negative when it is behind.",
+        static now => now.Sites.Where(site => site.ClockOffset is not null && now.StateOf(site) == "up").Select(static site =>
+            new Reading(site.ClockOffset!.Value.TotalSeconds, new MetricLabel(Peer, site.Name))));
+
+    public static readonly Gauge Operations = new(
+        "cheops_operations",
+        "Replicated operations that a site has not applied, by their state at that site.",
+        static now => now.Replication.Members.SelectMany(static member => OperationStates.Select(state =>
+            new Reading(TallyOf(member, state).Count, new MetricLabel(Member, member.Site), new MetricLabel(State, state))
+            {
+                Detail = TallyOf(member, state).Oldest.ToString(),
+            })));
+
+    public static readonly Gauge OldestOperation = new(
+        "cheops_operations_oldest_seconds",
+        "Age of the oldest operation that is in a state at any site; 0 without one.",
+        static now => OperationStates.Select(state => new Reading(AgeOfOldest(now, state), new MetricLabel(State, state))));
+
+    public static readonly Gauge LagSeconds = new(
+        "cheops_member_lag_seconds",
+        "Age of the oldest operation that is pending at a site; 0 for a site that is up to date.",
+        static now => now.Replication.Members.Select(member => Of(member.Site, member.Pending.AgeSeconds(now.At))));
+
+    public static readonly Gauge LagEntries = new(
+        "cheops_member_lag_entries",
+        "Log entries that a site or witness lacks, over the groups that this site leads now.",
+        static now => now.Replication.Members.Select(static member => Of(member.Site, member.LagEntries ?? 0)));
+
+    public static readonly Gauge Leaders = new(
+        "cheops_group_leaders",
+        "Groups of this site that a site leads. An idle group sleeps and has no leader, and neither has a group that merges.",
+        static now => now.Replication.Members.Select(member =>
+            Of(member.Site, now.Replication.Groups.Count(group => group.Leader == member.Site))));
+
+    public static readonly Gauge Groups = new(
+        "cheops_groups", "Groups in which this site holds replicas or is the witness.", static now => [new(now.Replication.Groups.Count)]);
+
+    public static readonly Gauge UnavailableGroups = new(
+        "cheops_groups_unavailable",
+        "Groups that accept no changes at this site, for lack of a quorum or of storage.",
+        static now =>
+        {
+            var down = now.Replication.Groups.Where(static group => group.Outage.Length > 0).ToList();
+            return [new(down.Count) { Detail = down is [var first, ..] ? $"{first.Name}: {first.Outage}" : "" }];
+        });
+
+    public static readonly Gauge Differing = new(
+        "cheops_replicas_differing",
+        "Replicas at a site that this agent's last comparison has found missing or different.",
+        static now => now.Replication.Members.Select(static member => Of(member.Site, member.Differing, member.DifferingPath)));
+
+    public static readonly Gauge Conflicts = new(
+        "cheops_conflicts",
+        "Acknowledged changes that have lost in a merge, and wait for a person.",
+        static now => [new(now.Replication.Conflicts)]);
+
+    public static readonly Gauge Contested = new(
+        "cheops_replicants_contested",
+        "Replicants in which two writers keep overwriting each other's changes.",
+        static now => [new(now.Replication.Contested.Count) { Detail = now.Replication.Contested is [var path, ..] ? path : "" }]);
+
+    public static readonly Gauge AtRisk = new(
+        "cheops_replicants_at_risk",
+        "Resources here that rely on a resource of a site that is unreachable.",
+        static now => [new(now.Replication.AtRisk)]);
+
+    public static readonly Gauge DiskFree = new(
+        "cheops_disk_free_bytes",
+        "Free space on the file system of the data directory.",
+        static now => now.Disk is { } disk ? [new(disk.FreeBytes)] : []);
+
+    public static readonly Gauge DiskSize = new(
+        "cheops_disk_size_bytes",
+        "Size of the file system of the data directory.",
+        static now => now.Disk is { } disk ? [new(disk.SizeBytes)] : []);
+
+    public static readonly Gauge CertificateExpiry = new(
+        "cheops_certificate_expiry_seconds",
+        "Time until a certificate that the agent uses expires; negative when it has expired.",
+        static now => now.Certificates.Select(end => new Reading(
+            Math.Floor((end.At - now.At).TotalSeconds), new MetricLabel(Setting, end.Setting), new MetricLabel(Subject, end.Subject))));
+
+    private static readonly Gauge[] All =
+    [
+        Ready, LinkUp, ServiceUp, Duplicated, ClockOffset, Operations, OldestOperation, LagSeconds, LagEntries, Leaders, Groups,
+        UnavailableGroups, Differing, Conflicts, Contested, AtRisk, DiskFree, DiskSize, CertificateExpiry,
+    ];
+
+    public static void Write(MetricsWriter metrics, Vitals now)
+    {
+        foreach (var gauge in All)
+        {
+            metrics.Metric(gauge.Name, MetricKind.Gauge, gauge.Help);
+            foreach (var reading in gauge.Read(now)) metrics.Sample(reading.Value, reading.Labels);
+        }
+    }
+
+    private static Reading Of(string member, double value, string detail = "") =>
+        new(value, new MetricLabel(Member, member)) { Detail = detail };
+
+    // A site names a service among its offers only after its first look at it.
+    private static IEnumerable<Reading> ServicesOf(SiteStatus site) =>
+        site.Services.Keys.Union(site.Troubles.Keys).Order(StringComparer.Ordinal).Select(service =>
+            new Reading(site.Troubles.ContainsKey(service) ? 0 : 1, new MetricLabel(Member, site.Name), new MetricLabel(Service, service))
+            {
+                Detail = site.Troubles.GetValueOrDefault(service, ""),
+            });
+
+    private static OperationTally TallyOf(MemberVitals member, string state) => state switch
+    {
+        "pending" => member.Pending,
+        "failed" => member.Failed,
+        _ => member.InDoubt,
+    };
+
+    private static double AgeOfOldest(Vitals now, string state)
+    {
+        var age = 0.0;
+        foreach (var member in now.Replication.Members) age = Math.Max(age, TallyOf(member, state).AgeSeconds(now.At));
+        return age;
+    }
+}

@@ -1,0 +1,103 @@
+using System.Collections.Immutable;
+using Cheops.Agent.Api;
+using Cheops.Agent.Mesh;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Health;
+
+/// <summary>
+/// An immutable snapshot of everything at one site that may need a person. Every reader of the API sees it, so it has only the agent's own
+/// words, and no text of a service.
+/// </summary>
+/// <param name="Site">This site.</param>
+/// <param name="At">When the snapshot was taken.</param>
+/// <param name="SilentAfter">A site that was not heard for longer does not count as up.</param>
+internal sealed record Vitals(string Site, DateTimeOffset At, TimeSpan SilentAfter)
+{
+    public required Readiness Readiness { get; init; }
+
+    /// <summary>All sites, this one included.</summary>
+    public ImmutableArray<SiteStatus> Sites { get; init; } = [];
+
+    /// <summary>The file system of the data directory; null when it reports no size.</summary>
+    public DiskSpace? Disk { get; init; }
+
+    public IReadOnlyList<CertificateEnd> Certificates { get; init; } = [];
+
+    public ReplicationVitals Replication { get; init; } = new();
+
+    public string StateOf(SiteStatus site) => AgentApi.StateOf(site, At, SilentAfter);
+}
+
+internal sealed record DiskSpace(long FreeBytes, long SizeBytes);
+
+/// <summary>The end of a certificate that the agent uses.</summary>
+/// <param name="Setting">The variable that names its file; <see cref="Invited"/> for one that the agents issue themselves.</param>
+/// <param name="Subject">The service or site that it is used for; empty for none.</param>
+/// <param name="At">The end of its validity.</param>
+internal sealed record CertificateEnd(string Setting, string Subject, DateTimeOffset At)
+{
+    public const string Invited = "invitation";
+}
+
+/// <summary>Replication's part of <see cref="Vitals"/>. An agent without other sites has an empty one.</summary>
+internal sealed record ReplicationVitals
+{
+    /// <summary>The members of this site's groups, in ordinal order.</summary>
+    public IReadOnlyList<MemberVitals> Members { get; init; } = [];
+
+    public IReadOnlyList<GroupVitals> Groups { get; init; } = [];
+
+    public int Conflicts { get; init; }
+
+    public int AtRisk { get; init; }
+
+    /// <summary>The paths of the replicants in which two writers keep overwriting each other.</summary>
+    public IReadOnlyList<string> Contested { get; init; } = [];
+}
+
+/// <summary>What one site lacks, in one group or in all groups of this site.</summary>
+internal sealed class MemberVitals(string site)
+{
+    public string Site => site;
+
+    public OperationTally Pending { get; } = new();
+
+    public OperationTally Failed { get; } = new();
+
+    public OperationTally InDoubt { get; } = new();
+
+    /// <summary>The log entries that it lacks. Only a group's leader knows them; null where this site leads none.</summary>
+    public long? LagEntries { get; set; }
+
+    /// <summary>Its replicas that a comparison has found missing or different.</summary>
+    public int Differing { get; set; }
+
+    /// <summary>The path of one of those.</summary>
+    public string DifferingPath { get; set; } = "";
+}
+
+/// <summary>The operations that are in one state at one site.</summary>
+internal sealed class OperationTally
+{
+    private long _oldestUnixMs;
+
+    public int Count { get; private set; }
+
+    /// <summary>The oldest one; meaningless without any.</summary>
+    public OperationId Oldest { get; private set; }
+
+    /// <summary>The age of the oldest one, and 0 without any. Another site's clock may have dated it, so it is never negative.</summary>
+    public double AgeSeconds(DateTimeOffset now) => Count == 0 ? 0 : Math.Max(0, now.ToUnixTimeMilliseconds() - _oldestUnixMs) / 1000.0;
+
+    public void Add(OperationId id, long atUnixMs)
+    {
+        if (Count++ == 0 || atUnixMs < _oldestUnixMs) (Oldest, _oldestUnixMs) = (id, atUnixMs);
+    }
+}
+
+/// <summary>One group.</summary>
+/// <param name="Name">Its sites, as a scope.</param>
+/// <param name="Leader">Null while it sleeps, and for a group that merges.</param>
+/// <param name="Outage">Why it accepts no changes at this site; empty when it does, or when an operator has decided so.</param>
+internal sealed record GroupVitals(string Name, string? Leader, string Outage);

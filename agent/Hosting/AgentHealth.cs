@@ -1,0 +1,70 @@
+using Cheops.Agent.Api;
+using Cheops.Agent.Health;
+using Cheops.Agent.Logging;
+using Cheops.Agent.Membership;
+using Cheops.Agent.Settings;
+using Cheops.Proto;
+using Microsoft.Extensions.Logging;
+
+namespace Cheops.Agent.Hosting;
+
+/// <summary>Gathers the agent's <see cref="Vitals"/>, and logs the alerts that fire and end, whether or not anybody asks.</summary>
+internal sealed partial class AgentHealth(AgentContext context, IAgentStatus agent, Members members, AgentReplication replication)
+    : IAsyncDisposable
+{
+    /// <summary>A site that was not heard for longer is never shown as up.</summary>
+    public static readonly TimeSpan SilentAfter = TimeSpan.FromMilliseconds(Bounds.HeartbeatMs * (Bounds.HeartbeatsMissedMax + 1));
+
+    private readonly ILogger _log = context.Log.CreateLogger("alerts");
+    private volatile List<CertificateEnd> _configured = [];
+    private ITimer? _timer;
+
+    public Vitals Read() => new(agent.Site, context.Time.GetUtcNow(), SilentAfter)
+    {
+        Readiness = agent.Readiness,
+        Sites = agent.Sites,
+        Disk = DiskOf(context.Data.Path),
+        Certificates = [.. _configured, .. members.CertificateEnds()],
+        Replication = replication.Opened?.Vitals.Read() ?? new(),
+    };
+
+    /// <summary>Reads the certificates that the settings name. A file that is renewed later counts after the next reload.</summary>
+    public void Load(AgentSettings settings) => _configured = CertificateEnds.Of(settings);
+
+    public void Start()
+    {
+        var tracker = new AlertTracker(
+            alert => _log.Event(
+                alert.Rule.IsCritical ? LogLevel.Error : LogLevel.Warning,
+                alert.Rule.Name,
+                $"{alert.Text.Summary}; see '{alert.Text.Commands[0]}'"),
+            alert => Resolved(_log, alert.Text.Summary, alert.Rule.Name));
+        var pause = TimeSpan.FromMilliseconds(Bounds.AlertPauseMs);
+        _timer = context.Time.CreateTimer(
+            _ =>
+            {
+                lock (tracker) tracker.Observe(AlertRules.Holding(Read()), context.Time.GetElapsedTime(0));
+            },
+            null,
+            pause,
+            pause);
+    }
+
+    /// <inheritdoc/>
+    public ValueTask DisposeAsync() => _timer?.DisposeAsync() ?? default;
+
+    private static DiskSpace? DiskOf(string directory)
+    {
+        try
+        {
+            return new DriveInfo(directory) is { TotalSize: > 0 and var size } disk ? new(disk.AvailableFreeSpace, size) : null;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return null;
+        }
+    }
+
+    [LoggerMessage(EventId = 40, EventName = "AlertResolved", Level = LogLevel.Information, Message = "resolved: {Summary}")]
+    private static partial void Resolved(ILogger log, string summary, string alert);
+}

@@ -1,0 +1,139 @@
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Support;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Reconciliation;
+
+/// <summary>A replica that a comparison has found missing or different.</summary>
+internal sealed record DriftFinding(ReplicantKey Key, string Site);
+
+/// <summary>
+/// Keeps the replicas that any comparison has found missing or different, until a later one finds them equal. It compares them again from
+/// time to time, since a repair at another site, or a correction by hand, ends a difference unseen.
+/// </summary>
+internal sealed class DriftFindings
+{
+    private const string Round = "round";
+
+    private readonly Lock _gate = new();
+    private readonly ReplicationContext _context;
+    private readonly GroupRegistry _groups;
+    private readonly ResourceIndex _index;
+    private readonly ReplicaChecks _checks;
+    private readonly WorkQueue<string> _queue;
+    private readonly Dictionary<ReplicantKey, Entry> _entries = [];
+
+    private sealed class Entry(ReplicantKey key)
+    {
+        public ReplicantKey Key => key;
+
+        public string[] Sites { get; set; } = [];
+
+        public long CheckedAt { get; set; }
+
+        /// <summary>Whether an operation on the replicant was decided since it was compared.</summary>
+        public bool HasChanged { get; set; }
+    }
+
+    public DriftFindings(ReplicationContext context, GroupRegistry groups, ResourceIndex index, ReplicaChecks checks)
+    {
+        (_context, _groups, _index, _checks) = (context, groups, index, checks);
+        _queue = context.NewQueue<string>(_ => CheckDueAsync(), Backoff.Constant(Bounds.FindingsRoundPauseMs));
+        checks.Checked = Note;
+        context.Events.Subscribe<OperationDecided>(decided =>
+        {
+            lock (_gate) _entries.GetValueOrDefault(decided.Operation.Key)?.HasChanged = true;
+        });
+        context.Events.Subscribe<OperationWaived>(waived => Suspect(waived.Key));
+    }
+
+    public void Tick() => _queue.Tick();
+
+    /// <summary>The findings about replicants that still exist, at sites that still have a part in them.</summary>
+    public List<DriftFinding> Current() =>
+    [
+        .. Entries().SelectMany(entry => SitesOf(entry).Select(site => new DriftFinding(entry.Key, site))),
+    ];
+
+    private void Suspect(ReplicantKey key)
+    {
+        lock (_gate) EntryOf(key)?.HasChanged = true;
+        _queue.Add(Round, Bounds.FindingsRoundPauseMs);
+    }
+
+    private Entry? EntryOf(ReplicantKey key) =>
+        _entries.GetValueOrDefault(key) ?? (_entries.Count < Bounds.FindingsMax ? _entries[key] = new(key) : null);
+
+    // A replica that could not be compared, or has operations left, keeps its finding. No checks at all mean that it is repaired.
+    private void Note(ReplicantKey key, ReplicaCheck[] checks)
+    {
+        lock (_gate)
+        {
+            var entry = _entries.GetValueOrDefault(key);
+            string[] sites =
+            [
+                .. checks.Where(check => check.IsWrong || (check.State != ReplicaState.Same && entry?.Sites.Contains(check.Site) == true))
+                    .Select(static check => check.Site),
+            ];
+            var isChanging = entry is { HasChanged: true } && checks.Any(static one => one.State is ReplicaState.Behind);
+            if (sites.Length == 0 && !isChanging) _entries.Remove(key);
+            if ((sites.Length == 0 && !isChanging) || (entry = EntryOf(key)) is null) return;
+            (entry.Sites, entry.CheckedAt, entry.HasChanged) = (sites, _context.Time.GetTimestamp(), isChanging);
+        }
+
+        _queue.Add(Round, Bounds.FindingsRoundPauseMs);
+    }
+
+    private async Task<WorkResult> CheckDueAsync()
+    {
+        var due = new List<ReplicantRecord>();
+        foreach (var entry in Entries())
+        {
+            if (_index.Find(entry.Key) is not { } record || (!entry.HasChanged && !SitesOf(entry).Any()))
+            {
+                lock (_gate) _entries.Remove(entry.Key);
+            }
+            else if (due.Count < Bounds.FindingsPerRoundMax && IsDue(entry, record))
+            {
+                due.Add(record);
+            }
+        }
+
+        await _checks.CheckAsync(due);
+        lock (_gate) return _entries.Count == 0 ? WorkResult.Done : WorkResult.Retry;
+    }
+
+    // Like the samples for drift, these comparisons make no link to an idle site, and use a metered one by the hour.
+    private bool IsDue(Entry entry, ReplicantRecord record)
+    {
+        var sites = _groups.SitesOf(record.Group);
+        var others = _context.Mesh.Sites.Where(site => !site.IsSelf && sites.Contains(site.Name)).ToList();
+        if (others.Exists(site => site.IsIdle || (site.State != SiteState.Up && (entry.Sites is [] || entry.Sites.Contains(site.Name)))))
+            return false;
+        var pauseMs = others.Exists(static site => site.IsMetered) ? Bounds.RestTalkMs : Bounds.SamplePauseMs;
+        return (entry.HasChanged && _groups.Find(record.Group)?.BacklogOf(record.Key).IsSettled == true)
+            || _context.Time.GetElapsedTime(entry.CheckedAt).TotalMilliseconds >= pauseMs;
+    }
+
+    // Those that were compared longest ago come first.
+    private List<Entry> Entries()
+    {
+        List<Entry> entries;
+        lock (_gate)
+        {
+            entries = [.. _entries.Values];
+            entries.Sort(static (one, other) => one.CheckedAt.CompareTo(other.CheckedAt));
+        }
+
+        return entries;
+    }
+
+    private IEnumerable<string> SitesOf(Entry entry) =>
+        _index.Find(entry.Key) is { IsTerminating: false } record && _groups.Find(record.Group)?.RemainingSites is { } remaining
+        && remaining.Contains(_context.Site)
+            ? entry.Sites.Where(remaining.Contains)
+            : [];
+}

@@ -1,0 +1,123 @@
+using System.Text.Json;
+using Cheops.Tests.System.Harness;
+using Cheops.Tests.System.Replication;
+
+namespace Cheops.Tests.System;
+
+/// <summary>Real agents in trouble: <c>cheops status</c> lists the alerts that Prometheus finds in their metrics, and exits by them.</summary>
+[Trait("Needs", "promtool")]
+public sealed class StatusTests
+{
+    private static readonly string Promtool = Path.Combine(
+        Environment.GetEnvironmentVariable("XDG_CACHE_HOME") ?? Path.Combine(Environment.GetEnvironmentVariable("HOME")!, ".cache"),
+        "cheops", "promtool", "promtool");
+
+    [Fact]
+    public async Task Failures_lag_and_lost_sites_come_and_go()
+    {
+        await using var sites = await NumbersSites.StartAsync(3, 3);
+        var (site, metaId) = (sites.Mesh[1], await sites.CreatedAsync(1, "thing"));
+        await sites.QuietAsync();
+        Assert.StartsWith("All is well at Site1: 3 of 3 sites up, nothing waits.\n", await HoldAsync(site), StringComparison.Ordinal);
+
+        sites.Of(2).Behaviour = (call, _) => call.AnswerAsync(422, """{"error":"too dear"}""");
+        Assert.Equal(200, (await sites.PutAsync(1, metaId, "thing", "1")).Status);
+        var screen = await HoldAsync(site, "CheopsOperationFailed");
+        Assert.DoesNotContain("too dear", screen, StringComparison.Ordinal);
+        await LogsAsync(site, "event=CheopsOperationFailed");
+        await LogsAsync(sites.Mesh[2], "event=OperationFailed");
+
+        // The command on the screen ends it.
+        sites.Of(2).Behaviour = null;
+        (await site.CheopsAsync(screen.Split('\n').Single(line => line.Contains(" retry ") && line.Contains("--site")).Trim().Split(' ')[1..]))
+            .Succeeded();
+        await HoldAsync(site);
+        await LogsAsync(site, "alert=CheopsOperationFailed");
+
+        await sites.LeadAsync(1);
+        await sites.Mesh[3].KillAsync();
+        Assert.Equal(200, (await sites.PutAsync(1, metaId, "thing", "2")).Status);
+        Assert.Contains("1 operation at Site3", await HoldAsync(site, "CheopsSiteDown"), StringComparison.Ordinal);
+        Assert.True(await site.MetricAsync("cheops_member_lag_seconds", "cheops_member=\"Site3\"") > 0);
+        Assert.Equal(1, (await sites.GroupAsync(1)).GetProperty("members").GetProperty("Site3").GetProperty("pendingOperations").GetInt32());
+        Assert.Equal(3, (await sites.Mesh[3].CheopsAsync("status")).ExitCode);
+
+        await sites.Mesh[2].KillAsync();
+        await sites.Of(1).DisposeAsync();
+        await HoldAsync(site, "CheopsGroupUnavailable", "CheopsServiceDown", "CheopsSiteDown");
+        sites.Of(1).ComeBack();
+        await Task.WhenAll(sites.Mesh[2].StartAsync(), sites.Mesh[3].StartAsync());
+        await HoldAsync(site);
+    }
+
+    [Fact]
+    [Trait("Needs", "root")]
+    public async Task Disks_clocks_and_certificates_come_and_go()
+    {
+        var disk = Places.NewDirectory();
+        (await Commands.RunAsync(["mount", "-t", "tmpfs", "-o", "size=200m", "cheops-test", disk])).Succeeded();
+        try
+        {
+            var (certificate, key) = (Path.Combine(disk, "tls.crt"), Path.Combine(disk, "tls.key"));
+            await IssueAsync(days: 3);
+            await using var sites = await NumbersSites.StartAsync(2, 2, one =>
+            {
+                ClockTests.WithClock(one);
+                if (one.Name != "Site1") return;
+                (one.Settings["CHEOPS_DATA"], one.Reloads) = (Path.Combine(disk, "data"), true);
+                (one.Settings["CHEOPS_TLS_CERT"], one.Settings["CHEOPS_TLS_KEY"]) = (certificate, key);
+            });
+            var site = sites.Mesh[1];
+            await File.WriteAllTextAsync(ClockTests.ClockOf(sites.Mesh[2]), "+3h\n");
+            var screen = await HoldAsync(site, "CheopsDiskLow", "CheopsCertificateExpiring", "CheopsClockSkew");
+            Assert.Contains("the clock of Site2 is 3 hours ahead of the clock here", screen, StringComparison.Ordinal);
+            Assert.Contains("the certificate of CHEOPS_TLS_CERT for numbers expires in 3 days", screen, StringComparison.Ordinal);
+
+            // The agent shows the old certificate until it is reloaded.
+            await IssueAsync(days: 90);
+            await File.WriteAllTextAsync(ClockTests.ClockOf(sites.Mesh[2]), "+0\n");
+            (await Commands.RunAsync(["mount", "-o", "remount,size=1g", disk])).Succeeded();
+            await HoldAsync(site, "CheopsCertificateExpiring");
+            site.Reload("CHEOPS_LOG", "info");
+            await HoldAsync(site);
+
+            async Task IssueAsync(int days) => (await Commands.ShellAsync(
+                "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=site "
+                + $"-days {days} -keyout {key} -out {certificate}")).Succeeded();
+        }
+        finally
+        {
+            await Commands.RunAsync(["umount", "--lazy", disk]);
+        }
+    }
+
+    private static Task LogsAsync(Site site, string text) =>
+        Wait.UntilAsync($"{site.Name} logs {text}", () => site.Log.Contains(text, StringComparison.Ordinal), more: () => site.Log);
+
+    // Waits until exactly these alerts hold, has promtool confirm that from a scrape, and returns the screen.
+    private static async Task<string> HoldAsync(Site site, params string[] alerts)
+    {
+        Ran? ran = null;
+        await Wait.UntilAsync(
+            $"the alerts are [{string.Join(", ", alerts)}]",
+            async () => JsonDocument.Parse((ran = await site.CheopsAsync("status", "-o", "json")).Output).RootElement.GetProperty("alerts")
+                .EnumerateArray().Select(alert => alert.GetProperty("name").GetString()).Distinct().SequenceEqual(alerts),
+            more: () => ran!.All + site.Log);
+        Assert.Equal(alerts.Length > 0 ? 1 : 0, ran!.ExitCode);
+
+        var scrape = await site.Api.GetStringAsync(new Uri($"{site.ApiUrl}/metrics"));
+        (await Commands.RunAsync([Promtool, "check", "metrics"], input: scrape)).Succeeded();
+        var series = scrape.Split('\n').Where(line => line.StartsWith("cheops_", StringComparison.Ordinal))
+            .Select(line => new { series = line[..line.LastIndexOf(' ')], values = line[(line.LastIndexOf(' ') + 1)..] });
+        var expected = alerts.Select(name => new { labels = $"{{alertname=\"{name}\"}}", value = 1 });
+        var query = new { expr = "group by (alertname) (ALERTS)", eval_time = "1m", exp_samples = expected };
+        var file = Path.Combine(site.Directory, "alerts.test.yml");
+        await File.WriteAllTextAsync(file, JsonSerializer.Serialize(new
+        {
+            rule_files = (string[])[Path.Combine(Places.Repository, "scripts", "prometheus-alerts.yml")],
+            tests = new[] { new { interval = "1m", input_series = series, promql_expr_test = new[] { query } } },
+        }));
+        (await Commands.RunAsync([Promtool, "test", "rules", file])).Succeeded();
+        return (await site.CheopsAsync("status")).Output;
+    }
+}

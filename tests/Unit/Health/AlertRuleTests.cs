@@ -1,0 +1,242 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Cheops.Agent.Api;
+using Cheops.Agent.Cli;
+using Cheops.Agent.Health;
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Mesh.Protocol;
+using Cheops.Proto.Operations;
+using Cheops.Tests.Unit.Api;
+using Microsoft.Extensions.Time.Testing;
+using YamlDotNet.RepresentationModel;
+using HttpMethod = Cheops.Proto.Http.HttpMethod;
+
+namespace Cheops.Tests.Unit.Health;
+
+public sealed class AlertRuleTests
+{
+    private static readonly DateTimeOffset Now = new(2026, 3, 1, 12, 0, 0, TimeSpan.Zero);
+
+    // Just on the good side of every threshold.
+    private static readonly Vitals Well = new("Site1", Now, TimeSpan.FromSeconds(4))
+    {
+        Readiness = new(true, ["shop"], false),
+        Sites = [Up("Site1") with { IsSelf = true }, Up("Site2") with { ClockOffset = TimeSpan.FromSeconds(-60) }],
+        Disk = new(256 << 20, 1L << 30),
+        Certificates = [new("CHEOPS_TLS_CERT", "shop", Now.AddDays(14))],
+        Replication = new() { Members = [Member(one => one.Pending.Add(new(7), Ago(300)))], Groups = [new("Site1 & Site2", "Site1", "")] },
+    };
+
+    private static readonly Dictionary<string, (Vitals Vitals, string Summary)> Troubles = new()
+    {
+        ["CheopsDiskFull"] = (Well with { Disk = new(3 << 20, 1L << 30) }, "the disk of the data directory has 3 MiB free"),
+        ["CheopsDiskLow"] = (Well with { Disk = new((256 << 20) - 1, 1L << 30) }, "the disk of the data directory has 255 MiB free"),
+        ["CheopsCertificateExpired"] = (
+            Well with { Certificates = [new(CertificateEnd.Invited, "Site2", Now.AddDays(-3))] },
+            "the certificate for the link to Site2 expired 3 days ago"),
+        ["CheopsCertificateExpiring"] = (
+            Well with { Certificates = [new("CHEOPS_TLS_CERT", "shop", Now.AddHours(5))] },
+            "the certificate of CHEOPS_TLS_CERT for shop expires in 5 hours"),
+        ["CheopsSiteDuplicated"] = (With(Up("Site2") with { IsDuplicated = true }), "two machines run as Site2"),
+        ["CheopsSiteDown"] = (With(Up("Site2") with { HeardAt = Now.AddSeconds(-5) }), "Site2 is unreachable"),
+        ["CheopsClockSkew"] = (
+            With(Up("Site2") with { ClockOffset = TimeSpan.FromHours(-3) }), "the clock of Site2 is 3 hours behind the clock here"),
+        ["CheopsServiceDown"] = (
+            With(Up("Site2") with { Troubles = Up("").Services.SetItem("shop", "refused") }),
+            "the service shop does not respond at Site2 (refused)"),
+        ["CheopsNotReady"] = (Well with { Readiness = new(true, ["shop"], true) }, "the agent accepts no requests (the agent is draining)"),
+        ["CheopsOperationInDoubt"] = (With(Member(one => one.InDoubt.Add(new(7), Ago(1)))), "1 operation is in doubt at Site2"),
+        ["CheopsOperationFailed"] = (With(Member(one => one.Failed.Add(new(7), Ago(1)))), "1 operation has failed at Site2"),
+        ["CheopsMemberLagging"] = (With(Member(one => one.Pending.Add(new(7), Ago(301)))), "Site2 is 5 minutes behind"),
+        ["CheopsReplicaDiffers"] = (
+            With(Member(one => (one.Differing, one.DifferingPath) = (2, "/v1/a;b"))), "2 replicas are missing or different at Site2"),
+        ["CheopsGroupUnavailable"] = (
+            Well with { Replication = new() { Groups = [new("Site1 & Site2", null, "no majority")] } },
+            "1 group accepts no changes here (Site1 & Site2: no majority)"),
+        ["CheopsConflicts"] = (Well with { Replication = new() { Conflicts = 2 } }, "2 changes have lost in a merge"),
+        ["CheopsWritersCompete"] = (
+            Well with { Replication = new() { Contested = ["/v1/a"] } }, "two writers keep overwriting each other in 1 replicant"),
+        ["CheopsResourcesAtRisk"] = (Well with { Replication = new() { AtRisk = 1 } }, "1 resource relies on a site that is unreachable"),
+    };
+
+    public static TheoryData<string> Names => [.. AlertRules.All.Select(rule => rule.Name)];
+
+    [Fact]
+    public void The_shipped_file_has_the_rules_that_the_agent_evaluates()
+    {
+        var yaml = new YamlStream();
+        yaml.Load(new StringReader(File.ReadAllText(Path.Combine(Releases.Repository, "scripts", "prometheus-alerts.yml"))));
+        var shipped = ((YamlSequenceNode)yaml.Documents[0].RootNode["groups"][0]["rules"]).Cast<YamlMappingNode>().Select(rule =>
+            $"{rule["alert"]} {rule["expr"]} {(rule.Children.ContainsKey("for") ? rule["for"] : "0m")} {rule["labels"]["severity"]}").ToList();
+
+        // No agent can tell that it is down: 'cheops status' exits with 3 then.
+        Assert.StartsWith("CheopsAgentDown ", shipped[0], StringComparison.Ordinal);
+        Assert.Equal(AlertRules.All.Select(rule => $"{rule.Name} {rule.Expression} {rule.ForMinutes}m {rule.Severity}"), shipped.Skip(1));
+    }
+
+    [Theory]
+    [MemberData(nameof(Names))]
+    public async Task Each_trouble_raises_its_alert_alone_and_shows_in_its_metric(string name)
+    {
+        var (vitals, summary) = Troubles[name];
+        var status = await StatusOf(vitals);
+        var alert = Assert.Single(status["alerts"]!.AsArray())!;
+        Assert.Equal((false, name, summary), ((bool)status["ok"]!, (string)alert["name"]!, (string)alert["summary"]!));
+        Assert.NotEmpty(alert["commands"]!.AsArray());
+
+        var rule = AlertRules.All.Single(one => one.Name == name);
+        Assert.NotEqual(SamplesOf(Well, rule), SamplesOf(vitals, rule));
+    }
+
+    [Theory]
+    [MemberData(nameof(Names))]
+    public void The_manual_and_the_tests_for_promtool_have_each_alert(string name)
+    {
+        Assert.Contains($"`{name}`", File.ReadAllText(Path.Combine(Releases.Repository, "docs", "monitoring.md")), StringComparison.Ordinal);
+        var tests = File.ReadAllText(Path.Combine(Releases.Repository, "tests", "Alerts", "prometheus-alerts.test.yml"));
+        Assert.Contains($"- alertname: {name}\n", tests, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task At_the_thresholds_all_is_well()
+    {
+        var status = await StatusOf(Well);
+        Assert.True((bool)status["ok"]!, status.ToString());
+        Assert.Equal("All is well at Site1: 2 of 2 sites up, 1 operation under way.", (string)status["summary"]!);
+        Assert.Equal(300, (double)status["waiting"]![0]!["oldestSeconds"]!);
+    }
+
+    [Fact]
+    public async Task What_a_site_told_before_it_went_down_raises_no_alert()
+    {
+        var down = Up("Site2") with { State = SiteState.Down, ClockOffset = TimeSpan.FromDays(1), Troubles = Up("").Services };
+        Assert.Equal("CheopsSiteDown", (string)Assert.Single((await StatusOf(With(down)))["alerts"]!.AsArray())!["name"]!);
+    }
+
+    [Fact]
+    public async Task Commands_name_the_oldest_operation_and_quote_paths()
+    {
+        var failed = Member(one =>
+        {
+            one.Failed.Add(new(8), Ago(1));
+            one.Failed.Add(new(7), Ago(9));
+        });
+        Assert.Equal($"cheops operations retry {new OperationId(7)} --site Site2", await LastCommandOf(With(failed)));
+        Assert.Equal("cheops replicants repair '/v1/a;b'", await LastCommandOf(Troubles["CheopsReplicaDiffers"].Vitals));
+
+        static async Task<string> LastCommandOf(Vitals vitals) => (string)(await StatusOf(vitals))["alerts"]![0]!["commands"]!.AsArray()[^1]!;
+    }
+
+    [Fact]
+    public void An_alert_is_logged_once_after_its_time_and_resolved_once()
+    {
+        var lines = new List<string>();
+        var tracker = new AlertTracker(alert => lines.Add($"+{alert.Rule.Name}"), alert => lines.Add($"-{alert.Rule.Name}"));
+        var down = Troubles["CheopsSiteDown"].Vitals;
+        (int Seconds, Vitals Vitals, string Logged)[] steps =
+        [
+            (0, down, ""), (59, down, ""), (65, Well, ""), (70, down, ""), (129, down, ""), (130, down, "+CheopsSiteDown"), (200, down, ""),
+            (205, Troubles["CheopsDiskLow"].Vitals, "+CheopsDiskLow -CheopsSiteDown"),
+            (210, Troubles["CheopsDiskFull"].Vitals, "+CheopsDiskFull"), (215, Well, "-CheopsDiskFull"), (220, Well, ""),
+        ];
+        foreach (var (seconds, vitals, logged) in steps)
+        {
+            lines.Clear();
+            tracker.Observe(AlertRules.Holding(vitals), TimeSpan.FromSeconds(seconds));
+            Assert.Equal((seconds, logged), (seconds, string.Join(' ', lines)));
+        }
+    }
+
+    [Fact]
+    public async Task The_status_of_a_large_mesh_in_trouble_fits_one_screen()
+    {
+        var vitals = Well with
+        {
+            Sites = [Well.Sites[0], .. Enumerable.Range(2, 999).Select(n => Up($"Site{n}") with { State = n > 500 ? SiteState.Down : SiteState.Up })],
+        };
+        var sites = new AgentApi(new Formats.RecordedSites.FixedStatus("Site1", vitals.Sites), new FakeTimeProvider(Now), vitals.SilentAfter)
+            .Answer(HttpMethod.Get, "/_cheops/v1/sites"u8);
+        var screen = StatusScreen.Of(
+            JsonDocument.Parse((await StatusOf(vitals)).ToJsonString()).RootElement, JsonDocument.Parse(sites.Body).RootElement, 80);
+        Assert.Equal(
+            """
+            Attention is needed at Site1: 500 warnings.
+
+            SITE      STATE   LINK           SERVICES
+            Site1     up      this site      shop
+            Site501   down    heard 0s ago   -
+            Site502   down    heard 0s ago   -
+            Site503   down    heard 0s ago   -
+            Site504   down    heard 0s ago   -
+            Site505   down    heard 0s ago   -
+            and 994 more: cheops sites
+
+            Waiting:
+              1 operation at Site2, for 5m
+                cheops operations
+
+            Needs attention:
+              warning: Site501 is unreachable
+              warning: Site502 is unreachable
+              warning: Site503 is unreachable
+              and 497 more like that: cheops status -o json
+                Check its agent and the network: ping names the step that fails.
+                cheops ping Site501
+
+            """,
+            screen.ToString());
+    }
+
+    [Fact]
+    public void Clocks_are_compared_across_a_wrap_of_the_steady_clock_and_a_jump()
+    {
+        var (there, here) = (new WallClocks(), new WallClocks());
+        Assert.Equal(90, OffsetAt(1_000, 90));
+
+        // Drift below the bound changes no status, so heartbeats stay brief.
+        var told = there.Own(Now.AddSeconds(91), 1_000_000);
+        Assert.Equal(told, there.Own(Now.AddSeconds(92.5), 1_000_000));
+        Assert.Equal(90, OffsetAt((1L << 32) + 5_000, 90));
+        Assert.Equal(-3600, OffsetAt((1L << 32) + 6_000, -3600));
+        here.Compare(0, 0, Now);
+        Assert.Null(here.Offset);
+
+        double OffsetAt(long steadyMs, int aheadSeconds)
+        {
+            var now = Now.AddMilliseconds(steadyMs);
+            here.Compare(there.Own(now.AddSeconds(aheadSeconds), steadyMs * 1000), (uint)steadyMs, now);
+            return here.Offset!.Value.TotalSeconds;
+        }
+    }
+
+    private static SiteStatus Up(string name) => new()
+    {
+        Name = name,
+        State = SiteState.Up,
+        HeardAt = Now,
+        Services = System.Collections.Immutable.ImmutableDictionary<string, string>.Empty.Add("shop", ""),
+    };
+
+    private static long Ago(int seconds) => Now.AddSeconds(-seconds).ToUnixTimeMilliseconds();
+
+    private static MemberVitals Member(Action<MemberVitals> fill)
+    {
+        var member = new MemberVitals("Site2");
+        fill(member);
+        return member;
+    }
+
+    private static Vitals With(SiteStatus other) => Well with { Sites = [Well.Sites[0], other] };
+
+    private static Vitals With(MemberVitals member) => Well with { Replication = new() { Members = [member] } };
+
+    private static async Task<JsonNode> StatusOf(Vitals vitals) => JsonNode.Parse(
+        (await new StatusApi("Site1", "0.2.0", () => vitals).AnswerAsync(new(HttpMethod.Get, StatusApi.Path, [], false))).Body.Span)!;
+
+    private static string SamplesOf(Vitals vitals, AlertRule rule)
+    {
+        var metrics = new MetricsWriter();
+        Gauges.Write(metrics, vitals);
+        return string.Join(' ', MetricsText.Read(metrics.Written).Samples.Where(sample => sample.Key.Split('{')[0] == rule.Gauge.Name));
+    }
+}

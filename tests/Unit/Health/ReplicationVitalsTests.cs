@@ -1,0 +1,96 @@
+using Cheops.Agent.Health;
+using Cheops.Proto;
+using Cheops.Tests.Unit.Formats;
+
+namespace Cheops.Tests.Unit.Health;
+
+/// <summary>What three simulated sites count while changes wait, fail and differ, and that each count ends with its cause.</summary>
+public sealed class ReplicationVitalsTests : RecordedSites
+{
+    [Theory]
+    [InlineData("&")]
+    [InlineData("&~")]
+    public async Task A_change_that_a_site_lacks_counts_until_it_has_arrived(string how)
+    {
+        await CreateAsync(Maps, Map("web"), $"Site1 {how} Site2 {how} Site3");
+        CutOff("Site2");
+        await SendAsync("Site1", $"PATCH {Web}", Map("web", "two"));
+        await Sites.PassAsync(10_000);
+        Assert.Equal((1, 0), (Of("Site2").Pending.Count, Of("Site3").Pending.Count));
+        Assert.InRange(Of("Site2").Pending.AgeSeconds(Sites.Time.GetUtcNow()), 10, 30);
+
+        CutOff("Site2", isCut: false);
+        await Sites.PassAsync(10_000);
+        Assert.Equal(0, Of("Site2").Pending.Count);
+    }
+
+    [Theory]
+    [InlineData("&")]
+    [InlineData("&~")]
+    public async Task A_failed_change_that_is_skipped_leaves_a_differing_replica_until_its_repair(string how)
+    {
+        await CreateAsync(Maps, Map("web"), $"Site1 {how} Site2");
+        At("Site2").Refuse("P", 422);
+        var id = (await SendAsync("Site1", $"PATCH {Web}", Map("web", "two"))).Field("Cheops-Operation");
+        await Sites.PassAsync(5_000);
+        Assert.Equal((1, id), (Of("Site2").Failed.Count, Of("Site2").Failed.Oldest.ToString()));
+
+        Assert.Equal(200, (await ApiAsync("Site1", $"POST operations/{id}/skip?site=Site2")).Status);
+        await Sites.PassAsync(10_000);
+        Assert.Equal((0, 1, Web), (Of("Site2").Failed.Count, Of("Site2").Differing, Of("Site2").DifferingPath));
+
+        At("Site2").Recover();
+        Assert.Equal(200, (await ApiAsync("Site1", Command(Web, "repair"))).Status);
+        Assert.Equal(0, Of("Site2").Differing);
+    }
+
+    [Fact]
+    public async Task An_operation_in_doubt_counts_and_has_a_line_in_the_log()
+    {
+        At("Site2").Instead = asked => asked.FirstLine.StartsWith("POST", StringComparison.Ordinal) ? Task.FromResult<string?>(null) : null;
+        var (_, id) = await CreateAsync("/v1/orders", "{}");
+        await Sites.PassAsync(60_000);
+        Assert.Equal(1, Of("Site2").InDoubt.Count);
+        Assert.Single(Sites["Site2"].Warnings, line => line.Contains(id, StringComparison.Ordinal) && line.Contains("in doubt at Site2"));
+    }
+
+    [Theory]
+    [InlineData("by hand", Bounds.SamplePauseMs + 5_000)]
+    [InlineData("at the other site", 5_000)]
+    [InlineData("by deletion", 0)]
+    public async Task A_difference_that_is_ended_unseen_stops_counting(string how, int withinMs)
+    {
+        await CreateAsync(Maps, Map("web"));
+        At("Site1").Objects[Web]["data"]!["of"] = "other";
+        await ApiAsync("Site2", "POST replicants/check");
+        Assert.Equal(1, Of("Site1", at: "Site2").Differing);
+
+        // A site that cannot be asked is not thereby equal.
+        CutOff("Site1");
+        await ApiAsync("Site2", "POST replicants/check");
+        await Sites.PassAsync(2 * Bounds.SamplePauseMs);
+        CutOff("Site1", isCut: false);
+        await Sites.PassAsync(5_000);
+        Assert.Equal(1, Of("Site1", at: "Site2").Differing);
+
+        if (how == "by hand") At("Site1").Objects[Web]["data"]!["of"] = "one";
+        else if (how == "by deletion") await SendAsync("Site1", $"DELETE {Web}");
+        else await ApiAsync("Site1", Command(Web, "repair"));
+        await Sites.PassAsync(withinMs + 500);
+        Assert.Equal(0, Of("Site1", at: "Site2").Differing);
+    }
+
+    [Fact]
+    public async Task A_group_without_a_quorum_has_an_outage()
+    {
+        await CreateAsync(Maps, Map("web"));
+        Assert.Equal("", Assert.Single(VitalsAt("Site1").Groups).Outage);
+        CutOff("Site1");
+        Assert.Contains("no majority", Assert.Single(VitalsAt("Site1").Groups).Outage, StringComparison.Ordinal);
+        Assert.Equal("", Assert.Single(VitalsAt("Site2").Groups).Outage);
+    }
+
+    private ReplicationVitals VitalsAt(string site) => Sites[site].Replication!.Vitals.Read();
+
+    private MemberVitals Of(string member, string at = "Site1") => VitalsAt(at).Members.Single(one => one.Site == member);
+}
