@@ -30,7 +30,8 @@ internal static class StatusScreen
     {
         var troubled = alerts.Select(static alert => alert["peer"]).ToHashSet();
         var table = new TerminalTable("SITE", "STATE", "LINK", "SERVICES") { CutColumn = 3 };
-        var shown = sites.OrderBy(site => (site.IsSelf ? "0" : troubled.Contains(site["name"]) ? "1" : "2") + site["name"], NaturalOrder.Instance);
+        var shown = sites.OrderBy(
+            site => (site.IsSelf ? "a " : troubled.Contains(site["name"]) ? "b " : "c ") + site["name"], NaturalOrder.Instance);
         foreach (var site in shown.Take(SitesMax))
         {
             var state = new Styled(site["state"], site["state"] is "up" or "idle" ? Style.Plain : Style.Error);
@@ -74,7 +75,9 @@ internal static class StatusScreen
         foreach (var one in waiting.Take(WaitingMax))
         {
             var (count, age) = (Number(one.Json, "operations"), Age.OfSeconds(one.Number("oldestSeconds") ?? 0));
-            text.Line(count == "1" ? $"  1 operation at {one["site"]}, for {age}" : $"  {count} operations at {one["site"]}, up to {age} old");
+            text.Line(count == "1"
+                ? $"  1 operation at {one["site"]}, for {age}"
+                : $"  {count} operations at {one["site"]}, the oldest for {age}");
         }
 
         if (waiting.Count > WaitingMax) text.Line($"  and operations at {waiting.Count - WaitingMax} more", Style.Quiet);

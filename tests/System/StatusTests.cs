@@ -4,7 +4,7 @@ using Cheops.Tests.System.Replication;
 
 namespace Cheops.Tests.System;
 
-/// <summary>Real agents in trouble: <c>cheops status</c> lists the alerts that Prometheus finds in their metrics, and exits by them.</summary>
+/// <summary>Real agents in trouble: <c>cheops status</c> lists the alerts that Prometheus finds in their metrics.</summary>
 [Trait("Needs", "promtool")]
 public sealed class StatusTests
 {
@@ -29,8 +29,8 @@ public sealed class StatusTests
 
         // The command on the screen ends it.
         sites.Of(2).Behaviour = null;
-        (await site.CheopsAsync(screen.Split('\n').Single(line => line.Contains(" retry ") && line.Contains("--site")).Trim().Split(' ')[1..]))
-            .Succeeded();
+        var command = screen.Split('\n').Single(line => line.Contains("--site", StringComparison.Ordinal));
+        (await site.CheopsAsync(command.Trim().Split(' ')[1..])).Succeeded();
         await HoldAsync(site);
         await LogsAsync(site, "alert=CheopsOperationFailed");
 
@@ -39,7 +39,8 @@ public sealed class StatusTests
         Assert.Equal(200, (await sites.PutAsync(1, metaId, "thing", "2")).Status);
         Assert.Contains("1 operation at Site3", await HoldAsync(site, "CheopsSiteDown"), StringComparison.Ordinal);
         Assert.True(await site.MetricAsync("cheops_member_lag_seconds", "cheops_member=\"Site3\"") > 0);
-        Assert.Equal(1, (await sites.GroupAsync(1)).GetProperty("members").GetProperty("Site3").GetProperty("pendingOperations").GetInt32());
+        var member = (await sites.GroupAsync(1)).GetProperty("members").GetProperty("Site3");
+        Assert.Equal(1, member.GetProperty("pendingOperations").GetInt32());
         Assert.Equal(3, (await sites.Mesh[3].CheopsAsync("status")).ExitCode);
 
         await sites.Mesh[2].KillAsync();

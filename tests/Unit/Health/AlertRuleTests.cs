@@ -67,7 +67,8 @@ public sealed class AlertRuleTests
         var yaml = new YamlStream();
         yaml.Load(new StringReader(File.ReadAllText(Path.Combine(Releases.Repository, "scripts", "prometheus-alerts.yml"))));
         var shipped = ((YamlSequenceNode)yaml.Documents[0].RootNode["groups"][0]["rules"]).Cast<YamlMappingNode>().Select(rule =>
-            $"{rule["alert"]} {rule["expr"]} {(rule.Children.ContainsKey("for") ? rule["for"] : "0m")} {rule["labels"]["severity"]}").ToList();
+            $"{rule["alert"]} {rule["expr"]} {(rule.Children.ContainsKey("for") ? rule["for"] : "0m")} {rule["labels"]["severity"]}")
+            .ToList();
 
         // No agent can tell that it is down: 'cheops status' exits with 3 then.
         Assert.StartsWith("CheopsAgentDown ", shipped[0], StringComparison.Ordinal);
@@ -92,7 +93,8 @@ public sealed class AlertRuleTests
     [MemberData(nameof(Names))]
     public void The_manual_and_the_tests_for_promtool_have_each_alert(string name)
     {
-        Assert.Contains($"`{name}`", File.ReadAllText(Path.Combine(Releases.Repository, "docs", "monitoring.md")), StringComparison.Ordinal);
+        var manual = File.ReadAllText(Path.Combine(Releases.Repository, "docs", "monitoring.md"));
+        Assert.Contains($"`{name}`", manual, StringComparison.Ordinal);
         var tests = File.ReadAllText(Path.Combine(Releases.Repository, "tests", "Alerts", "prometheus-alerts.test.yml"));
         Assert.Contains($"- alertname: {name}\n", tests, StringComparison.Ordinal);
     }
@@ -124,7 +126,8 @@ public sealed class AlertRuleTests
         Assert.Equal($"cheops operations retry {new OperationId(7)} --site Site2", await LastCommandOf(With(failed)));
         Assert.Equal("cheops replicants repair '/v1/a;b'", await LastCommandOf(Troubles["CheopsReplicaDiffers"].Vitals));
 
-        static async Task<string> LastCommandOf(Vitals vitals) => (string)(await StatusOf(vitals))["alerts"]![0]!["commands"]!.AsArray()[^1]!;
+        static async Task<string> LastCommandOf(Vitals vitals) =>
+            (string)(await StatusOf(vitals))["alerts"]![0]!["commands"]!.AsArray()[^1]!;
     }
 
     [Fact]
@@ -150,12 +153,10 @@ public sealed class AlertRuleTests
     [Fact]
     public async Task The_status_of_a_large_mesh_in_trouble_fits_one_screen()
     {
-        var vitals = Well with
-        {
-            Sites = [Well.Sites[0], .. Enumerable.Range(2, 999).Select(n => Up($"Site{n}") with { State = n > 500 ? SiteState.Down : SiteState.Up })],
-        };
-        var sites = new AgentApi(new Formats.RecordedSites.FixedStatus("Site1", vitals.Sites), new FakeTimeProvider(Now), vitals.SilentAfter)
-            .Answer(HttpMethod.Get, "/_cheops/v1/sites"u8);
+        var others = Enumerable.Range(2, 999).Select(n => Up($"Site{n}") with { State = n > 500 ? SiteState.Down : SiteState.Up });
+        var vitals = Well with { Sites = [Well.Sites[0], .. others] };
+        var agent = new Formats.RecordedSites.FixedStatus("Site1", vitals.Sites);
+        var sites = new AgentApi(agent, new FakeTimeProvider(Now), vitals.SilentAfter).Answer(HttpMethod.Get, "/_cheops/v1/sites"u8);
         var screen = StatusScreen.Of(
             JsonDocument.Parse((await StatusOf(vitals)).ToJsonString()).RootElement, JsonDocument.Parse(sites.Body).RootElement, 80);
         Assert.Equal(
