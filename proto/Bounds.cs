@@ -606,6 +606,42 @@ public static class Bounds
     /// <summary>How long one command compares replicas. It reports that replicants are left after that.</summary>
     public const int CheckTimeMaxMs = 60_000;
 
+    /// <summary>Most replicants whose records a check holds at a time.</summary>
+    public const int CheckBatchSize = 1_000;
+
+    /// <summary>Most results that a check of all replicants lists; it counts the others.</summary>
+    public const int CheckListedMax = 10_000;
+
+    /// <summary>Most long commands whose progress or result an agent keeps.</summary>
+    public const int LongCommandsMax = 64;
+
+    /// <summary>How long an agent works on one request of a command with <c>--wait</c>. The command then repeats it.</summary>
+    public const int UnlimitedCommandTimeMaxMs = 7 * 86_400_000;
+
+    /// <summary>How long another site may read data to compare them, for a command with <c>--wait</c>.</summary>
+    public const int UnlimitedProbeTimeMaxMs = 6 * 3_600_000;
+
+    /// <summary>How long one request waits for the result of a long command; less than <see cref="ApiTimeMaxMs"/>.</summary>
+    public const int CommandFollowMaxMs = 2_000;
+
+    /// <summary>After how long without such a request the client of a long command counts as gone.</summary>
+    public const int CommandAbandonedMs = 15_000;
+
+    /// <summary>How long the result of a long command is kept for its client.</summary>
+    public const int CommandResultKeptMs = 60_000;
+
+    /// <summary>How often a progress line is drawn, and how often a command looks whether what it waits for has come.</summary>
+    public const int ProgressIntervalMs = 250;
+
+    /// <summary>The time over which a progress line averages its rate.</summary>
+    public const int ProgressRateWindowMs = 5_000;
+
+    /// <summary>Longest pause before a command with <c>--wait</c> repeats a request that had no final result.</summary>
+    public const int CommandRepeatPauseMaxMs = 15_000;
+
+    /// <summary>How long a command with <c>--wait</c> waits for an agent that has stopped responding, as in a restart.</summary>
+    public const int CommandAgentAwayMaxMs = 60_000;
+
     /// <summary>Most replicants whose replicas are compared concurrently.</summary>
     public const int ConcurrentChecksMax = 8;
 

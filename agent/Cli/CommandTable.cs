@@ -18,7 +18,7 @@ internal static class CommandTable
         MembershipCommands.Invite,
         MembershipCommands.Invites,
         MembershipCommands.Withdraw,
-        MembershipCommands.Join,
+        JoinCommand.Command,
         MembershipCommands.Leave,
         SitesCommand.Command,
         PingCommand.Command,

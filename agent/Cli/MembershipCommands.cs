@@ -1,21 +1,20 @@
 using System.Globalization;
 using System.Text.Json;
-using Cheops.Agent.Api;
 using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Membership;
-using Cheops.Agent.Membership.State;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Cli;
 
-/// <summary><c>cheops invite</c>, <c>invites</c>, <c>join</c> and <c>leave</c>: how sites come to know each other.</summary>
+/// <summary><c>cheops invite</c>, <c>invites</c> and <c>leave</c>: how sites come to know each other.</summary>
 internal static class MembershipCommands
 {
     // Where the unit has its settings: whoever installed it so need not name them again.
     private const string InstalledSettings = "/etc/cheops/cheops.env";
 
     private static readonly Option For = new("--for", "TIME", "how long the invitation is good: 30m, 1h, 7d (default: 24h)");
-    private static readonly Option Address = new("--address", "HOST:PORT", "where others reach this site, if not at an address of this machine; several by commas");
+    internal static readonly Option Address =
+        new("--address", "HOST:PORT", "where others reach this site, if not at an address of this machine; several by commas");
     private static readonly Option Again = new("--again", "", "for a site that is known, and was away until its certificates ended: the machine that it is comes back in");
     private static readonly Option Force = new("--force", "", "leave although no other site can be told, or a group of replicas still needs this one");
 
@@ -54,21 +53,6 @@ internal static class MembershipCommands
         Options = [CommonOptions.Api, CommonOptions.EnvFile],
         Examples = ["cheops invites withdraw Site2"],
         Run = WithdrawAsync,
-    };
-
-    public static readonly Command Join = new()
-    {
-        Name = "join",
-        Summary = "join other sites, with the line that cheops invite printed at one of them",
-        Details = """
-            Works before the agent was started, too; then the settings must be found: in the environment, in --env-file, or in
-            /etc/cheops/cheops.env. Without LINE, or with -, it is read from standard input, where no list of processes shows it.
-            CHEOPS_JOIN=LINE does the same when the agent starts first, for images; later it does no harm.
-            """,
-        Positionals = [new("LINE", "the line") { IsOptional = true }],
-        Options = [Address, CommonOptions.Api, CommonOptions.EnvFile],
-        Examples = ["cheops join 'cheops1-…'", "cheops join < invitation"],
-        Run = JoinAsync,
     };
 
     public static readonly Command Leave = new()
@@ -121,7 +105,8 @@ internal static class MembershipCommands
         return ExitCode.Ok;
     }
 
-    private static string AddressOf(Invocation invocation) => invocation.Value(Address) is { } address ? $"&address={Uri.EscapeDataString(address)}" : "";
+    internal static string AddressOf(Invocation invocation) =>
+        invocation.Value(Address) is { } address ? $"&address={Uri.EscapeDataString(address)}" : "";
 
     internal static int? SecondsOf(string text)
     {
@@ -153,71 +138,6 @@ internal static class MembershipCommands
         var reply = await client.PostAsync($"{MembersApi.WithdrawnPath}?site={Uri.EscapeDataString(invocation.Positionals[0])}");
         if (reply.Status != 200) return Failed(invocation, reply);
         await invocation.Out.WriteLineAsync($"nobody joins as {invocation.Positionals[0]} with that line any more");
-        return ExitCode.Ok;
-    }
-
-    private static async Task<int> JoinAsync(Invocation given)
-    {
-        var invocation = WithInstalled(given);
-        var text = invocation.Positionals is [var first, ..] && first != "-" ? first : await invocation.Context.In().ReadToEndAsync();
-        if (JoinLine.TryRead(text, out var line) is { } wrong) return invocation.Fail(ExitCode.Mistake, wrong);
-        if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
-        try
-        {
-            await client.GetAsync(AgentApi.HealthPath);
-        }
-        catch (ApiUnreachableException e)
-        {
-            return await JoinWithoutAgentAsync(invocation, line!, e.Message);
-        }
-
-        const int timeMaxMs = Bounds.JoinTimeMaxMs + Bounds.JoinTalkTimeMaxMs;
-        var reply = await client.PostAsync($"{MembersApi.JoinedPath}?{AddressOf(invocation)}", timeMaxMs, line!.Text());
-        if (reply.Status != 200) return Failed(invocation, reply);
-        using var document = JsonDocument.Parse(reply.Body);
-        var sites = document.RootElement.GetProperty("sites").EnumerateArray().Select(one => one.GetString()!).ToArray();
-        var (sitesNow, unlinked) = await LinkedAsync(client, sites, invocation.Context.Time);
-        await invocation.Out.WriteAsync(SitesCommand.Table(sitesNow));
-        var next = unlinked.Length == 0
-            ? $"Requests may name the sites now, such as with the field Scope: SERVICE: {line.Inviter}"
-            : $"It has no link with {string.Join(", ", unlinked)} yet: the table or the agent's log says why";
-        await invocation.Out.WriteLineAsync(document.RootElement.GetProperty("new").GetBoolean() ? $"{line.Site} has joined. {next}" : $"{line.Site} had joined already; nothing was changed");
-        return ExitCode.Ok;
-    }
-
-    // Until all are up, or need no link, or the time is over: then the table says who is not.
-    private static async Task<(string SitesNow, string[] Unlinked)> LinkedAsync(ApiClient client, string[] sites, TimeProvider time)
-    {
-        for (var start = time.GetTimestamp(); ; await Task.Delay(100))
-        {
-            var body = (await client.GetAsync(AgentApi.SitesPath)).Body;
-            using var document = JsonDocument.Parse(body);
-            var up = document.RootElement.GetProperty("sites").EnumerateArray().Where(one => one.GetProperty("state").GetString() is "up" or "idle").Select(one => one.GetProperty("name").GetString()!);
-            string[] unlinked = [.. sites.Except(up)];
-            if (unlinked.Length == 0 || time.GetElapsedTime(start) > TimeSpan.FromMilliseconds(Bounds.JoinLinkTimeMaxMs)) return (body, unlinked);
-        }
-    }
-
-    private static async Task<int> JoinWithoutAgentAsync(Invocation invocation, JoinLine line, string unreached)
-    {
-        if (SettingsLoader.Load(invocation, out var mistakes) is not { } settings)
-        {
-            await invocation.Error.WriteLineAsync($"{unreached}; so the settings are needed, and they have mistakes:");
-            return AgentCommands.FailAll(invocation, mistakes);
-        }
-
-        MemberState state;
-        try
-        {
-            state = await OfflineJoin.RunAsync(settings, invocation.Context.SearchPath, line, invocation.Value(Address), invocation.Context.Time, text => invocation.Error.WriteLine(text));
-        }
-        catch (JoinException e) when (e.IsFinal)
-        {
-            return invocation.Fail(ExitCode.Mistake, e.Message);
-        }
-
-        var others = string.Join(", ", state.Others.Select(one => one.Site).Order(StringComparer.Ordinal));
-        await invocation.Out.WriteLineAsync($"{line.Site} has joined {others}, and links when its agent starts: systemctl enable --now cheops, or cheops agent; then cheops sites tells who is there");
         return ExitCode.Ok;
     }
 

@@ -1,8 +1,10 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
+using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Membership;
 using Cheops.Agent.Membership.State;
+using Cheops.Agent.Progress;
 using Cheops.Agent.Settings;
 using Cheops.Agent.Support;
 using Cheops.Agent.Transport;
@@ -15,10 +17,11 @@ internal static class OfflineJoin
     /// <summary>Joins.</summary>
     /// <exception cref="IOException">It was not let in, or the data cannot be written.</exception>
     public static async Task<MemberState> RunAsync(
-        AgentSettings settings, string searchPath, JoinLine line, string? addresses, TimeProvider time, Action<string> warn)
+        AgentSettings settings, CliContext context, JoinLine line, string? addresses, Action<string> warn, CommandProgress progress,
+        CancellationToken cancellation)
     {
         if (line.MistakeFor(settings.Site) is { } mistake) throw new JoinException(mistake, isFinal: true);
-        if (SiteMesh.Missing(settings, searchPath) is { } missing) throw new JoinException(missing, isFinal: false);
+        if (SiteMesh.Missing(settings, context.SearchPath) is { } missing) throw new JoinException(missing, isFinal: false);
         using var data = DataDirectory.Open(settings.DataDirectory);
         try
         {
@@ -28,7 +31,7 @@ internal static class OfflineJoin
             state ??= Joining.Found(settings.Site, SiteMesh.MembersListen(settings, null));
             state = state with { GivenAddresses = GivenIn(addresses, state) };
             data.Keep(KeptMembership.FileName, state.Write());
-            state = (await Joining.EnterAsync(state, line, time, warn, CancellationToken.None))(state, settings.Policy);
+            state = (await Joining.EnterAsync(state, line, context.Time, warn, cancellation, progress))(state, settings.Policy);
             data.Keep(KeptMembership.FileName, state.Write());
             return state;
         }

@@ -120,6 +120,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
             context, _profiles, _mesh.Node, _services, _credentials, _deadlines, Warn, detail => Recovered(_log, detail))
         {
             Members = _members,
+            LongCommands = new LongCommands(_settings.Site, context.Time),
             Workflows = _workflows,
             Loans = _loans.Book,
             Lent = _lent.Book,
@@ -151,9 +152,10 @@ public sealed partial class Agent : IAgent, IAgentStatus
     private ApiHandler MakeApi()
     {
         var status = new StatusApi(_settings.Site, AgentVersion.Text, _health.Read);
-        var members = new MembersApi(_settings.Site, _members, _settings.Mesh.NatsUrl is not null, _context.Time);
+        var commands = _replication.LongCommands;
+        var members = new MembersApi(_settings.Site, _members, commands, _settings.Mesh.NatsUrl is not null, _context.Time);
         var ping = new PingApi(this, new LinkMeter(_mesh.Node, _deadlines, _context.Time), _membership.DialingOf);
-        var api = new AgentApi(this, _context.Time, AgentHealth.SilentAfter, status, _replication, members, ping);
+        var api = new AgentApi(this, _context.Time, AgentHealth.SilentAfter, status, _replication, members, ping, commands);
         return new ApiHandler(api, new ChangeGuard(_settings.Site, _settings.ApiGroup));
     }
 

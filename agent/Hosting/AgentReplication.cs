@@ -51,6 +51,8 @@ internal sealed class AgentReplication(
 
     public required WorkflowTable Workflows { get; init; }
 
+    public required LongCommands LongCommands { get; init; }
+
     /// <inheritdoc cref="SiteReplicationParts.Loans"/>
     public required LoanBook Loans { get; init; }
 
@@ -108,6 +110,7 @@ internal sealed class AgentReplication(
             GoneSites = () => Members.Gone,
             RemoveFromMesh = Members.RemoveAsync,
             Workflows = Workflows,
+            LongCommands = LongCommands,
             Loans = Loans,
             Lent = Lent,
             Warn = (name, line) => _log.Event(LogLevel.Warning, name, line),

@@ -1,3 +1,4 @@
+using Cheops.Agent.Progress;
 using Cheops.Proto;
 using Cheops.Proto.Http;
 using Cheops.Store.Contents;
@@ -31,6 +32,9 @@ internal sealed class ContentBody(ContentReader content, long start = 0) : BodyS
     private readonly byte[] _buffer = new byte[Bounds.LargeBufferSize];
     private long _offset = start;
 
+    /// <summary>Told how far the body has been read; null when nobody counts.</summary>
+    public Transfer? Transfer { get; init; }
+
     public override BodyFraming Framing => BodyFraming.Length;
 
     public override bool IsComplete => _offset == content.Size;
@@ -41,6 +45,7 @@ internal sealed class ContentBody(ContentReader content, long start = 0) : BodyS
     {
         var read = await content.ReadAsync(_offset, _buffer);
         _offset += read;
+        Transfer?.BytesDone = _offset;
         return _buffer.AsMemory(0, read);
     }
 

@@ -6,6 +6,7 @@ using System.Security.Cryptography.X509Certificates;
 using Cheops.Agent.Membership.State;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Mesh.Nats;
+using Cheops.Agent.Progress;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
 
@@ -72,24 +73,26 @@ internal static class Joining
     /// <param name="time">The clock.</param>
     /// <param name="warn">Told what a person should know of, though it works.</param>
     /// <param name="cancellation">Ends the waiting.</param>
+    /// <param name="progress">Told the phases; null when nobody looks.</param>
     /// <returns>Gives a membership all that is known there, by a policy. The result is to be kept.</returns>
     /// <exception cref="JoinException">It was not let in.</exception>
     public static async Task<Func<MemberState, SitePolicy, MemberState>> EnterAsync(
-        MemberState state, JoinLine line, TimeProvider time, Action<string> warn, CancellationToken cancellation)
+        MemberState state, JoinLine line, TimeProvider time, Action<string> warn, CancellationToken cancellation,
+        CommandProgress? progress = null)
     {
         try
         {
-            return await EnterAtAsync(state, line, time, warn, cancellation);
+            return await EnterAtAsync(state, line, time, warn, progress, cancellation);
         }
         catch (JoinException e) when (!e.IsFinal && line.Else is not null && !cancellation.IsCancellationRequested)
         {
             warn($"{e.Message}. {line.Else.Inviter} is asked");
-            return await EnterAsync(state, line.Else, time, warn, cancellation);
+            return await EnterAsync(state, line.Else, time, warn, cancellation, progress);
         }
     }
 
     private static async Task<Func<MemberState, SitePolicy, MemberState>> EnterAtAsync(
-        MemberState state, JoinLine line, TimeProvider time, Action<string> warn, CancellationToken cancellation)
+        MemberState state, JoinLine line, TimeProvider time, Action<string> warn, CommandProgress? progress, CancellationToken cancellation)
     {
         using var certificate = Certificate(line);
 
@@ -100,7 +103,7 @@ internal static class Joining
             using var both = CancellationTokenSource.CreateLinkedTokenSource(bound.Token, cancellation);
             try
             {
-                return await TalkAsync(state, line, certificate, time, warn, both.Token);
+                return await TalkAsync(state, line, certificate, time, warn, progress, both.Token);
             }
             catch (LeafException e) when (left == 0 || cancellation.IsCancellationRequested)
             {
@@ -114,9 +117,12 @@ internal static class Joining
     }
 
     private static async Task<Func<MemberState, SitePolicy, MemberState>> TalkAsync(
-        MemberState state, JoinLine line, X509Certificate2 certificate, TimeProvider time, Action<string> warn, CancellationToken cancellation)
+        MemberState state, JoinLine line, X509Certificate2 certificate, TimeProvider time, Action<string> warn, CommandProgress? progress,
+        CancellationToken cancellation)
     {
+        progress?.Enter(Phase.Connecting, [line.Inviter]);
         await using var call = await ConnectAsync(line, certificate, time, cancellation);
+        progress?.Enter(Phase.Joining, [line.Inviter]);
         var greeting = JoinTalk.ReadGreeting(await call.AskAsync(JoinTalk.Greet, default, cancellation), out var refusal) ?? throw Refused(refusal, line);
         CheckClock(greeting.Time, line, time, warn);
         using var authority = SiteAuthority.Open(state);

@@ -5,6 +5,7 @@ using System.Security.Cryptography.X509Certificates;
 using Cheops.Agent.Health;
 using Cheops.Agent.Membership.State;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Progress;
 using Cheops.Agent.Support;
 using Cheops.Proto;
 
@@ -182,10 +183,12 @@ internal sealed class Members : IAsyncDisposable
     /// <param name="line">The line.</param>
     /// <param name="addresses">Where this site is reached, beside the addresses that it finds by itself.</param>
     /// <param name="cancellation">Ends the waiting for the other site.</param>
+    /// <param name="progress">Told the phases; null when nobody looks.</param>
     /// <returns>False when this site was there already.</returns>
     /// <exception cref="JoinException">It was not let in.</exception>
     /// <exception cref="IOException">It was, and the links cannot be made.</exception>
-    public async Task<bool> JoinAsync(JoinLine line, ImmutableArray<string> addresses, CancellationToken cancellation)
+    public async Task<bool> JoinAsync(
+        JoinLine line, ImmutableArray<string> addresses, CancellationToken cancellation, CommandProgress? progress = null)
     {
         if (line.MistakeFor(_parts.Site) is { } mistake) throw new JoinException(mistake, isFinal: true);
         if (Joining.HasEntered(_kept.State, line)) return false;
@@ -202,7 +205,7 @@ internal sealed class Members : IAsyncDisposable
         await _links.Turn.WaitAsync(cancellation);
         try
         {
-            var enter = await Joining.EnterAsync(_kept.State ?? state, line, _parts.Time, _parts.Warn, cancellation);
+            var enter = await Joining.EnterAsync(_kept.State ?? state, line, _parts.Time, _parts.Warn, cancellation, progress);
             _kept.Change(now => enter(now, _parts.Mesh.Policy));
         }
         finally

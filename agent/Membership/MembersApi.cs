@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text;
 using Cheops.Agent.Api;
 using Cheops.Agent.Membership.State;
+using Cheops.Agent.Progress;
 using Cheops.Agent.Translation.Text;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
@@ -13,9 +14,10 @@ namespace Cheops.Agent.Membership;
 /// <summary>Inviting, joining and leaving through the agent's API.</summary>
 /// <param name="site">This site.</param>
 /// <param name="members">Its membership.</param>
+/// <param name="commands">Runs a join, which may take long.</param>
 /// <param name="hasOwnServer">Whether the operator runs the nats-server of the sites that settings name.</param>
 /// <param name="time">The clock.</param>
-internal sealed class MembersApi(string site, Members members, bool hasOwnServer, TimeProvider time) : IApiSection
+internal sealed class MembersApi(string site, Members members, LongCommands commands, bool hasOwnServer, TimeProvider time) : IApiSection
 {
     /// <summary>The invitations: GET lists them, POST with <c>?site=…&amp;seconds=…&amp;address=…</c> gives one.</summary>
     public const string InvitationsPath = "/_cheops/v1/invitations";
@@ -41,6 +43,13 @@ internal sealed class MembersApi(string site, Members members, bool hasOwnServer
         if (request.Path == InvitationsPath && request.Method is HttpMethod.Get or HttpMethod.Head) return List();
         if (request.Method != HttpMethod.Post) return Failure(405, "method-not-allowed", "It is changed by POST", $"{request.Path} takes POST");
         if (!request.MayChange) return Failure(403, "not-local", "Only from this machine", "who is a member is changed at this machine only: log in there");
+        return await (request.Path == JoinedPath
+            ? commands.RunAsync(request, "join", site, progress => ChangeAsync(request, progress))
+            : ChangeAsync(request, null));
+    }
+
+    private async Task<ApiAnswer> ChangeAsync(ApiRequest request, CommandProgress? progress)
+    {
         try
         {
             // Off the thread that reads from sockets: there are keys to make and files to write.
@@ -49,7 +58,7 @@ internal sealed class MembersApi(string site, Members members, bool hasOwnServer
             {
                 InvitationsPath => await InviteAsync(request.Query),
                 WithdrawnPath => Withdraw(request.Query.GetValueOrDefault("site", "")),
-                JoinedPath => await JoinAsync(request),
+                JoinedPath => await JoinAsync(request, progress),
                 LeftPath => await LeaveAsync(request.Query.GetValueOrDefault("force", "") is "1" or "true"),
                 RenewedPath => await RenewAsync(request.Query.GetValueOrDefault("key", "") is "1" or "true"),
                 _ => Failure(404, "not-found", "There is nothing here", string.Join(", ", Paths)),
@@ -123,17 +132,19 @@ internal sealed class MembersApi(string site, Members members, bool hasOwnServer
         ? ApiAnswer.Json(200, json => json.WriteString("site", name))
         : Failure(422, "not-done", "It is not done", $"{site} has no open invitation for '{Shown.Of(name)}'; cheops invites lists them. One that another site took over is withdrawn there");
 
-    private async Task<ApiAnswer> JoinAsync(ApiRequest request)
+    private async Task<ApiAnswer> JoinAsync(ApiRequest request, CommandProgress? progress)
     {
         if (JoinLine.TryRead(Encoding.UTF8.GetString(request.Body.Span), out var line) is { } mistake) return Failure(422, "not-done", "It is not done", mistake);
         if (Addresses(request.Query, out var addresses) is { } wrong) return wrong;
-        var isNew = await members.JoinAsync(line!, addresses, CancellationToken.None);
+        var isNew = await members.JoinAsync(line!, addresses, CancellationToken.None, progress);
         return ApiAnswer.Json(200, json =>
         {
             json.WriteString("site", site);
             json.WriteBoolean("new", isNew);
             json.WriteString("inviter", line!.Inviter);
-            WriteAll(json, "sites", members.State?.Others.Select(other => other.Site).Order(StringComparer.Ordinal) ?? Enumerable.Empty<string>());
+            string[] others = [.. (members.State?.Others ?? []).Select(other => other.Site).Order(StringComparer.Ordinal)];
+            WriteAll(json, "sites", others);
+            if (Array.FindAll(others, other => members.BarOf(other) is not null) is [_, ..] barred) WriteAll(json, "barred", barred);
         });
     }
 

@@ -53,6 +53,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             Mesh = parts.Mesh,
             Deadlines = parts.Deadlines,
             Time = parts.Time,
+            Transfers = parts.Blobs.Transfers,
             Closing = _closing.Token,
         };
         ReplicationLog.Subscribe(context, parts.Warn);
@@ -174,12 +175,14 @@ internal sealed class SiteReplication : IAsyncDisposable
         Api = new ReplicationApi(
             parts.Site,
             () => Task.WhenAll(Protocol.Groups.Select(group => context.AwaitReportsAsync(group))),
-            new ReplicantCommands(
-                context, groups, finder, Status, checks, reconciler, outcomes, gone, confirmation, divider, Index.Differences),
+            parts.LongCommands ?? new LongCommands(parts.Site, parts.Time),
+            context.Transfers,
+            new ReplicantCommands(context, groups, finder, Status, checks, reconciler, outcomes, confirmation, divider, Index.Differences),
             new DescribeCommand(
                 parts.Site, finder, Status, checks, new ReplicantRelations(context, Index, search, needs, parts.Loans, parts.Lent)),
+            new CheckCommand(context, finder, Index, checks, gone),
             siteCommands,
-            new DeepAddition(context, finder, Index, needs, carrier, siteCommands, service => OfOneSite(service)),
+            new DeepAddition(context, groups, outcomes, finder, Index, needs, carrier, siteCommands, service => OfOneSite(service)),
             new ResetCommand(context, groups, finder, checks, differenceCalls),
             AtRisk,
             new ModeCommand(context, groups, finder, Index, instance, handovers),

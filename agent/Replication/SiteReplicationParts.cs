@@ -1,3 +1,4 @@
+using Cheops.Agent.Api;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Profiles;
@@ -72,6 +73,9 @@ internal sealed record SiteReplicationParts
 
     /// <summary>Removes an invited site from the mesh, as <see cref="GroupCommands"/> needs it.</summary>
     public Func<string, string, Task<bool>> RemoveFromMesh { get; init; } = static (_, _) => Task.FromResult(false);
+
+    /// <summary>Runs the long commands, and serves their progress; null where no API does.</summary>
+    public LongCommands? LongCommands { get; init; }
 
     /// <summary>Writes a warning to the log: the name of its event, and its line.</summary>
     public required Action<string, string> Warn { get; init; }

@@ -1,5 +1,7 @@
 using System.Text.Json;
 using Cheops.Agent.Cli.Core;
+using Cheops.Agent.Cli.LongRunning;
+using Cheops.Proto;
 using static Cheops.Agent.Cli.Core.ApiJson;
 using static Cheops.Agent.Cli.Replication.ReplicationRequests;
 
@@ -18,18 +20,27 @@ internal static class RepairCommand
         Details = """
             A site that has lost its replica gets a new one; one that was changed there alone is changed back. Run it at a site whose
             replica is right. Exit code 0 only when all sites were reached, and have what this site has.
+            It ends after 50 s. --wait has no such limit, and waits for earlier operations and for sites that are unreachable.
             """,
         Positionals = [Replicant],
-        Options = [Recreate, Service, CommonOptions.Api, CommonOptions.EnvFile],
+        Options = [Recreate, WaitOptions.Wait, WaitOptions.Timeout, Service, CommonOptions.Api, CommonOptions.EnvFile],
         Examples = ["cheops replicants repair /api/v1/namespaces/default/configmaps/web"],
-        Run = RunRepairAsync,
+        Run = static invocation => LongCommand.RunAsync(invocation, command => RunAsync(invocation, command)),
     };
 
-    private static Task<int> RunRepairAsync(Invocation invocation) => ChangeAsync(
-        invocation,
-        $"{PathOf(invocation)}/repair{Query(invocation, invocation.Has(Recreate) ? "stuck=recreate" : null)}",
-        static body => Format(body, static root => NotCompared(root)
+    private static async Task<int> RunAsync(Invocation invocation, LongCommand command)
+    {
+        var target = $"{PathOf(invocation)}/repair{Query(invocation, invocation.Has(Recreate) ? "stuck=recreate" : null)}";
+        var request = new LongRequest(command, target, Bounds.OperationWaitMaxMs + Bounds.ApiTimeMaxMs)
+        {
+            Afterwards = "A repair that has started goes on in the agent. Repeat the command with --wait to follow it",
+        };
+        var reply = await request.SendAsync();
+        if (reply.Status != 200) return request.Conclude(Fail(invocation, reply));
+        await invocation.Out.WriteAsync(Format(reply.Body, static root => NotCompared(root)
             + string.Concat(root.GetProperty("sites").EnumerateObject().Select(one => $"{one.Name}: {RepairedText(one.Value)}\n"))));
+        return ExitCode.Ok;
+    }
 
     /// <summary>The line on a replicant's fields that are this site's own; empty for none.</summary>
     public static string NotCompared(JsonElement replicant) => !replicant.TryGetProperty("notCompared", out var names) ? ""

@@ -1,5 +1,7 @@
 using System.Text.Json;
 using Cheops.Agent.Cli.Core;
+using Cheops.Agent.Cli.LongRunning;
+using Cheops.Proto;
 using static Cheops.Agent.Cli.Core.ApiJson;
 using static Cheops.Agent.Cli.Replication.ReplicationRequests;
 
@@ -26,7 +28,7 @@ internal static class ReplicaSiteCommands
         Details = """
             Its operations wait meanwhile. The new replica is made from what this site's service answers, with the data below it. What is
             equal there already becomes the replica; what is different is left alone, unless you say --replace.
-            Exit code 0 only when the new replica equals this one. If a copy takes long, repeat the command to wait for it.
+            Exit code 0 only when the new replica equals this one. It ends after 50 s, and a copy may go on; --wait follows it.
             --deep leaves volumes, what controllers wrote, and what the site has already, and names them.
             """,
         Positionals =
@@ -34,13 +36,13 @@ internal static class ReplicaSiteCommands
             new("PATH", "its path at this site; of a replicant also its meta-id"),
             new("SITE", "the site; of an ordinary resource several") { IsRepeated = true },
         ],
-        Options = [Deep, Replace, Service, CommonOptions.Api, CommonOptions.EnvFile],
+        Options = [Deep, Replace, WaitOptions.Wait, WaitOptions.Timeout, Service, CommonOptions.Api, CommonOptions.EnvFile],
         Examples =
         [
             "cheops replicants add-site /api/v1/namespaces/default/pods/web Site3",
-            "cheops replicants add-site /v2/images/8a5f… Site2 Site3",
+            "cheops replicants add-site /v2/images/8a5f… Site2 Site3 --wait",
         ],
-        Run = RunAddSiteAsync,
+        Run = static invocation => LongCommand.RunAsync(invocation, command => AddSiteAsync(invocation, command)),
     };
 
     /// <summary><c>cheops replicants remove-site</c>.</summary>
@@ -55,44 +57,52 @@ internal static class ReplicaSiteCommands
         Examples = ["cheops replicants remove-site /api/v1/namespaces/default/pods/web Site3 --delete-replica"],
         Run = invocation => invocation.Has(KeepReplica) && invocation.Has(DeleteReplica)
             ? Task.FromResult(invocation.Fail(ExitCode.Mistake, "--keep-replica and --delete-replica exclude each other"))
-            : RunMoveAsync(
+            : ChangeAsync(
                 invocation,
-                $"remove={Uri.EscapeDataString(invocation.Positionals[1])}"
-                + $"&replica={(invocation.Has(DeleteReplica) ? "delete" : "keep")}"),
+                TargetOf(
+                    invocation,
+                    $"remove={Uri.EscapeDataString(invocation.Positionals[1])}"
+                    + $"&replica={(invocation.Has(DeleteReplica) ? "delete" : "keep")}"),
+                static body => Format(body, MovedText)),
     };
 
-    // A deep addition says when it has run out of time and can go on.
-    private static async Task<int> RunAddSiteAsync(Invocation invocation)
+    private static async Task<int> AddSiteAsync(Invocation invocation, LongCommand command)
     {
-        var sites = invocation.Positionals[1..];
-        var query = $"add={Uri.EscapeDataString(string.Join(',', sites))}&wait=1{(invocation.Has(Replace) ? "&taken=replace" : "")}";
-        if (!invocation.Has(Deep)) return await RunMoveAsync(invocation, query, IsDone);
+        var (sites, isDeep, announced) = (invocation.Positionals[1..], invocation.Has(Deep), new HashSet<string>());
+        var query = $"add={Uri.EscapeDataString(string.Join(',', sites))}&wait=1"
+            + (invocation.Has(Replace) ? "&taken=replace" : "") + (isDeep ? "&deep=1" : "");
+        var afterwards = command.Waits ? "The copy goes on in the agent" : "The copy goes on if the agent has read the data within 50 s";
+        var request = new LongRequest(command, TargetOf(invocation, query), Bounds.OperationWaitMaxMs + Bounds.ApiTimeMaxMs)
+        {
+            Afterwards = $"{afterwards}{(isDeep ? ", which then stops adding others" : "")}. Repeat the command with --wait to follow it",
+            Unfinished = reply => invocation.Out.Write(reply.Status == 202 ? Format(reply.Body, Added) : ""),
+        };
         while (true)
         {
+            var reply = await request.SendAsync();
+            if (reply.Status is not (200 or 202)) return request.Conclude(Fail(invocation, reply));
+
+            // A deep addition says when it has run out of time and can go on.
             var hasMore = false;
-            var exitCode = await RunMoveAsync(invocation, $"{query}&deep=1", IsDone, root =>
+            await invocation.Out.WriteAsync(Format(reply.Body, root =>
             {
+                if (!isDeep) return MovedText(root);
                 hasMore = root.GetProperty("more").GetBoolean();
-                var added = Lines(root, "added", $" is at {string.Join(" and ", sites)}");
-                return hasMore ? added : (added + Lines(root, "notes", "") + Lines(root, "problems", "")) is { Length: > 0 } all ? all
-                    : $"{Text(root, "path")}: nothing is left to add\n";
-            });
-            if (!hasMore) return exitCode;
+                var text = Added(root) + (hasMore ? "" : Lines(Texts(root, "notes"), "") + Lines(Texts(root, "problems"), ""));
+                return text.Length + announced.Count > 0 ? text : $"{Text(root, "path")}: nothing is left to add\n";
+            }));
+            if (hasMore) continue;
+            var isDone = Format(reply.Body, static root => root.GetProperty("moved").GetBoolean() ? Text(root, "problem") : "") == "-";
+            return isDone ? ExitCode.Ok : request.Conclude(ExitCode.Failed);
         }
 
-        static bool IsDone(string body) =>
-            Format(body, static root => root.GetProperty("moved").GetBoolean() ? Text(root, "problem") : "") == "-";
+        string Added(JsonElement root) => Lines(Texts(root, "added").Where(announced.Add), $" is at {string.Join(" and ", sites)}");
 
-        static string Lines(JsonElement root, string member, string end) =>
-            string.Concat(root.GetProperty(member).EnumerateArray().Select(line => $"{line.GetString()}{end}\n"));
+        static string Lines(IEnumerable<string> lines, string end) => string.Concat(lines.Select(line => $"{line}{end}\n"));
     }
 
-    private static Task<int> RunMoveAsync(
-        Invocation invocation, string query, Func<string, bool>? isDone = null, Func<JsonElement, string>? tell = null) => ChangeAsync(
-        invocation,
-        $"{PathOf(invocation)}/sites?{query}{(invocation.Value(Service) is { } given ? $"&service={Uri.EscapeDataString(given)}" : "")}",
-        body => Format(body, tell ?? MovedText),
-        isDone);
+    private static string TargetOf(Invocation invocation, string query) =>
+        $"{PathOf(invocation)}/sites?{query}{(invocation.Value(Service) is { } given ? $"&service={Uri.EscapeDataString(given)}" : "")}";
 
     private static string MovedText(JsonElement root)
     {

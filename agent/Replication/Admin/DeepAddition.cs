@@ -2,10 +2,12 @@ using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Api;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Progress;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Needs;
+using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Agent.Replication.Status;
 using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Json;
@@ -19,6 +21,8 @@ namespace Cheops.Agent.Replication.Admin;
 /// </summary>
 internal sealed class DeepAddition(
     ReplicationContext context,
+    GroupRegistry groups,
+    RepairOutcomes outcomes,
     ReplicantFinder finder,
     ResourceIndex index,
     NeedFinder needs,
@@ -29,7 +33,7 @@ internal sealed class DeepAddition(
     private readonly string _site = context.Site;
 
     /// <summary>Takes <c>add=SITE,SITE</c> and <c>taken=replace</c>.</summary>
-    public async Task<ApiAnswer> RunAsync(string name, ApiRequest request)
+    public async Task<ApiAnswer> RunAsync(string name, ApiRequest request, CommandProgress progress)
     {
         var service = request.Parameter("service");
         ImmutableArray<string> added = [.. request.Parameter("add").Split(',', StringSplitOptions.RemoveEmptyEntries).Distinct()];
@@ -41,10 +45,11 @@ internal sealed class DeepAddition(
         var plan = new NeedPlan(Principal.Operator(key.Service, context.ProfileOf(key)), added.Remove(_site).Add(_site))
         {
             IsOfOperator = true,
+            Progress = progress,
             Operator = record is { Operator: not Operation.Divided } ? record.Operator : default,
         };
 
-        using var deadline = context.GroupDeadlineIn(ReplicantCommands.ServiceWaitMs);
+        using var deadline = context.DeadlineOf(progress, ReplicantCommands.ServiceWaitMs);
         var (done, wanted) = (new List<string>(), new List<ReplicantKey> { key });
         if (context.ResourceOf(key, resource) is { Contains.Length: > 0 } container)
         {
@@ -57,9 +62,12 @@ internal sealed class DeepAddition(
         }
 
         plan.Wanted.UnionWith(wanted);
+        if (wanted.Count > 1) progress.Expect(wanted.Count);
+        var (started, unfinished) = (0, 0);
         foreach (var one in wanted)
         {
-            if (deadline.Token.IsCancellationRequested) break;
+            if (deadline.Token.IsCancellationRequested || progress.IsAbandoned) break;
+            if (started++ > 0) progress.Advance();
             var known = needs.RecordOf(one);
             var (kind, lacking) = (known?.Resource ?? resource, added.RemoveAll(site => needs.HasReplica(known, site)));
             if (known is null && one != key) continue;
@@ -72,21 +80,37 @@ internal sealed class DeepAddition(
             await CarryAsync();
             try
             {
-                var problem = await commands.AddAsync(one, one == key ? added : lacking, SiteCommands.AdditionOf(request), deadline.Token);
-                if (problem.Length > 0) plan.Failures.Add($"{one.DisplayPath()}: {problem}");
+                var how = SiteCommands.AdditionOf(request, progress);
+                var problem = await commands.AddAsync(one, one == key ? added : lacking, how, deadline.Token);
+                if (problem.Length > 0) Fail(one, problem, isFinal: false);
                 else done.Add(one.DisplayPath());
                 if (known is { Operator: not Operation.Divided } && context.ResourceOf(known) is { Runs: true, RunsIf.IsEmpty: true })
                     plan.Notes.Add($"{one.DisplayPath()} runs at {NeedFinding.Names(added)} now, even if it has finished here");
             }
             catch (Exception e) when (e is CommandException or OperationCanceledException && (one != key || done.Count > 0))
             {
-                plan.Failures.Add($"{one.DisplayPath()}: {(e is CommandException ? e.Message : "it is not finished yet")}");
+                Fail(one, e is CommandException ? e.Message : "it is not finished yet", e is CommandException { IsTransient: false });
+            }
+        }
+
+        // A site has a replica from its create on, so what an earlier request has left under way was passed over above.
+        foreach (var group in plan.Failures.Count == 0 && started == wanted.Count ? groups.All : [])
+        {
+            foreach (var copy in group.Open(open => RepairOutcomes.IsCopy(open) && (plan.Seen.Contains(open.Key) || IsInside(open.Key))))
+            {
+                foreach (var site in added.Where(site => copy.IsOpenAt(site) || copy.StepAt(site) == SiteStep.Failed))
+                {
+                    if (await outcomes.AwaitCopyAsync(group, copy.Key, site, progress, deadline.Token) is not { } lacks) continue;
+                    var advice = lacks.IsFinal ? $". {copy.Key.Advice("add-site", site)} completes the copy" : "";
+                    Fail(copy.Key, lacks.Reason + advice, lacks.IsFinal);
+                }
             }
         }
 
         if (record is not null && done.Count > 0)
             plan.Notes.Add($"from now on, a scope for these must have {NeedFinding.Names(added)} too");
-        var isLate = deadline.Token.IsCancellationRequested;
+        var isLate = deadline.Token.IsCancellationRequested || started < wanted.Count;
+        progress.IsUnfinished = isLate || (unfinished > 0 && unfinished == plan.Failures.Count);
         return ApiAnswer.Json(isLate || plan.Failures.Count > 0 ? 202 : 200, json =>
         {
             json.WriteKey(key);
@@ -96,6 +120,18 @@ internal sealed class DeepAddition(
             json.WriteNames("notes", [.. plan.Notes]);
             json.WriteNames("problems", [.. isLate && plan.Failures.Count == 0 ? ["the time is over; repeat this"] : plan.Failures]);
         });
+
+        void Fail(ReplicantKey one, string problem, bool isFinal)
+        {
+            var line = $"{one.DisplayPath()}: {problem}";
+            if (plan.Failures.Contains(line)) return;
+            plan.Failures.Add(line);
+            if (!isFinal) unfinished++;
+        }
+
+        bool IsInside(ReplicantKey other) => other.Service == key.Service
+            && context.ResourceOf(key, resource) is { Contains.Length: > 0 } kind
+            && context.ProfileOf(key).NameOfContainer(kind, other) == key.MetaId;
 
         async Task CarryAsync()
         {

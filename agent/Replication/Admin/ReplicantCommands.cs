@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Cheops.Agent.Api;
+using Cheops.Agent.Progress;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Reconciliation;
@@ -10,7 +11,7 @@ using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Admin;
 
-/// <summary><c>cheops replicants</c>, and its <c>check</c>, <c>repair</c>, <c>confirm</c> and <c>divide</c>.</summary>
+/// <summary><c>cheops replicants</c>, and its <c>repair</c>, <c>confirm</c> and <c>divide</c>.</summary>
 /// <remarks>A command names its replicant by path or meta-id, and takes <c>service=…</c> where the name fits several services.</remarks>
 internal sealed class ReplicantCommands(
     ReplicationContext context,
@@ -20,7 +21,6 @@ internal sealed class ReplicantCommands(
     ReplicaChecks checks,
     Reconciler reconciler,
     RepairOutcomes outcomes,
-    GoneReplicants gone,
     ReplicaConfirmation confirmation,
     ShareDivider divider,
     DifferenceTable differences)
@@ -43,63 +43,40 @@ internal sealed class ReplicantCommands(
             : status.Records(service, limit);
         if (request.Parameter("look") != "0") await checks.RefreshAsync(records.Items);
         var views = records.Items.OrderBy(record => record.Key.ToString(), StringComparer.Ordinal).Select(status.Describe);
-        return List(records.HasMore, views, (json, view) => StatusJson.Replicant(json, view, request));
-    }
-
-    public async Task<ApiAnswer> CheckAsync(ApiRequest request)
-    {
-        var records = request.Parameter("name") is { Length: > 0 } name
-            ? new Listing<ReplicantRecord>([Find(name, request)], HasMore: false)
-            : status.Records(request.Parameter("service"), request.Limit());
-        using var deadline = context.GroupDeadlineIn(Bounds.CheckTimeMaxMs);
-        var (results, isComplete) = await checks.CheckAsync(records.Items, deadline.Token, withData: true);
-        var forgotten = new List<ReplicantRecord>();
-        foreach (var (record, sites) in results)
+        return ApiAnswer.Json(200, json =>
         {
-            if (await gone.TryForgetAsync(record, sites, deadline.Token)) forgotten.Add(record);
-        }
-
-        var sorted = results.Where(result => !forgotten.Contains(result.Record))
-            .OrderBy(result => $"{result.Record.Key} {result.Record.Group}", StringComparer.Ordinal);
-        return List(
-            records.HasMore || !isComplete,
-            sorted,
-            (json, result) =>
-            {
-                StatusJson.Checks(json, result, request);
-                WriteNotCompared(json, result.Record);
-            },
-            forgotten);
+            json.WriteString("site", _site);
+            json.WriteBoolean("more", records.HasMore);
+            json.WriteArray("replicants", views, (json, view) => StatusJson.Replicant(json, view, request));
+        });
     }
 
     /// <summary>Takes <c>stuck=recreate</c>. It responds with 200 only when all sites have what this site has.</summary>
-    public async Task<ApiAnswer> RepairAsync(string name, ApiRequest request)
+    public async Task<ApiAnswer> RepairAsync(string name, ApiRequest request, CommandProgress progress)
     {
+        using var deadline = context.DeadlineOf(progress, ServiceWaitMs);
+        if (progress.IsUnlimited) await AwaitSettledAsync(Find(name, request), progress, deadline.Token);
         var record = Find(name, request);
         var (group, key) = (groups.Require(record), record.Key);
         var command = new RepairRequest(RepairTrigger.RepairCommand, group, record)
         {
             Recreates = request.Parameter("stuck") == "recreate",
+            Progress = progress,
         };
-        using var deadline = context.GroupDeadlineIn(ServiceWaitMs);
         var first = await outcomes.RunAsync(command, deadline.Token);
-        if (first.Observations.IsDefault)
-        {
-            throw new CommandException(
-                409, $"{key} is still being changed or moved: repair it when 'cheops operations' shows that no more");
-        }
+        if (first.Observations.IsDefault) throw BeingChanged(key);
 
         // A replica that was deleted to be recreated is missing now.
-        var lacking = await outcomes.AwaitAsync(group, first, deadline.Token);
+        var lacking = await outcomes.AwaitAsync(group, first, progress, deadline.Token);
         if (command.Recreates && first.Repair is { } repair && repair.Results.Any(result => result?.Status == ServiceResult.NoReplica))
-            lacking = await outcomes.AwaitAsync(group, await outcomes.RunAsync(command, deadline.Token), deadline.Token);
+            lacking = await outcomes.AwaitAsync(group, await outcomes.RunAsync(command, deadline.Token), progress, deadline.Token);
         checks.Forget(key);
         if (lacking.Count == 0)
         {
             return ApiAnswer.Json(200, json =>
             {
                 StatusJson.Repair(json, key, first.Observations, request);
-                WriteNotCompared(json, record);
+                WriteNotCompared(json, differences, record, _site);
             });
         }
 
@@ -113,7 +90,45 @@ internal sealed class ReplicantCommands(
             : $". {key.Advice("repair", "--recreate")} deletes a replica that cannot be changed, "
                 + "with whatever its service deletes with it, and copies it anew";
         var detail = string.Join("; ", lacking.Select(site => site.Reason).Concat(repaired));
-        throw new CommandException(lacking.Any(site => site.IsFinal) ? 409 : 503, $"{key} is not the same at all sites: {detail}{advice}");
+        var isFinal = lacking.Any(site => site.IsFinal);
+        if (!isFinal && progress.IsUnlimited)
+        {
+            // The client repeats its request, and each one reads all data again. That is of no use while a site is away.
+            string[] sites = [.. lacking.Select(site => site.Site)];
+            await AwaitAsync(progress, sites, () => context.DescribeUnreachable(sites), deadline.Token);
+        }
+
+        throw new CommandException(isFinal ? 409 : 503, $"{key} is not the same at all sites: {detail}{advice}") { IsTransient = !isFinal };
+    }
+
+    private static CommandException BeingChanged(ReplicantKey key) =>
+        new(409, $"{key} is still being changed or moved: repair it when 'cheops operations' shows that no more") { IsTransient = true };
+
+    // A repair starts only when no operation is under way. One whose client has gone must not overwrite replicas at some later time.
+    private async Task AwaitSettledAsync(ReplicantRecord record, CommandProgress progress, CancellationToken cancellation)
+    {
+        var (group, key) = (groups.Require(record), record.Key);
+        foreach (var operation in group.BacklogOf(key).Queue) RepairOutcomes.Watch(operation, progress);
+        await AwaitAsync(progress, [.. group.BacklogOf(key).LaggingSites.Distinct()], WhyUnsettled, cancellation);
+        if (progress.IsAbandoned) throw BeingChanged(key);
+        foreach (var operation in group.BacklogOf(key).Queue)
+        {
+            foreach (var site in operation.Sites) RepairOutcomes.RequireNoDoubt(operation, site, progress);
+        }
+
+        string WhyUnsettled() =>
+            group.BacklogOf(key) is var backlog
+            && (backlog.IsSettled || backlog.Queue.Any(static operation => operation.Steps.Contains(SiteStep.InDoubt))) ? ""
+            : context.DescribeUnreachable([.. backlog.LaggingSites]) is { Length: > 0 } unreachable ? unreachable
+            : "an earlier operation is not finished";
+    }
+
+    // Waits until there is no reason to, or no client.
+    private async Task AwaitAsync(CommandProgress progress, string[] sites, Func<string> reason, CancellationToken cancellation)
+    {
+        progress.Enter(Phase.Waiting, sites, reason);
+        while (reason().Length > 0 && !progress.IsAbandoned)
+            await Task.Delay(TimeSpan.FromMilliseconds(Bounds.ProgressIntervalMs), context.Time, cancellation);
     }
 
     public async Task<ApiAnswer> ConfirmAsync(string name, ApiRequest request)
@@ -167,21 +182,11 @@ internal sealed class ReplicantCommands(
         });
     }
 
-    // This site's replica cannot show what the others should have in a field of its own.
-    private void WriteNotCompared(Utf8JsonWriter json, ReplicantRecord record)
+    /// <summary>Names this site's own fields: its replica cannot show what the others should have there.</summary>
+    public static void WriteNotCompared(Utf8JsonWriter json, DifferenceTable differences, ReplicantRecord record, string site)
     {
-        if (differences.NamesAt(record, _site) is [_, ..] names) json.WriteNames("notCompared", [.. names]);
+        if (differences.NamesAt(record, site) is [_, ..] names) json.WriteNames("notCompared", [.. names]);
     }
 
     private ReplicantRecord Find(string name, ApiRequest request) => finder.Find(name, request.Parameter("service"));
-
-    private ApiAnswer List<T>(
-        bool hasMore, IEnumerable<T> replicants, Action<Utf8JsonWriter, T> writeMembers, List<ReplicantRecord>? forgotten = null) =>
-        ApiAnswer.Json(200, json =>
-        {
-            json.WriteString("site", _site);
-            json.WriteBoolean("more", hasMore);
-            json.WriteArray("replicants", replicants, writeMembers);
-            if (forgotten is { Count: > 0 }) json.WriteArray("forgotten", forgotten, static (json, record) => json.WriteKey(record.Key));
-        });
 }

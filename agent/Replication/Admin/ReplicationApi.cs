@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Api;
+using Cheops.Agent.Progress;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Needs;
 using Cheops.Proto.Operations;
@@ -11,8 +12,11 @@ namespace Cheops.Agent.Replication.Admin;
 internal sealed class ReplicationApi(
     string site,
     Func<Task> awaitReports,
+    LongCommands longCommands,
+    Transfers transfers,
     ReplicantCommands replicants,
     DescribeCommand describe,
+    CheckCommand check,
     SiteCommands sites,
     DeepAddition deep,
     ResetCommand reset,
@@ -26,11 +30,30 @@ internal sealed class ReplicationApi(
     public ImmutableArray<string> Paths => ReplicationPaths.All;
 
     /// <inheritdoc/>
-    public async ValueTask<ApiAnswer> AnswerAsync(ApiRequest request)
+    public ValueTask<ApiAnswer> AnswerAsync(ApiRequest request)
     {
         var path = request.Path.Split('/', StringSplitOptions.RemoveEmptyEntries)[2..];
+        var command = request.Method != HttpMethod.Post || !request.MayChange ? null : path switch
+        {
+            ["replicants", "check"] => "check",
+            ["replicants", _, "repair"] => "repair",
+            ["replicants", _, "sites"] => request.Parameter("remove").Length > 0 ? "remove-site" : "add-site",
+            _ => null,
+        };
+        if (command is null) return new(RouteAsync(path, request, null));
+
+        // Two runs of add-site would each read the data, and each act on a failure. A repair or a check has to read anew.
+        var subject = path is [_, var name, _] ? Uri.UnescapeDataString(name) : request.Parameter("name");
+        return new(longCommands.RunAsync(
+            request, command, subject, progress => RouteAsync(path, request, progress), isShared: command == "add-site"));
+    }
+
+    // Exactly the long commands have a progress.
+    private async Task<ApiAnswer> RouteAsync(string[] path, ApiRequest request, CommandProgress? progress)
+    {
         try
         {
+            progress?.Transfers = transfers;
             if (request.Parameter("look") != "0") await awaitReports();
             return (path, request.Method is HttpMethod.Get or HttpMethod.Head) switch
             {
@@ -53,12 +76,12 @@ internal sealed class ReplicationApi(
                 (["operations", var id, "retry"], _) => await operations.ResolveAsync(id, Resolve.Retry, request),
                 (["operations", var id, "skip"], _) => await operations.ResolveAsync(id, Resolve.Skip, request),
                 (["operations", var id, "done"], _) => await operations.ResolveAsync(id, Resolve.Done, request),
-                (["replicants", "check"], _) => await replicants.CheckAsync(request),
+                (["replicants", "check"], _) => await check.RunAsync(request, progress!),
                 (["replicants", var name, "sites"], _) when request.Flag("deep") =>
-                    await deep.RunAsync(Uri.UnescapeDataString(name), request),
-                (["replicants", var name, "sites"], _) => await sites.ChangeAsync(Uri.UnescapeDataString(name), request),
+                    await deep.RunAsync(Uri.UnescapeDataString(name), request, progress!),
+                (["replicants", var name, "sites"], _) => await sites.ChangeAsync(Uri.UnescapeDataString(name), request, progress!),
                 (["replicants", var name, "mode"], _) => await mode.ChangeAsync(Uri.UnescapeDataString(name), request),
-                (["replicants", var name, "repair"], _) => await replicants.RepairAsync(Uri.UnescapeDataString(name), request),
+                (["replicants", var name, "repair"], _) => await replicants.RepairAsync(Uri.UnescapeDataString(name), request, progress!),
                 (["replicants", var name, "reset"], _) => await reset.RunAsync(Uri.UnescapeDataString(name), request),
                 (["replicants", var name, "divide"], _) => await replicants.DivideAsync(Uri.UnescapeDataString(name), request),
                 (["replicants", var name, "confirm"], _) => await replicants.ConfirmAsync(Uri.UnescapeDataString(name), request),
@@ -79,12 +102,14 @@ internal sealed class ReplicationApi(
         }
         catch (GroupException e)
         {
+            progress?.IsUnfinished = e.Error is GroupError.NoMajority or GroupError.Unknown or GroupError.Busy or GroupError.NotFounded;
             return e.Error == GroupError.Full
                 ? ApiAnswer.Failure(site, 507, "disk-full", "There is no room to record it", e.Message)
                 : ApiAnswer.Failure(site, 503, "group-unavailable", "The replicas' sites cannot agree now", e.Message);
         }
         catch (OperationCanceledException)
         {
+            progress?.IsUnfinished = true;
             const string Detail = "the replicas' sites or their services have not responded in time; it may be recorded still: look again";
             return ApiAnswer.Failure(site, 504, "not-recorded", "It is not recorded yet", Detail);
         }
@@ -94,6 +119,8 @@ internal sealed class ReplicationApi(
         }
         catch (CommandException e)
         {
+            progress?.IsUnfinished = e.IsTransient;
+
             // Released versions give this type to the errors of all these commands, and scripts may test it.
             return ApiAnswer.Failure(site, e.Status, "not-moved", TitleFor(path), e.Message).QuotingService();
         }

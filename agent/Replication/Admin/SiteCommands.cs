@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Api;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Progress;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
@@ -48,7 +49,7 @@ internal sealed class SiteCommands(
     /// <summary>
     /// Takes <c>add=SITE</c> with <c>taken=replace</c> and <c>wait=1</c>, or <c>remove=SITE</c> with <c>replica=keep|delete</c>.
     /// </summary>
-    public async Task<ApiAnswer> ChangeAsync(string name, ApiRequest request)
+    public async Task<ApiAnswer> ChangeAsync(string name, ApiRequest request, CommandProgress progress)
     {
         var (added, removed, service) = (request.Parameter("add"), request.Parameter("remove"), request.Parameter("service"));
         var replica = request.Query.GetValueOrDefault("replica", "keep");
@@ -59,9 +60,9 @@ internal sealed class SiteCommands(
         if (!isAdoption && added.Contains(',', StringComparison.Ordinal))
             throw new CommandException(422, $"{name} is a replicant already: add one site after the other");
         var replication = isAdoption ? ReplicationOperator.Eventual : (ReplicationOperator)finder.Find(name, service).Operator;
-        using var deadline = context.GroupDeadlineIn(isAdoption || request.Flag("wait") ? ServiceWaitMs : MoveWaitMs);
+        using var deadline = context.DeadlineOf(progress, isAdoption || request.Flag("wait") ? ServiceWaitMs : MoveWaitMs);
         var change = added.Length > 0
-            ? await AddAsync(name, service, [.. added.Split(',')], AdditionOf(request), deadline.Token)
+            ? await AddAsync(name, service, [.. added.Split(',')], AdditionOf(request, progress), deadline.Token)
             : await RemoveAsync(finder.Find(name, service), removed, deletesReplica: replica == "delete");
         foreach (var site in added.Split(','))
         {
@@ -69,6 +70,7 @@ internal sealed class SiteCommands(
                 change = change with { Note = $"{Containers.Describe(change.Key, site)}. {change.Note}".TrimEnd() };
         }
 
+        progress.IsUnfinished = !change.IsDone;
         return ApiAnswer.Json(change.IsDone ? 200 : 202, json =>
         {
             json.WriteKey(change.Key);
@@ -82,7 +84,8 @@ internal sealed class SiteCommands(
     }
 
     /// <summary>How an operator's request has sites added.</summary>
-    public static Addition AdditionOf(ApiRequest request) => new() { ReplacesOthers = request.Parameter("taken") == "replace" };
+    public static Addition AdditionOf(ApiRequest request, CommandProgress progress) =>
+        new() { ReplacesOthers = request.Parameter("taken") == "replace", Progress = progress };
 
     /// <inheritdoc/>
     public async Task<string> AddAsync(ReplicantKey key, ImmutableArray<string> sites, Addition how, CancellationToken cancellation) =>
@@ -112,7 +115,8 @@ internal sealed class SiteCommands(
         foreach (var path in how.User is null && change is { IsDone: true, Original: { } original } ? _parts.PathsIn(original) : [])
         {
             var ofPart = change!.Original!.Record.Operator is var ofWhole and not Operation.Divided ? ofWhole : how.Operator;
-            var part = await AddAsync(path, change.Key.Service, added, new Addition { Operator = ofPart }, cancellation);
+            var addition = new Addition { Operator = ofPart, Progress = how.Progress };
+            var part = await AddAsync(path, change.Key.Service, added, addition, cancellation);
             if (!part.IsDone) return change with { IsDone = false, Problem = $"{path}: {part.Problem}" };
         }
 
@@ -138,6 +142,7 @@ internal sealed class SiteCommands(
             ReplacesOthers = how.ReplacesOthers,
             Added = added,
             Operator = how.Operator,
+            Progress = how.Progress,
         };
         var result = await outcomes.RunAsync(adoption, cancellation);
         if (result.Record is not { } record)
@@ -147,7 +152,7 @@ internal sealed class SiteCommands(
             throw new CommandException(404, context.ResourceOf(key, resource) is { IsOfUser: true } ? unknown + OfUser : unknown);
         }
 
-        var lacking = await outcomes.AwaitAsync(group, result, cancellation);
+        var lacking = await outcomes.AwaitAsync(group, result, how.Progress, cancellation);
         lacking.RemoveAll(site => how.Away.Contains(site.Site));
         if (result.IsNew && how.Away.IsEmpty && lacking.Count > 0 && lacking.All(site => site.IsFinal)
             && index.Find(group.Id, record.Key) is { LocalIds.Count: 1 } alone && group.MembersLacking(PeerFeature.Forgetting).Length == 0)
@@ -174,28 +179,39 @@ internal sealed class SiteCommands(
             throw new CommandException(503, $"{added} would not understand that {key} is divided between sites: upgrade it first");
         if (site is { IsSelf: false, State: SiteState.Up } && !PeerFeatures.Knows(site.EntryVersion, (ReplicationOperator)record.Operator))
             throw new CommandException(503, ReplicationProblems.LacksOperator([added], (ReplicationOperator)record.Operator));
-        var request =
-            new RepairRequest(TriggerOf(how), group, record) { User = how.User, ReplacesOthers = how.ReplacesOthers, Added = [added] };
+        var request = new RepairRequest(TriggerOf(how), group, record)
+        {
+            User = how.User,
+            ReplacesOthers = how.ReplacesOthers,
+            Added = [added],
+            Progress = how.Progress,
+        };
         if (!group.Sites.Contains(added)) return await MoveInAsync(request, added, cancellation);
 
         // Another client has added the site a moment ago. Only an operator may make up for what its copy lacks.
         if (how.User is not null)
-            return Conclude(group, key, await outcomes.AwaitCopyAsync(group, key, added, cancellation) is { } left ? [left] : [], null);
+            return Conclude(group, key, await AwaitCopyAsync(request, added, cancellation) is { } left ? [left] : [], null);
 
         if (!group.RemainingSites.Contains(added) || group.BacklogOf(key).HasLapsedAt(added))
             request = request with { Trigger = RepairTrigger.ReturnCommand };
         await outcomes.ReadmitAsync(request, cancellation);
         await RequireSettledSitesAsync(group, key);
-        if (await outcomes.AwaitCopyAsync(group, key, added, cancellation) is { IsFinal: false } underWay)
+        if (await AwaitCopyAsync(request, added, cancellation) is { IsFinal: false } underWay)
             return Conclude(group, key, [underWay], null);
         return await CompleteAsync(request, added, cancellation);
     }
+
+    private Task<Shortfall?> AwaitCopyAsync(RepairRequest request, string site, CancellationToken cancellation) =>
+        outcomes.AwaitCopyAsync(request.Group, request.Key, site, request.Progress, cancellation);
+
+    private static CommandException SitesHaveChanged(ReplicantKey key) =>
+        new(503, $"the sites of {key} have just changed; try again") { IsTransient = true };
 
     // A site of the group may lack its replica, or have a part of one. A comparison beside other changes would prove nothing.
     private async Task<Change> CompleteAsync(RepairRequest request, string added, CancellationToken cancellation)
     {
         var (group, key) = (request.Group, request.Key);
-        var record = index.Find(group.Id, key) ?? throw new CommandException(503, $"the sites of {key} have just changed; try again");
+        var record = index.Find(group.Id, key) ?? throw SitesHaveChanged(key);
         var (before, hasReplica) = (LastChangeOf(group, key), record.LocalIds.ContainsKey(added));
         if (hasReplica && added == _site)
         {
@@ -210,15 +226,21 @@ internal sealed class SiteCommands(
             return new(key, group.Sites, IsDone: true) { Note = note };
         }
 
-        var result = await outcomes.RunAsync(
-            new(request.Trigger, group, record) { User = request.User, ReplacesOthers = request.ReplacesOthers, Added = request.Added },
-            cancellation);
-        var lacking = (await outcomes.AwaitAsync(group, result, cancellation)).FindAll(site => site.Site == added || site.Site == _site);
+        var current = new RepairRequest(request.Trigger, group, record)
+        {
+            User = request.User,
+            ReplacesOthers = request.ReplacesOthers,
+            Added = request.Added,
+            Progress = request.Progress,
+        };
+        var result = await outcomes.RunAsync(current, cancellation);
+        var lacking = await outcomes.AwaitAsync(group, result, request.Progress, cancellation);
+        lacking.RemoveAll(site => site.Site != added && site.Site != _site);
         if (lacking.Count > 0 && hasReplica && result is { Copy: null, Repair: null })
         {
             await group.BarrierAsync(cancellation);
             if (result.Observations.IsDefault || LastChangeOf(group, key) != before)
-                lacking = await outcomes.AwaitCopyAsync(group, key, added, cancellation) is { } failed ? [failed] : [];
+                lacking = await AwaitCopyAsync(request, added, cancellation) is { } failed ? [failed] : [];
         }
 
         return Conclude(group, key, lacking, result.Original);
@@ -237,6 +259,8 @@ internal sealed class SiteCommands(
         var to = from.Sites.Add(added).Sort(StringComparer.Ordinal);
         var reader = request.User is null ? null : examined.Original?.Template
             ?? throw new CommandException(503, $"{key} cannot be read at {_site} now");
+        request.Progress?.Watch(key.ToString());
+        request.Progress?.Enter(Phase.Moving, [added], () => MoveOf(from, key)?.Problem ?? "");
         var moved = await MoveAsync(record, from, to, isTaken ? MoveOptions.WithoutCopy : MoveOptions.None, cancellation, reader);
         if (!moved.IsDone) return moved;
 
@@ -251,7 +275,7 @@ internal sealed class SiteCommands(
             return moved with { IsDone = false, Problem = $"whether {added} has its copy is not known yet; repeat this to wait for it" };
         }
 
-        var shortfall = await outcomes.AwaitCopyAsync(group, key, added, cancellation);
+        var shortfall = await outcomes.AwaitCopyAsync(group, key, added, request.Progress, cancellation);
         if (shortfall is not { IsFinal: true } || index.Find(group.Id, key) is not { } now || now.LocalIds.ContainsKey(added))
             return Conclude(group, key, shortfall is null ? [] : [shortfall], examined.Original);
 
@@ -416,11 +440,13 @@ internal sealed class SiteCommands(
         }
         catch (OperationCanceledException)
         {
-            return moves.DescribeMoves(from.Id).FirstOrDefault(move => move.Key == record.Key) is { } begun
+            return MoveOf(from, record.Key) is { } begun
                 ? new(record.Key, to, IsDone: false, begun.Problem)
                 : throw new CommandException(504, "whether the move has begun is not known yet; say it again, which does no harm");
         }
     }
+
+    private MoveView? MoveOf(ISiteGroup from, ReplicantKey key) => moves.DescribeMoves(from.Id).FirstOrDefault(move => move.Key == key);
 
     private bool IsShutOutOf(ISiteGroup group, string? service) =>
         group.RemainingSites is var sites && (!sites.Contains(_site) || context.Mesh.WhyNotAmong(service, _site, sites) is not null
@@ -439,14 +465,13 @@ internal sealed class SiteCommands(
     {
         using var deadline = context.GroupDeadlineIn(MoveWaitMs);
         await group.BarrierAsync(deadline.Token);
-        if (moves.IsLeaving(group.Id, key))
-            throw new CommandException(503, $"the sites of {key} have just changed; try again");
+        if (moves.IsLeaving(group.Id, key)) throw SitesHaveChanged(key);
     }
 
     /// <exception cref="CommandException">The site is unknown or away.</exception>
     public SiteStatus RequireUp(string name) => RequireKnown(name) is var site && (site.IsSelf || site.State == SiteState.Up)
         ? site
-        : throw new CommandException(503, $"{name} is not reached now; a replica cannot be made there before it is");
+        : throw new CommandException(503, $"{name} is not reached now; a replica cannot be made there before it is") { IsTransient = true };
 
     private SiteStatus RequireKnown(string name)
     {

@@ -3,6 +3,7 @@ using System.Text;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Progress;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
@@ -31,6 +32,9 @@ internal sealed class BlobStore(string site, IContentStore store, IMesh mesh, De
 
     /// <inheritdoc/>
     public string Name => LinkService;
+
+    /// <summary>The blobs that are being sent, and the data that are being read for copies and comparisons.</summary>
+    public Transfers Transfers { get; } = new();
 
     public ContentWriter Create() => store.Create();
 
@@ -179,7 +183,9 @@ internal sealed class BlobStore(string site, IContentStore store, IMesh mesh, De
         var start = Math.Clamp(RangeStartOf(exchange.Request), 0, content.Size);
         var range = string.Create(CultureInfo.InvariantCulture, $"bytes {start}-{content.Size - 1}/{content.Size}");
         var headers = new FieldLines().Add("Content-Range"u8, range);
-        await exchange.RespondAsync(206, headers, new ContentBody(content, start), content.Size - start);
+        using var transfer = Transfers.Begin(name, exchange.Origin.Link.FromSite);
+        (transfer.BytesDone, transfer.BytesTotal) = (start, content.Size);
+        await exchange.RespondAsync(206, headers, new ContentBody(content, start) { Transfer = transfer }, content.Size - start);
     }
 
     private static long RangeStartOf(RequestHead head)

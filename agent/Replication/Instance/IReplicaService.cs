@@ -1,5 +1,6 @@
 using System.Text;
 using Cheops.Agent.Interception;
+using Cheops.Agent.Progress;
 using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Operations;
@@ -64,6 +65,9 @@ internal sealed record InstanceRequest(string Service, string Method, ReadOnlyMe
 
     /// <summary>Where all of such a response is kept for a client; null when none waits.</summary>
     public ResponseSpools? Spools { get; init; }
+
+    /// <summary>Counts the bytes of a streamed response; null when nobody counts.</summary>
+    public Transfer? Transfer { get; init; }
 }
 
 /// <summary>The kinds of <see cref="ServiceReply"/>.</summary>

@@ -34,8 +34,13 @@ internal sealed class PooledReplicaService(string site, FrozenDictionary<string,
 
         async Task<BufferedResponse> StreamAsync(UpstreamConnection connection)
         {
-            await connection.AskAsync(
-                WithVia(send), Bounds.BodyStallTimeMaxMs, piece => connection.Answer.Status == 200 ? take(piece) : default);
+            await connection.AskAsync(WithVia(send), Bounds.BodyStallTimeMaxMs, piece =>
+            {
+                if (connection.Answer.Status != 200) return default;
+                send.Transfer?.BytesTotal = connection.Answer.Framing == BodyFraming.Length ? connection.Answer.ContentLength : 0;
+                send.Transfer?.BytesDone += piece.Length;
+                return take(piece);
+            });
             return new BufferedResponse(connection.Answer.Status, BufferedResponse.HeadersOf(connection.Answer), default);
         }
     }

@@ -187,16 +187,19 @@ internal sealed class ReplicaContents(ReplicationContext context, ReplicaReader 
         ContentQuery query, string path, string action, ResourceContent content, CancellationToken cancellation)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        var reply = await reader.GetAsync(AsCopy(query.OnBehalfOf), path + action, query.Options, cancellation, piece =>
-        {
-            hash.AppendData(piece.Span);
-            return default;
-        });
+        using var transfer = context.Transfers.Begin(query.OnBehalfOf.Replicant.ToString());
+        var reply = await reader.GetAsync(AsCopy(query.OnBehalfOf), path + action, query.Options, cancellation, Append, transfer);
         if (reply.Response is not { Status: 200 or 204 or 404 or 405 or 410 } response)
             return reply with { Detail = $"{action} cannot be read. {reply.Detail}" };
         if (response.Status != 200) content.SetHash(action, []);
         else if (IsBytes(response)) content.SetHash(action, hash.GetHashAndReset());
         return null;
+
+        ValueTask Append(ReadOnlyMemory<byte> piece)
+        {
+            hash.AppendData(piece.Span);
+            return default;
+        }
     }
 
     /// <summary>Whether the data in a response are compared byte for byte.</summary>

@@ -277,8 +277,9 @@ internal sealed class ReplicaCopier(
     {
         var key = onBehalfOf.Replicant;
         await using var writer = lease.Create();
+        using var transfer = context.Transfers.Begin(key.ToString());
         var reply = await reader.GetAsync(
-            onBehalfOf, path, ReadOptions.WithFallback, cancellation, piece => writer.AppendAsync(piece, cancellation));
+            onBehalfOf, path, ReadOptions.WithFallback, cancellation, piece => writer.AppendAsync(piece, cancellation), transfer);
         var response = FinalResponse(reply, key);
         if (response.Status != 200) return (response, default, 0);
         var (hash, size) = await lease.StoreAsync(writer, cancellation);

@@ -2,6 +2,7 @@ using System.Text;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Progress;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Ids;
 using Cheops.Agent.Translation.Resources;
@@ -58,12 +59,14 @@ internal sealed class ReplicaReader(ReplicationContext context, InstanceClient c
     /// <param name="options">How to read.</param>
     /// <param name="cancellation">Aborts the request.</param>
     /// <param name="receive">Gets the body of a 200 piece by piece; with null, the body is buffered in the reply.</param>
+    /// <param name="transfer">Counts the bytes that <paramref name="receive"/> gets.</param>
     public Task<ServiceReply> GetAsync(
         Operation onBehalfOf,
         string target,
         ReadOptions options,
         CancellationToken cancellation,
-        Func<ReadOnlyMemory<byte>, ValueTask>? receive = null)
+        Func<ReadOnlyMemory<byte>, ValueTask>? receive = null,
+        Transfer? transfer = null)
     {
         target = WithLocalParents(onBehalfOf.Replicant, target);
         target = ResourcePaths.ReadPathOf(context.ProfileOf(onBehalfOf.Replicant).Paths.Match(Encoding.UTF8.GetBytes(target))) ?? target;
@@ -85,8 +88,9 @@ internal sealed class ReplicaReader(ReplicationContext context, InstanceClient c
         Task<ServiceReply> ReadAs(Operation reader, byte[] added) => client.SendAsync(
             reader,
             options.HasFlag(ReadOptions.WithFallback),
-            caller => Task.FromResult(
-                (InstanceRequest.For(reader, caller, method, target, added) with { TakesOutline = takesOutline }, (IAsyncDisposable?)null)),
+            caller => Task.FromResult((
+                InstanceRequest.For(reader, caller, method, target, added) with { TakesOutline = takesOutline, Transfer = transfer },
+                (IAsyncDisposable?)null)),
             cancellation,
             receive);
 

@@ -6,4 +6,7 @@ namespace Cheops.Agent.Replication.Model;
 internal sealed class CommandException(int status, string detail) : IOException(detail)
 {
     public int Status { get; } = status;
+
+    /// <summary>Whether the obstacle passes by itself, so that a command with <c>--wait</c> repeats its request.</summary>
+    public bool IsTransient { get; init; }
 }

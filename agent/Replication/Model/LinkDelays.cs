@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Progress;
 using Cheops.Agent.Support;
 using Cheops.Proto;
 
@@ -38,4 +39,14 @@ internal static class LinkDelays
     /// <summary>The deadline of a wait for groups, which is <paramref name="leastMs"/> where all links are fast.</summary>
     public static DeadlineScope GroupDeadlineIn(this ReplicationContext context, int leastMs, CancellationToken cancellation = default) =>
         context.DeadlineIn(context.TimeoutMs(leastMs, GroupRoundTrips), cancellation);
+
+    /// <summary>The deadline of a long command: that of a wait for groups, unless its client waits however long it takes.</summary>
+    public static DeadlineScope DeadlineOf(this ReplicationContext context, CommandProgress progress, int leastMs) =>
+        progress.IsUnlimited ? context.DeadlineIn(Bounds.UnlimitedCommandTimeMaxMs, context.Closing) : context.GroupDeadlineIn(leastMs);
+
+    /// <summary>Which of some sites are unreachable, for a person; empty when all are up.</summary>
+    public static string DescribeUnreachable(this ReplicationContext context, string[] sites) => string.Join(
+        ", ",
+        context.Mesh.Sites.Where(site => site is { IsSelf: false, IsIdle: false, State: not SiteState.Up } && sites.Contains(site.Name))
+            .Select(static site => $"{site.Name} is unreachable"));
 }

@@ -3,6 +3,7 @@ using Cheops.Agent.Applications;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Progress;
 using Cheops.Agent.Support;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
@@ -26,6 +27,8 @@ internal sealed record ReplicationContext
     public required TimeProvider Time { get; init; }
 
     public ReplicationEvents Events { get; } = new();
+
+    public Transfers Transfers { get; init; } = new();
 
     /// <summary>Cancelled when the agent shuts down.</summary>
     public CancellationToken Closing { get; init; }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Cheops.Agent.Progress;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Operations;
@@ -19,6 +20,9 @@ internal sealed class Addition
 
     /// <summary>Further sites of a new replicant, which get their copies when they are back.</summary>
     public ImmutableArray<string> Away { get; init; } = [];
+
+    /// <summary>The operator's command that this is part of; null for none.</summary>
+    public CommandProgress? Progress { get; init; }
 }
 
 /// <summary>Gives a replicant, or an ordinary resource of this site, replicas at more sites.</summary>

@@ -117,7 +117,13 @@ internal sealed class NeedCarrier(
                 : found;
             if (now.Lacking.Count + AwayOf(plan, now).Count == 0) return null;
             if (now != found && await WhyNotBroughtAsync(plan, now) is { } reason) return reason.Length > 0 ? reason : now.Advise(_site);
-            var how = new Addition { User = plan.IsOfOperator ? null : plan.User, Operator = plan.Operator, Away = [.. AwayOf(plan, now)] };
+            var how = new Addition
+            {
+                User = plan.IsOfOperator ? null : plan.User,
+                Operator = plan.Operator,
+                Away = [.. AwayOf(plan, now)],
+                Progress = plan.Progress,
+            };
             return await additions.AddAsync(now.Key, [.. now.Lacking], how, cancellation);
         }
         finally

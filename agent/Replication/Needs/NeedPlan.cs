@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Cheops.Agent.Progress;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Proto.Operations;
 using Cheops.Proto.Problems;
@@ -16,6 +17,9 @@ internal sealed class NeedPlan(Principal user, ImmutableArray<string> sites)
 
     /// <summary>Whether the user is the site's operator.</summary>
     public bool IsOfOperator { get; init; }
+
+    /// <summary>The operator's command; null for a client's request.</summary>
+    public CommandProgress? Progress { get; init; }
 
     /// <summary>The operator of new replicants.</summary>
     public byte Operator { get; init; }

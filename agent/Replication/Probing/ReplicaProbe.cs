@@ -29,6 +29,9 @@ internal sealed record ContentProbe(Operation Described, Comparison OfOldAgents,
 {
     /// <summary>Whether a person waits, who would rather have a late result than none.</summary>
     public bool IsPatient { get; init; }
+
+    /// <summary>Whether that person waits however long the sites take to read the data.</summary>
+    public bool IsUnlimited { get; init; }
 }
 
 /// <summary>
@@ -53,6 +56,9 @@ internal sealed class ReplicaProbe(ReplicationContext context, ReplicaComparer c
 
     private readonly AgentClient _patientClient =
         context.ClientOf(LinkService, new(4 * Bounds.ResponseExcerptSizeMax, Bounds.SlowProbeTimeMaxMs));
+
+    private readonly AgentClient _unlimitedClient =
+        context.ClientOf(LinkService, new(4 * Bounds.ResponseExcerptSizeMax, Bounds.UnlimitedProbeTimeMaxMs));
 
     /// <summary>Asks the sites concurrently. This site may be among them.</summary>
     /// <param name="described">An operation whose body is the representation, with meta-ids, and whose user the sites read as.</param>
@@ -94,11 +100,14 @@ internal sealed class ReplicaProbe(ReplicationContext context, ReplicaComparer c
     {
         var (head, content) = (probe.Described.WithBody(default), probe.Content?.Encode() ?? []);
         var request = new EntryWriter().Byte(ContentMark).Bytes(new ProposedEntry(head).Encode().Span).Bytes(content).Written;
-        var isSlow = probe.IsPatient || content.Length > Bounds.BodyMemorySizeMax || probe.Content is { HasData: true };
+        var isLarge = content.Length > Bounds.BodyMemorySizeMax || probe.Content is { HasData: true };
+        var client = isLarge && probe.IsUnlimited ? _unlimitedClient
+            : isLarge || probe.IsPatient || probe.IsUnlimited ? _patientClient
+            : _client;
         return [.. await Task.WhenAll(sites.Select(site => site == context.Site ? comparer.CompareAsync(head, probe.Content) : Ask(site)))];
 
         async Task<ReplicaObservation> Ask(string site) =>
-            await AskAsync(site, head.Replicant.Service, isSlow ? _patientClient : _client, ContentPath, request)
+            await AskAsync(site, head.Replicant.Service, client, ContentPath, request)
             ?? await AskOldAgentAsync(site, probe) with { IsOfOldAgent = true };
     }
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Progress;
 using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
@@ -64,12 +65,14 @@ internal sealed class Reconciler(
         var record = known ?? AdoptedRecord.Of(reader, group.Id, context.ResourceOf(reader), _site, key.MetaId);
         var failed = group.Open(operation => operation.Key == record.Key && operation.IsDiverged);
 
+        request.Progress?.Watch(reader.Replicant.ToString());
+        request.Progress?.Enter(Phase.Comparing);
         var original = await instance.Copier.ReadAsync(reader, record, withData: request.IsCommand, cancellation);
         if (WhyNoSource(original, isNew: known is null) is { } unusable) return unusable;
         if (known is null) record = (original = WithAddress(original) with { IsNew = true }).Record;
         var identity = original.Read!.Identity.Length > 0 ? original.Read.Identity : ResourceIdentity.ByName;
         if (!record.Identities.ContainsKey(_site)) record = record with { Identities = record.Identities.Add(_site, identity) };
-        var observations = await ObserveAsync(original, principal, group.Sites.Remove(_site), request.IsCommand);
+        var observations = await ObserveAsync(original, principal, group.Sites.Remove(_site), request.IsCommand, request.Progress);
         if (request.Trigger != RepairTrigger.RepairCommand) observations = LeavingContainers(reader, record, observations);
 
         // A deleted replica that its service still shows is not in the way of a copy with another id.
@@ -136,9 +139,11 @@ internal sealed class Reconciler(
         if (!differing.IsEmpty && request.Trigger != RepairTrigger.ScopedWrite)
         {
             var recreates = request.Recreates && WhyNotRecreated(original).Length == 0;
-            var repair = await OverwriteAsync(group, original, principal, differing, recreates, Bounds.OperationWaitMaxMs, cancellation);
+            string[] repaired = [.. differing.Select(site => site.Site)];
+            request.Progress?.Enter(Phase.Waiting, repaired, () => context.DescribeUnreachable(repaired));
+            var repair = await OverwriteAsync(group, original, principal, differing, recreates, request.RepairWaitMs, cancellation);
             result = result with { Repair = repair };
-            upToDate = upToDate.Concat(differing.Select(site => site.Site).Where(site => repair.StepAt(site) == SiteStep.Applied));
+            upToDate = upToDate.Concat(repaired.Where(site => repair.StepAt(site) == SiteStep.Applied));
 
             // A site that has just come back tells that it is behind before it executes the repair.
             failed = failed.AddRange(group.BacklogOf(record.Key).Failed.Where(lapse =>
@@ -171,7 +176,8 @@ internal sealed class Reconciler(
         }
 
         if (original.Refusal.Length > 0) return new(record);
-        var observations = LeavingContainers(reader, record, await ObserveAsync(original, principal, request.Added, isPatient: true));
+        var observations =
+            LeavingContainers(reader, record, await ObserveAsync(original, principal, request.Added, isPatient: true, request.Progress));
         var blocking = observations.RemoveAll(site => site is { Condition: ReplicaCondition.Differs, IsInTheWay: false });
         var refusal = WhyNotAdded(request, original, observations, isNew: false)
             ?? RepairPlanner.WhyRefused(_site, record.Key, blocking, request.ReplacesOthers, WhyNeverCopied(reader))
@@ -266,11 +272,13 @@ internal sealed class Reconciler(
     }
 
     private Task<ImmutableArray<ReplicaObservation>> ObserveAsync(
-        Original original, Principal principal, ImmutableArray<string> sites, bool isPatient)
+        Original original, Principal principal, ImmutableArray<string> sites, bool isPatient, CommandProgress? progress = null)
     {
+        progress?.Enter(Phase.Comparing, [.. sites]);
         var described = As(principal, instance.Copier.CreateOf(original)).WithBody(ResourceContent.BytesOf(original.Content.Item));
         described = described with { Replicant = original.Read!.Key };
-        return probe.ObserveAsync(new ContentProbe(described, Comparison.Whole, original.Content) { IsPatient = isPatient }, sites);
+        var question = new ContentProbe(described, Comparison.Whole, original.Content) { IsPatient = isPatient };
+        return probe.ObserveAsync(question with { IsUnlimited = progress?.IsUnlimited == true }, sites);
     }
 
     // A resource that is tied to a replicant follows other sites' changes, so whoever ties it must be allowed to change it.
@@ -286,7 +294,7 @@ internal sealed class Reconciler(
                 $"{sites[0]} has an equal {key.MetaId} of its own. To make that a replica, say {key.Advice("add-site", sites[0])}");
         }
 
-        var seen = await ObserveAsync(original with { Template = template.Tying(sites) }, principal, sites, request.IsCommand);
+        var seen = await ObserveAsync(original with { Template = template.Tying(sites) }, principal, sites, request.IsCommand, request.Progress);
         return RepairPlanner.WhyNotChangeable(key, seen)
             ?? (seen.FirstOrDefault(site => site.Condition is not (ReplicaCondition.Same or ReplicaCondition.Differs)) is { } open
                 ? ReplicationProblems.NotAdopted(
@@ -450,7 +458,7 @@ internal sealed class Reconciler(
             if (reason.Length == 0)
             {
                 if (!HasChanged(copied, current)) return "";
-                var waitMs = request.IsCommand ? Bounds.OperationWaitMaxMs : Bounds.ReplicaWaitMaxMs;
+                var waitMs = request.IsCommand ? request.RepairWaitMs : Bounds.ReplicaWaitMaxMs;
                 var repair = await OverwriteAsync(group, current, principal, adopted.Observations, recreates: false, waitMs, cancellation);
                 if (!repair.IsRefused) behind = behind.RemoveAll(site => repair.StepAt(site) is not (SiteStep.Failed or SiteStep.InDoubt));
                 if (behind.IsEmpty) return "";

@@ -1,8 +1,10 @@
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Progress;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Json;
 using Cheops.Proto.Operations;
+using Cheops.Store.Contents;
 
 namespace Cheops.Agent.Replication.Reconciliation;
 
@@ -36,7 +38,19 @@ internal sealed class RepairOutcomes(ReplicationContext context, ResourceIndex i
                 409, $"{(others.Length > 0 ? $"{_site} has no" : "no site has a")} replica of {record.Key}: {advice}");
         }
 
-        var result = await reconciler.ReconcileAsync(request, cancellation);
+        RepairResult result;
+        try
+        {
+            result = await reconciler.ReconcileAsync(request, cancellation);
+        }
+        catch (IOException e) when (e is not (CommandException or GroupException) && request.Progress is not null
+            && cancellation.IsCancellationRequested)
+        {
+            // The deadline has aborted a read. Repeating the command would start that read from the beginning.
+            const string Advice = "so it is not copied or repaired. Repeat this with --wait, which has no time limit";
+            throw new CommandException(503, $"{request.Key} was not read from its service in time, {Advice}") { IsTransient = true };
+        }
+
         if (result.Problem is { } problem) throw new CommandException(problem.Status, problem.Detail);
         return result.Record is null && request.Record is not null
             ? throw new CommandException(404, $"{_site} has no {request.Key} any more: {advice}")
@@ -57,7 +71,8 @@ internal sealed class RepairOutcomes(ReplicationContext context, ResourceIndex i
     }
 
     /// <summary>Waits for the copies of a result, and lists the other sites that do not have this site's state then.</summary>
-    public async Task<List<Shortfall>> AwaitAsync(ISiteGroup group, RepairResult result, CancellationToken cancellation)
+    public async Task<List<Shortfall>> AwaitAsync(
+        ISiteGroup group, RepairResult result, CommandProgress? progress, CancellationToken cancellation)
     {
         var (key, lacking) = (result.Record!.Key, new List<Shortfall>());
         if (result.Observations.IsDefault) return [new(_site, "it is being changed; repeat this", IsFinal: false)];
@@ -71,13 +86,13 @@ internal sealed class RepairOutcomes(ReplicationContext context, ResourceIndex i
                     new Shortfall(site, $"{site} is not compared ({seen.Detail}); repeat this later", IsFinal: false),
                 ReplicaCondition.Differs when result.Repair is { } repair
                     && (seen.IsReplica || seen is { IsInTheWay: true, IsOfOldAgent: false }) =>
-                    ShortfallOf(repair, site, "is not repaired"),
+                    ShortfallOf(RequireNoDoubt(repair, site, progress), site, "is not repaired"),
                 ReplicaCondition.Differs when seen.IsReplica => new Shortfall(
                     site,
                     $"the replica at {site} differs ({seen.Detail}): "
                     + $"say {key.Advice("repair")} at the site that is right",
                     IsFinal: true),
-                _ => await AwaitCopyAsync(group, key, site, cancellation),
+                _ => await AwaitCopyAsync(group, key, site, progress, cancellation),
             };
             if (shortfall is not null) lacking.Add(shortfall);
         }
@@ -86,16 +101,38 @@ internal sealed class RepairOutcomes(ReplicationContext context, ResourceIndex i
     }
 
     /// <summary>Waits until a site has executed the copies of a replicant. Null when it has a replica, and has applied them all.</summary>
-    public async Task<Shortfall?> AwaitCopyAsync(ISiteGroup group, ReplicantKey key, string site, CancellationToken cancellation)
+    /// <exception cref="CommandException">An unlimited command would wait for a person.</exception>
+    public async Task<Shortfall?> AwaitCopyAsync(
+        ISiteGroup group, ReplicantKey key, string site, CommandProgress? progress, CancellationToken cancellation)
     {
-        foreach (var copy in group.Open(open => open.Key == key && (open.Makes != open.Id || open.Kind == OperationKind.Create)))
+        progress?.Enter(Phase.Waiting, [site], () => context.DescribeUnreachable([site]));
+        foreach (var copy in group.Open(open => open.Key == key && IsCopy(open)))
         {
+            Watch(copy, progress);
             var last = await group.WaitAsync(copy, now => now.StepAt(site) != SiteStep.Pending, cancellation);
+            RequireNoDoubt(last, site, progress);
             if (last.StepAt(site) != SiteStep.Skipped && ShortfallOf(last, site, "has no whole copy") is { } shortfall) return shortfall;
         }
 
         return index.Find(group.Id, key)?.LocalIds.ContainsKey(site) == true ? null : new(site, $"{site} has no replica", IsFinal: true);
     }
+
+    /// <summary>Counts the sending of an operation's body as a command's progress.</summary>
+    public static void Watch(OperationView operation, CommandProgress? progress)
+    {
+        if (!operation.BodyHash.IsEmpty) progress?.Watch(ContentHash.Read(operation.BodyHash.Span).ToString());
+    }
+
+    /// <summary>Whether an operation makes a replica, or a part of one.</summary>
+    public static bool IsCopy(OperationView operation) => operation.Makes != operation.Id || operation.Kind == OperationKind.Create;
+
+    /// <summary>Ends an unlimited command whose operation is in doubt at a site: only a person resolves that.</summary>
+    /// <exception cref="CommandException">It is in doubt.</exception>
+    public static OperationView RequireNoDoubt(OperationView operation, string site, CommandProgress? progress) =>
+        progress is not { IsUnlimited: true } || operation.StepAt(site) != SiteStep.InDoubt ? operation : throw new CommandException(
+            409,
+            $"operation {operation.Id} on {operation.Key} is in doubt at {site}. Look at the service there, run "
+            + $"'cheops operations done {operation.Id} --site {site}' if it was executed, or 'retry' if not, and repeat this");
 
     /// <summary>What an operation has left undone at a site; null when the site has applied it.</summary>
     public static Shortfall? ShortfallOf(OperationView operation, string site, string what)

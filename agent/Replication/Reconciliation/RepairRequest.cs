@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
+using Cheops.Agent.Progress;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Proto.Problems;
 
@@ -42,6 +44,12 @@ internal sealed record RepairRequest(RepairTrigger Trigger, ISiteGroup Group, Re
 
     /// <summary>Whether the request has entered at another site, so that it confirms no container of this one.</summary>
     public bool IsForwarded { get; init; }
+
+    /// <summary>The operator's command that this is part of; null for none.</summary>
+    public CommandProgress? Progress { get; init; }
+
+    /// <summary>How long a repair at the other sites is awaited.</summary>
+    public int RepairWaitMs => Progress is { IsUnlimited: true } ? Bounds.UnlimitedCommandTimeMaxMs : Bounds.OperationWaitMaxMs;
 
     /// <summary>Whether a person waits for the outcome.</summary>
     public bool IsCommand =>

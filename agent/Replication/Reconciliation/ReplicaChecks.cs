@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using Cheops.Agent.Progress;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
@@ -65,7 +66,7 @@ internal sealed class ReplicaChecks(ReplicationContext context, GroupRegistry gr
     /// <summary>Checks replicants, several at a time, until all are done or until the cancellation.</summary>
     /// <remarks>Only a person's check is worth reading all data below the items: <paramref name="withData"/>.</remarks>
     public async Task<(ImmutableArray<(ReplicantRecord Record, ImmutableArray<ReplicaCheck> Sites)> Results, bool IsComplete)> CheckAsync(
-        IEnumerable<ReplicantRecord> records, CancellationToken cancellation, bool withData = false)
+        IEnumerable<ReplicantRecord> records, CancellationToken cancellation, bool withData = false, CommandProgress? progress = null)
     {
         var left = new ConcurrentQueue<ReplicantRecord>(records);
         var results = new ConcurrentQueue<(ReplicantRecord, ImmutableArray<ReplicaCheck>)>();
@@ -78,7 +79,11 @@ internal sealed class ReplicaChecks(ReplicationContext context, GroupRegistry gr
                 while (left.TryDequeue(out var record))
                 {
                     cancellation.ThrowIfCancellationRequested();
-                    results.Enqueue((record, await CheckAndRememberAsync(record, withData, cancellation)));
+                    if (progress is { IsAbandoned: true }) throw new OperationCanceledException();
+                    progress?.Watch(record.Key.ToString());
+                    results.Enqueue((record, await CheckAndRememberAsync(record, withData, progress?.IsUnlimited == true, cancellation)));
+                    progress?.Unwatch(record.Key.ToString());
+                    progress?.Advance();
                 }
             }));
             return ([.. results], true);
@@ -99,17 +104,18 @@ internal sealed class ReplicaChecks(ReplicationContext context, GroupRegistry gr
 
     // The previous result holds for a site that cannot be asked now.
     private async Task<ImmutableArray<ReplicaCheck>> CheckAndRememberAsync(
-        ReplicantRecord record, bool withData, CancellationToken cancellation)
+        ReplicantRecord record, bool withData, bool isUnlimited, CancellationToken cancellation)
     {
         var (previous, now) = (_last.Find(record.Key) ?? [], context.Time.GetUtcNow());
-        var checks = await CompareAsync(record, withData, cancellation);
+        var checks = await CompareAsync(record, withData, isUnlimited, cancellation);
         _last.Set(record.Key, [.. checks.Select(check =>
             previous.FirstOrDefault(old => check.State == ReplicaState.Unknown && old.Site == check.Site) ?? check with { At = now })]);
         Checked?.Invoke(record.Key, [.. checks]);
         return checks;
     }
 
-    private async Task<ImmutableArray<ReplicaCheck>> CompareAsync(ReplicantRecord record, bool withData, CancellationToken cancellation)
+    private async Task<ImmutableArray<ReplicaCheck>> CompareAsync(
+        ReplicantRecord record, bool withData, bool isUnlimited, CancellationToken cancellation)
     {
         var group = groups.Find(record.Group);
         var (sites, backlog) = (group?.Sites ?? [.. record.LocalIds.Keys], group?.BacklogOf(record.Key));
@@ -119,7 +125,7 @@ internal sealed class ReplicaChecks(ReplicationContext context, GroupRegistry gr
 
         var (described, unread) = await DescribeAsync(record, withData, cancellation);
         if (described.Content is not null && !IsUnconfirmed(context.Site)) asked = [.. asked.Except([context.Site])];
-        foreach (var observed in await probe.ObserveAsync(described, asked))
+        foreach (var observed in await probe.ObserveAsync(described with { IsUnlimited = isUnlimited }, asked))
         {
             // A resource that shows no identity has none to be confirmed.
             var check = IsUnconfirmed(observed.Site) && observed.Identity is not ("" or ResourceIdentity.ByName)
@@ -152,6 +158,9 @@ internal sealed class ReplicaChecks(ReplicationContext context, GroupRegistry gr
 
         var query = new ContentQuery(reader, localId) { OfUser = instance.Contents.UserQuery(resource, record), WithData = withData };
         var read = await instance.Contents.ReadAsync(query, cancellation);
+
+        // A read that the deadline has aborted says nothing about the service.
+        if (read.Content is null) cancellation.ThrowIfCancellationRequested();
         if (read.Content is not { } content) return (exists, read.IsGone ? null : $"it cannot be read at {site}: {read.Reply.Describe()}");
         reader = reader with { Replicant = read.Key };
         if (record.IsTerminating || read.IsOtherThan(record, site) || context.IsTerminating(reader, read.Reply.Response!))

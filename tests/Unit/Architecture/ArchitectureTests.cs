@@ -14,7 +14,7 @@ public sealed class ArchitectureTests
     private static readonly string[] Order =
     [
         // Helpers, bytes and sockets.
-        "Support", "Translation/Text", "Translation/Json", "Transport", "Transport/Compression",
+        "Support", "Progress", "Translation/Text", "Translation/Json", "Transport", "Transport/Compression",
 
         // Links between sites, and the settings, which name them.
         "Mesh", "Mesh/Protocol", "Mesh/Relaying", "Mesh/Node", "Mesh/Nats", "Membership/State", "Settings", "Redirection",
@@ -44,7 +44,7 @@ public sealed class ArchitectureTests
         // The applications' own code, the composition, the command line, and Program.cs.
         "Applications/Rest", "Applications/Kubernetes", "Applications/OpenStack",
         "Applications/Registry", "Applications/S3", "Applications/Gitea", "Applications/Alertmanager",
-        "Hosting/Lifecycle", "Hosting", "Cli/Core", "Cli/Named", "Cli/Running", "Cli/Replication", "Cli", Top,
+        "Hosting/Lifecycle", "Hosting", "Cli/Core", "Cli/LongRunning", "Cli/Named", "Cli/Running", "Cli/Replication", "Cli", Top,
     ];
 
     private static readonly string[] ApplicationWords =

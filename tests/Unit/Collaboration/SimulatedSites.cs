@@ -223,6 +223,9 @@ internal sealed class SimulatedSites : IAsyncDisposable
         /// <summary>The scopes of its services' creates that come without one.</summary>
         public ImmutableArray<Cheops.Agent.Settings.DefaultScope> DefaultScopes { get; set; } = [];
 
+        /// <summary>Its long commands; null before it replicates.</summary>
+        public Cheops.Agent.Api.LongCommands? LongCommands { get; private set; }
+
         /// <summary>Its groups' host; null before there is one.</summary>
         public SimulatedGroupHost? Host { get; private set; }
 
@@ -267,6 +270,7 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 Journal = new Journal.Recovery().Open(OperationLog, new LogRetention()),
                 MergeStorage = new(visit => MergeLog = MergeLog?.Crash(new Random(1), visit) ?? new(), Exists: MergeLog is not null),
                 Blobs = contents,
+                LongCommands = LongCommands = new(Name, _all.Time),
                 Tokens = _parts.Tokens,
                 Workflows = _parts.Workflows,
                 Loans = _parts.Loans,

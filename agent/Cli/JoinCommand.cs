@@ -1,0 +1,170 @@
+using System.Text.Json;
+using Cheops.Agent.Api;
+using Cheops.Agent.Cli.Core;
+using Cheops.Agent.Cli.LongRunning;
+using Cheops.Agent.Membership;
+using Cheops.Agent.Membership.State;
+using Cheops.Agent.Progress;
+using Cheops.Proto;
+
+namespace Cheops.Agent.Cli;
+
+/// <summary><c>cheops join</c>.</summary>
+internal static class JoinCommand
+{
+    private const int LinkPollMs = 100;
+
+    public static readonly Command Command = new()
+    {
+        Name = "join",
+        Summary = "join other sites, with the line that cheops invite printed at one of them",
+        Details = """
+            Works before the agent was started, too; then the settings must be found: in the environment, in --env-file, or in
+            /etc/cheops/cheops.env. Without LINE, or with -, it is read from standard input, where no list of processes shows it.
+            CHEOPS_JOIN=LINE does the same when the agent starts first, for images; later it does no harm.
+            --wait ends only when the agent runs, and its links to the other sites are up.
+            """,
+        Positionals = [new("LINE", "the line") { IsOptional = true }],
+        Options = [MembershipCommands.Address, WaitOptions.Wait, WaitOptions.Timeout, CommonOptions.Api, CommonOptions.EnvFile],
+        Examples = ["cheops join 'cheops1-…'", "cheops join --wait --timeout 5m < invitation"],
+        Run = RunAsync,
+    };
+
+    private static async Task<int> RunAsync(Invocation given)
+    {
+        var invocation = MembershipCommands.WithInstalled(given);
+        var text = invocation.Positionals is [var first, ..] && first != "-" ? first : await invocation.Context.In().ReadToEndAsync();
+        return JoinLine.TryRead(text, out var line) is { } wrong
+            ? invocation.Fail(ExitCode.Mistake, wrong)
+            : await LongCommand.RunAsync(invocation, command => JoinAsync(invocation, command, line!));
+    }
+
+    private static async Task<int> JoinAsync(Invocation invocation, LongCommand command, JoinLine line)
+    {
+        var isOffline = false;
+        if (await WhyNoAgentAsync(command) is { } unreached)
+        {
+            if (await JoinWithoutAgentAsync(invocation, command, line, unreached) is var exit && (exit != ExitCode.Ok || !command.Waits))
+                return exit;
+            isOffline = true;
+            command.Show(new(Phase.Waiting) { Sites = ["the agent to start"] });
+            command.Afterwards = $"{line.Site} has joined, and links when its agent starts; 'cheops sites' then shows the links";
+            while (await WhyNoAgentAsync(command) is not null) await command.PauseAsync(Bounds.ProgressIntervalMs);
+        }
+
+        var target = $"{MembersApi.JoinedPath}?{MembershipCommands.AddressOf(invocation)}";
+        var reply = await new LongRequest(command, target, Bounds.JoinTimeMaxMs + Bounds.JoinTalkTimeMaxMs)
+        {
+            Body = line.Text(),
+            Afterwards = "The agent goes on joining. Repeat the command with the same line and --wait to follow it",
+        }.SendAsync();
+        if (reply.Status != 200) return MembershipCommands.Failed(invocation, reply);
+        using var document = JsonDocument.Parse(reply.Body);
+        var (sites, barred) = (ApiJson.Texts(document.RootElement, "sites"), ApiJson.Texts(document.RootElement, "barred"));
+
+        command.Afterwards = $"{line.Site} has joined, and its agent goes on linking; 'cheops sites' shows the links";
+        var links = await AwaitLinksAsync(command, sites, barred);
+        command.Clear();
+        await invocation.Out.WriteAsync(SitesCommand.Table(links.Body));
+        var unlinked = $"It has no link with {string.Join(", ", links.Unlinked)} yet: the table or the agent's log says why";
+        var next = links.Unlinked.Count > 0 ? unlinked
+            : $"Requests may name the sites now, such as with the field Scope: SERVICE: {line.Inviter}";
+        await invocation.Out.WriteLineAsync(isOffline || document.RootElement.GetProperty("new").GetBoolean()
+            ? $"{line.Site} has joined. {next}"
+            : $"{line.Site} had joined already; nothing was changed{(links.Unlinked.Count > 0 ? $". {unlinked}" : "")}");
+        if (links.Unlinked.Count == 0) return ExitCode.Ok;
+        command.SuggestWaiting("The agent goes on linking. Repeat the command with --wait to follow it");
+        return command.Waits ? ExitCode.Failed : ExitCode.Ok;
+    }
+
+    // Null when an agent responds.
+    private static async Task<string?> WhyNoAgentAsync(LongCommand command)
+    {
+        try
+        {
+            await command.ReplyAsync(command.Client.GetAsync(AgentApi.HealthPath));
+            return null;
+        }
+        catch (ApiUnreachableException e)
+        {
+            return e.Message;
+        }
+    }
+
+    // Until all sites are up or need no link. Without --wait the time is limited; with it, only sites that can never be linked end it.
+    private static async Task<Links> AwaitLinksAsync(LongCommand command, string[] sites, string[] barred)
+    {
+        var end = command.Elapsed + TimeSpan.FromMilliseconds(Bounds.JoinLinkTimeMaxMs);
+        while (true)
+        {
+            var reply = await command.ReplyAsync(command.Client.GetAsync(AgentApi.SitesPath));
+            using var document = JsonDocument.Parse(reply.Body);
+            var (unlinked, hopeless, reason) = (new HashSet<string>(sites), new HashSet<string>(barred), "");
+            foreach (var site in ApiJson.Items(document.RootElement, "sites"))
+            {
+                var (name, state) = (ApiJson.Text(site, "name"), ApiJson.Text(site, "state"));
+                if (state is "up" or "idle") unlinked.Remove(name);
+                else if (state == "incompatible") hopeless.Add(name);
+                else if (reason.Length == 0 && ApiJson.Text(site, "reason") is var why and not "-") reason = $"{name}: {why}";
+            }
+
+            var links = new Links(reply.Body, [.. sites.Where(unlinked.Contains)]);
+            if (unlinked.Count == 0 || (command.Waits ? links.Unlinked.TrueForAll(hopeless.Contains) : command.Elapsed > end)) return links;
+            command.Show(new(Phase.Linking)
+            {
+                Sites = [.. links.Unlinked],
+                Reason = reason,
+                ItemsDone = sites.Length - unlinked.Count,
+                ItemsTotal = sites.Length,
+            });
+            await command.PauseAsync(command.Elapsed > end ? Bounds.HeartbeatMs : LinkPollMs);
+        }
+    }
+
+    private static async Task<int> JoinWithoutAgentAsync(Invocation invocation, LongCommand command, JoinLine line, string unreached)
+    {
+        command.Clear();
+        if (SettingsLoader.Load(invocation, out var mistakes) is not { } settings)
+        {
+            await invocation.Error.WriteLineAsync($"{unreached}; so the settings are needed, and they have mistakes:");
+            return AgentCommands.FailAll(invocation, mistakes);
+        }
+
+        var progress = new CommandProgress(invocation.Context.Time);
+        command.View = progress.View;
+        command.Afterwards = "The join does not go on, since no agent runs here. Repeat the command: the line stays good for this site";
+        using var stop = new CancellationTokenSource();
+        var joining = OfflineJoin.RunAsync(
+            settings, invocation.Context, line, invocation.Value(MembershipCommands.Address), command.Note, progress, stop.Token);
+        try
+        {
+            await command.AwaitAsync(joining);
+        }
+        catch (JoinException e) when (e.IsFinal)
+        {
+            command.Clear();
+            return invocation.Fail(ExitCode.Mistake, e.Message);
+        }
+        finally
+        {
+            // After a timeout, the files must still be handed to the agent's user.
+            await stop.CancelAsync();
+            await ((Task)joining).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        command.Clear();
+        var others = string.Join(", ", (await joining).Others.Select(one => one.Site).Order(StringComparer.Ordinal));
+        await invocation.Out.WriteLineAsync(
+            $"{line.Site} has joined {others}, and links when its agent starts: systemctl enable --now cheops, or cheops agent; "
+            + "then cheops sites tells who is there");
+        return ExitCode.Ok;
+    }
+
+    private sealed class Links(string body, List<string> unlinked)
+    {
+        /// <summary>The API's list of sites.</summary>
+        public string Body => body;
+
+        public List<string> Unlinked => unlinked;
+    }
+}

@@ -1,0 +1,137 @@
+using System.Text.Json;
+using Cheops.Agent.Api;
+using Cheops.Agent.Cli.Core;
+using Cheops.Agent.Progress;
+using Cheops.Proto;
+
+namespace Cheops.Agent.Cli.LongRunning;
+
+/// <summary>
+/// The request of a long command. The agent runs it apart from the connection (<see cref="LongCommands"/>), and this follows it there.
+/// With <c>--wait</c> it is repeated until its result is final, also after a restart of the agent.
+/// </summary>
+/// <param name="command">The command.</param>
+/// <param name="target">The request's target.</param>
+/// <param name="timeMaxMs">How long an agent may take that responds only with the result.</param>
+internal sealed class LongRequest(LongCommand command, string target, int timeMaxMs)
+{
+    private const string Repeat = "Repeat the command with --wait to follow it";
+
+    private string _progress = "";
+    private bool _isFinal;
+
+    /// <summary>The request's body.</summary>
+    public string Body { get; init; } = "";
+
+    /// <summary>What the agent does with a running request whose command has ended; whole sentences.</summary>
+    public required string Afterwards { get; init; }
+
+    /// <summary>Gets each response that is no final result, before the request is repeated.</summary>
+    public Action<ApiReply>? Unfinished { get; init; }
+
+    /// <summary>Whether the agent has responded with the result itself, since it is too old to report progress.</summary>
+    public bool IsAgentOlder { get; private set; }
+
+    /// <summary>Gives the last response. The progress line is erased by then.</summary>
+    /// <exception cref="TimeoutException">The time of <c>--timeout</c> is over.</exception>
+    public async Task<ApiReply> SendAsync()
+    {
+        if (!command.Waits && !command.Draws) return await command.Client.PostAsync(target, timeMaxMs, Body);
+        var (pauseMs, hasResponded, awaySince) = (Bounds.ProgressIntervalMs, false, TimeSpan.MaxValue);
+        while (true)
+        {
+            try
+            {
+                var reply = await StepAsync();
+                (hasResponded, awaySince) = (true, TimeSpan.MaxValue);
+                if (reply is null) continue;
+                if (_isFinal || !command.Waits)
+                {
+                    command.Clear();
+                    return reply;
+                }
+
+                command.Clear();
+                Unfinished?.Invoke(reply);
+                command.Show(new(Phase.Waiting) { Reason = ReasonIn(reply) });
+                command.Afterwards = $"Only what 'cheops operations' lists goes on. {Repeat}";
+                if (IsAgentOlder && reply.Status == 202) await OlderAgents.AwaitOperationsAsync(command, reply);
+                await command.PauseAsync(pauseMs);
+                pauseMs = Math.Min(2 * pauseMs, Bounds.CommandRepeatPauseMaxMs);
+            }
+            catch (ApiUnreachableException) when (hasResponded && IsAwaited(ref awaySince))
+            {
+                command.Show(new(Phase.Waiting) { Reason = "the agent does not respond" });
+                command.Afterwards = $"Operations that are recorded go on when the agent is back. {Repeat}";
+                await command.PauseAsync(Bounds.ProgressIntervalMs);
+            }
+        }
+    }
+
+    /// <summary>Passes on the exit code of a command that has printed its last response, and says so if that was no final result.</summary>
+    public int Conclude(int exitCode)
+    {
+        if (!_isFinal && command.Draws) command.SuggestWaiting("It is not finished. With --wait, the command goes on until it is");
+        return exitCode;
+    }
+
+    private bool IsAwaited(ref TimeSpan awaySince)
+    {
+        if (awaySince == TimeSpan.MaxValue) awaySince = command.Elapsed;
+        return (command.Elapsed - awaySince).TotalMilliseconds < (command.Waits ? Bounds.CommandAgentAwayMaxMs : Bounds.ApiTimeMaxMs);
+    }
+
+    // Starts the work, or looks how far it is. Null until it has a response.
+    private async Task<ApiReply?> StepAsync()
+    {
+        ApiReply reply;
+        if (_progress.Length == 0)
+        {
+            command.Afterwards = Afterwards;
+            if (!IsAgentOlder) command.Show(new("working"));
+            var query = $"{(target.Contains('?', StringComparison.Ordinal) ? "&" : "?")}async=1{(command.Waits ? "&unlimited=1" : "")}";
+            reply = await command.ReplyAsync(command.Client.PostAsync(target + query, timeMaxMs, Body));
+            if (reply.Status == 202) _progress = ApiJson.Format(reply.Body, static root => StringOf(root, "progress"));
+            IsAgentOlder = _progress.Length == 0;
+            _isFinal = IsAgentOlder && !OlderAgents.IsUnfinished(reply);
+            return IsAgentOlder ? reply : null;
+        }
+
+        var waitMs = command.Draws ? Bounds.ProgressIntervalMs : Bounds.CommandFollowMaxMs;
+        reply = await command.ReplyAsync(command.Client.GetAsync($"{_progress}?follow={waitMs}"));
+        if (reply.Status != 200)
+        {
+            // An agent that was restarted knows the id no more.
+            (_progress, _isFinal) = ("", reply.Status != 404);
+            return reply;
+        }
+
+        using var document = JsonDocument.Parse(reply.Body);
+        var root = document.RootElement;
+        if (root.TryGetProperty("status", out var status))
+        {
+            (_progress, _isFinal) = ("", root.GetProperty("final").GetBoolean());
+            return new(status.GetInt32(), StringOf(root, "response"));
+        }
+
+        command.Afterwards = Afterwards;
+        command.Show(new(StringOf(root, "phase"))
+        {
+            Sites = ApiJson.Texts(root, "sites"),
+            Reason = StringOf(root, "reason"),
+            ItemsDone = NumberOf(root, "itemsDone"),
+            ItemsTotal = NumberOf(root, "itemsTotal"),
+            BytesDone = NumberOf(root, "bytesDone"),
+            BytesTotal = NumberOf(root, "bytesTotal"),
+        });
+        return null;
+    }
+
+    private static string ReasonIn(ApiReply reply) => reply.Status >= 400
+        ? reply.Reason()
+        : ApiJson.Format(reply.Body, static root => ApiJson.Texts(root, "problems") is [var first, ..] ? first : StringOf(root, "problem"));
+
+    private static string StringOf(JsonElement of, string name) => of.TryGetProperty(name, out var value) ? value.GetString() ?? "" : "";
+
+    private static long NumberOf(JsonElement of, string name) => of.TryGetProperty(name, out var value) ? value.GetInt64() : 0;
+}

@@ -1,0 +1,120 @@
+using System.Collections.Immutable;
+using Cheops.Agent.Api;
+using Cheops.Agent.Progress;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Reconciliation;
+using Cheops.Agent.Replication.Status;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Admin;
+
+/// <summary><c>cheops replicants check</c>.</summary>
+/// <remarks>
+/// An unlimited check covers all replicants, in batches, so that it holds only their keys. Its response must still fit into what a
+/// command reads: beyond <see cref="Bounds.CheckListedMax"/> results it only counts, and leaves out those without a finding first.
+/// </remarks>
+internal sealed class CheckCommand(
+    ReplicationContext context, ReplicantFinder finder, ResourceIndex index, ReplicaChecks checks, GoneReplicants gone)
+{
+    /// <summary>Takes <c>name=…</c>, <c>service=…</c> and <c>limit=N</c>.</summary>
+    public async Task<ApiAnswer> RunAsync(ApiRequest request, CommandProgress progress)
+    {
+        var limit = progress.IsUnlimited && request.Parameter("limit").Length == 0 ? int.MaxValue : request.Limit();
+        var keys = request.Parameter("name") is { Length: > 0 } name
+            ? [new Entry(finder.Find(name, request.Parameter("service")))]
+            : KeysOf(request.Parameter("service"), limit);
+        var count = Math.Min(keys.Count, limit);
+        progress.Expect(count);
+        progress.Enter(Phase.Checking);
+
+        using var deadline = context.DeadlineOf(progress, Bounds.CheckTimeMaxMs);
+        var report = new Report(progress.IsUnlimited ? Bounds.CheckListedMax : int.MaxValue);
+        var isComplete = true;
+        for (var start = 0; start < count && isComplete; start += Bounds.CheckBatchSize)
+        {
+            // A replicant may have changed its sites, or ended, while earlier batches were checked.
+            var batch = new List<ReplicantRecord>();
+            foreach (var entry in keys.GetRange(start, Math.Min(Bounds.CheckBatchSize, count - start)))
+            {
+                if ((index.Find(entry.Group, entry.Key) ?? index.Find(entry.Key)) is { } record) batch.Add(record);
+                else progress.Advance();
+            }
+
+            (var results, isComplete) = await checks.CheckAsync(batch, deadline.Token, withData: true, progress);
+            foreach (var (record, sites) in results)
+            {
+                if (await gone.TryForgetAsync(record, sites, deadline.Token)) report.Forgotten.Add(record);
+                else report.Add(new Result(record, sites));
+            }
+        }
+
+        progress.IsUnfinished = !isComplete;
+        return ApiAnswer.Json(200, json =>
+        {
+            json.WriteString("site", context.Site);
+            json.WriteBoolean("more", keys.Count > count || !isComplete);
+            json.WriteArray("replicants", report.Listed(), (json, result) =>
+            {
+                StatusJson.Checks(json, (result.Record, result.Sites), request);
+                ReplicantCommands.WriteNotCompared(json, index.Differences, result.Record, context.Site);
+            });
+            if (report.Forgotten.Count > 0) json.WriteArray("forgotten", report.Forgotten, static (json, one) => json.WriteKey(one.Key));
+            if (report.Unlisted == 0) return;
+            json.WriteNumber("unlisted", report.Unlisted);
+            json.WriteNumber("unlistedWithFindings", report.UnlistedWithFindings);
+        });
+    }
+
+    // One more than the limit, if there are more.
+    private List<Entry> KeysOf(string service, int limit)
+    {
+        var keys = new List<Entry>();
+        index.Visit(record =>
+        {
+            if (service.Length == 0 || record.Key.Service == service) keys.Add(new Entry(record));
+            return keys.Count <= limit;
+        });
+        return keys;
+    }
+
+    private sealed class Entry(ReplicantRecord record)
+    {
+        public GroupId Group { get; } = record.Group;
+
+        public ReplicantKey Key { get; } = record.Key;
+    }
+
+    private sealed class Result(ReplicantRecord record, ImmutableArray<ReplicaCheck> sites)
+    {
+        public ReplicantRecord Record => record;
+
+        public ImmutableArray<ReplicaCheck> Sites => sites;
+    }
+
+    private sealed class Report(int listedMax)
+    {
+        private readonly List<Result> _withFindings = [];
+        private readonly List<Result> _same = [];
+
+        public List<ReplicantRecord> Forgotten { get; } = [];
+
+        public int Unlisted { get; private set; }
+
+        public int UnlistedWithFindings { get; private set; }
+
+        public void Add(Result result)
+        {
+            (result.Sites.All(static check => check.State == ReplicaState.Same) ? _same : _withFindings).Add(result);
+            if (_same.Count + _withFindings.Count <= listedMax) return;
+            var shortened = _same.Count > 0 ? _same : _withFindings;
+            shortened.RemoveAt(shortened.Count - 1);
+            Unlisted++;
+            if (shortened == _withFindings) UnlistedWithFindings++;
+        }
+
+        public IEnumerable<Result> Listed() =>
+            _withFindings.Concat(_same).OrderBy(static result => $"{result.Record.Key} {result.Record.Group}", StringComparer.Ordinal);
+    }
+}
