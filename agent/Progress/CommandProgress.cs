@@ -7,14 +7,14 @@ internal sealed class CommandProgress(TimeProvider time)
 {
     private readonly Lock _gate = new();
     private readonly HashSet<string> _subjects = [];
-    private string _phase = Phase.Starting;
+    private string _phase = Phase.Working;
     private string[] _sites = [];
     private Func<string>? _reason;
     private long _itemsDone;
     private long _itemsTotal;
     private long _followedAt = time.GetTimestamp();
 
-    /// <summary>Whether the client waits however long it takes (<c>--wait</c>), so that the time limits of a request do not apply.</summary>
+    /// <summary>Whether the client waits however long it takes (<c>--wait</c>), so that a request's time limits do not apply.</summary>
     public bool IsUnlimited { get; init; }
 
     /// <summary>Whether the client of an unlimited command has gone. The command finishes its replicant, and starts no other.</summary>

@@ -3,7 +3,7 @@ namespace Cheops.Agent.Progress;
 /// <summary>The phases of long commands, as the API names them.</summary>
 internal static class Phase
 {
-    public const string Starting = "starting";
+    public const string Working = "working";
     public const string Comparing = "comparing";
     public const string Reading = "reading";
     public const string Moving = "moving";

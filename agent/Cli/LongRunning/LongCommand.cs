@@ -5,7 +5,7 @@ using Cheops.Proto;
 
 namespace Cheops.Agent.Cli.LongRunning;
 
-/// <summary>The user's side of a command that may take long: its progress line, its timeout, and what it says when it is interrupted.</summary>
+/// <summary>The user's side of a long command: its progress line, its timeout, and what it says when it is interrupted.</summary>
 /// <remarks>Every wait of such a command goes through <see cref="AwaitAsync"/>.</remarks>
 internal sealed class LongCommand
 {
@@ -30,7 +30,7 @@ internal sealed class LongCommand
     public bool Draws => _invocation.Context.ErrorTerminal is { CanRedraw: true };
 
     /// <summary>What the line shows.</summary>
-    public Func<ProgressView> View { get; set; } = static () => new(Phase.Starting);
+    public Func<ProgressView> View { get; set; } = static () => new(Phase.Working);
 
     /// <summary>What becomes of the work if the command ends now, and how to follow it; whole sentences.</summary>
     public string Afterwards { get; set; } = "";

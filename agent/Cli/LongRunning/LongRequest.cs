@@ -88,7 +88,7 @@ internal sealed class LongRequest(LongCommand command, string target, int timeMa
         if (_progress.Length == 0)
         {
             command.Afterwards = Afterwards;
-            if (!IsAgentOlder) command.Show(new("working"));
+            if (!IsAgentOlder) command.Show(new(Phase.Working));
             var query = $"{(target.Contains('?', StringComparison.Ordinal) ? "&" : "?")}async=1{(command.Waits ? "&unlimited=1" : "")}";
             reply = await command.ReplyAsync(command.Client.PostAsync(target + query, timeMaxMs, Body));
             if (reply.Status == 202) _progress = ApiJson.Format(reply.Body, static root => StringOf(root, "progress"));

@@ -109,10 +109,12 @@ internal static class CheckReplicantsCommand
 
     private static string SummaryOf(JsonElement root, int listedWrong, string rest)
     {
-        var (count, unlisted) = (ApiJson.Items(root, "replicants").Count() + CountOf(root, "unlisted"), CountOf(root, "unlistedWithFindings"));
+        var count = ApiJson.Items(root, "replicants").Count() + CountOf(root, "unlisted");
+        var unlisted = CountOf(root, "unlistedWithFindings");
         var result = listedWrong > 0 ? $", {listedWrong + unlisted} not as they should be"
             : count == 0 && rest.Length > 0 ? ""
             : ", all as they should be";
-        return $"{count} checked{result}{(unlisted > 0 ? $" ({unlisted} of them are not listed)" : "")}{(rest.Length > 0 ? "; " : "")}{rest}";
+        if (unlisted > 0) result += $" ({unlisted} of them are not listed)";
+        return $"{count} checked{result}{(rest.Length > 0 ? "; " : "")}{rest}";
     }
 }

@@ -101,7 +101,7 @@ internal sealed class DeepAddition(
                 foreach (var site in added.Where(site => copy.IsOpenAt(site) || copy.StepAt(site) == SiteStep.Failed))
                 {
                     if (await outcomes.AwaitCopyAsync(group, copy.Key, site, progress, deadline.Token) is not { } lacks) continue;
-                    var advice = lacks.IsFinal ? $". {copy.Key.Advice("add-site", site)} completes the copy" : "";
+                    var advice = lacks.IsFinal ? $". {RepairOutcomes.AdviseOnCopy(group, copy.Key, site)}" : "";
                     Fail(copy.Key, lacks.Reason + advice, lacks.IsFinal);
                 }
             }

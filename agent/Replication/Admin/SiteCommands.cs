@@ -196,8 +196,15 @@ internal sealed class SiteCommands(
             request = request with { Trigger = RepairTrigger.ReturnCommand };
         await outcomes.ReadmitAsync(request, cancellation);
         await RequireSettledSitesAsync(group, key);
-        if (await AwaitCopyAsync(request, added, cancellation) is { IsFinal: false } underWay)
-            return Conclude(group, key, [underWay], null);
+
+        // The failure of a copy that this command has waited for is its result. An earlier failure is what it is to make up for.
+        var follows = how.Progress is { IsUnlimited: true } && !group.Open(open => open.Key == key && open.IsOpenAt(added)).IsEmpty;
+        if (await AwaitCopyAsync(request, added, cancellation) is { } shortfall
+            && (!shortfall.IsFinal || (follows && index.Find(group.Id, key)?.LocalIds.ContainsKey(added) == true)))
+        {
+            return Conclude(group, key, [shortfall], null);
+        }
+
         return await CompleteAsync(request, added, cancellation);
     }
 
@@ -310,9 +317,11 @@ internal sealed class SiteCommands(
 
     private static Change Conclude(
         ISiteGroup group, ReplicantKey key, List<Shortfall> lacking, Original? original, string warning = "") =>
-        lacking.Any(site => site.IsFinal)
+        lacking.Find(site => site.IsFinal) is { } failed
             ? throw new CommandException(
-                409, $"{Describe(lacking)}. {key} is a replicant of {string.Join(" & ", group.Sites)} all the same")
+                409,
+                $"{Describe(lacking)}. {key} is a replicant of {string.Join(" & ", group.Sites)} all the same. "
+                + RepairOutcomes.AdviseOnCopy(group, key, failed.Site))
             : new(key, group.Sites, lacking.Count == 0, lacking.Count == 0 ? warning : Describe(lacking)) { Original = original };
 
     private async Task<Change> RemoveAsync(ReplicantRecord record, string removed, bool deletesReplica)

@@ -294,7 +294,8 @@ internal sealed class Reconciler(
                 $"{sites[0]} has an equal {key.MetaId} of its own. To make that a replica, say {key.Advice("add-site", sites[0])}");
         }
 
-        var seen = await ObserveAsync(original with { Template = template.Tying(sites) }, principal, sites, request.IsCommand, request.Progress);
+        var tying = original with { Template = template.Tying(sites) };
+        var seen = await ObserveAsync(tying, principal, sites, request.IsCommand, request.Progress);
         return RepairPlanner.WhyNotChangeable(key, seen)
             ?? (seen.FirstOrDefault(site => site.Condition is not (ReplicaCondition.Same or ReplicaCondition.Differs)) is { } open
                 ? ReplicationProblems.NotAdopted(

@@ -117,6 +117,13 @@ internal sealed class RepairOutcomes(ReplicationContext context, ResourceIndex i
         return index.Find(group.Id, key)?.LocalIds.ContainsKey(site) == true ? null : new(site, $"{site} has no replica", IsFinal: true);
     }
 
+    /// <summary>What to do about a site whose copy has failed. No repair sends data that a service has refused, but a retry does.</summary>
+    public static string AdviseOnCopy(ISiteGroup group, ReplicantKey key, string site) =>
+        (group.Open(open => open.Key == key && IsCopy(open) && !open.IsRepair && open.StepAt(site) == SiteStep.Failed) is [var failed, ..]
+            ? $"Remove the cause, run 'cheops operations retry {failed.Id} --site {site}', and repeat this"
+            : "Remove the cause, and repeat this")
+        + $"; or give up with {key.Advice("remove-site", site)}";
+
     /// <summary>Counts the sending of an operation's body as a command's progress.</summary>
     public static void Watch(OperationView operation, CommandProgress? progress)
     {

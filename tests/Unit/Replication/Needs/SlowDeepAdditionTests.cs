@@ -1,0 +1,47 @@
+using System.Collections.Immutable;
+using System.Text.Json.Nodes;
+using Cheops.Agent.Api;
+using HttpMethod = Cheops.Proto.Http.HttpMethod;
+
+namespace Cheops.Tests.Unit.Replication.Needs;
+
+/// <summary><c>add-site --deep</c> is repeated while a copy of its first request is still under way.</summary>
+public sealed class SlowDeepAdditionTests : ThreeClusters
+{
+    private const string Shop = "/api/v1/namespaces/shop";
+
+    [Fact]
+    public async Task A_copy_that_is_created_and_not_complete_is_not_taken_for_done()
+    {
+        await CreateAsync("Site1 & Site2", "/api/v1/namespaces", Named("shop"));
+        await CreateAsync("Site1 & Site2", $"{Shop}/configmaps", Named("settings"));
+        var held = new TaskCompletionSource();
+        Sites["Site3"].Services["kube"] = async asked =>
+        {
+            // The first reads after the create are the comparison that completes the copy.
+            if (Three[$"{Shop}/configmaps/settings"] is not null
+                && asked.FirstLine.StartsWith($"GET {Shop}/conf", StringComparison.Ordinal))
+            {
+                await held.Task;
+            }
+
+            return await Three.AnswerAsync(asked);
+        };
+        Assert.Equal(202, (await AddAsync()).Status);
+        var records = Sites["Site1"].Replication!.Status.Records("", 10).Items;
+        Assert.Contains("Site3", records.Single(record => record.Key.MetaId == "settings").LocalIds.Keys);
+
+        var repeated = await AddAsync();
+        Assert.Equal(202, repeated.Status);
+        Says("configmaps/settings: Site3 has no whole copy yet", JsonNode.Parse(repeated.Body.Span)!["problems"]![0]!.ToString());
+        held.SetResult();
+        await AddSiteDeeplyAsync(Shop, "Site3");
+    }
+
+    private Task<ApiAnswer> AddAsync()
+    {
+        var query = ImmutableDictionary<string, string>.Empty.Add("add", "Site3").Add("deep", "1");
+        var request = new ApiRequest(HttpMethod.Post, $"{ReplicationPaths.Replicants}/{Uri.EscapeDataString(Shop)}/sites", query, true);
+        return Sites.WithTimeAsync(Sites["Site1"].Replication!.Api.AnswerAsync(request).AsTask());
+    }
+}
