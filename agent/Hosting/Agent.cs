@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Api;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Dashboard;
 using Cheops.Agent.Health;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Interception;
@@ -149,14 +150,14 @@ public sealed partial class Agent : IAgent, IAgentStatus
         Offered = [_members.Answers, new Echoes(_mesh.Node)],
     });
 
-    private ApiHandler MakeApi()
+    private DashboardHandler MakeApi()
     {
         var status = new StatusApi(_settings.Site, AgentVersion.Text, _health.Read);
         var commands = _replication.LongCommands;
         var members = new MembersApi(_settings.Site, _members, commands, _settings.Mesh.NatsUrl is not null, _context.Time);
         var ping = new PingApi(this, new LinkMeter(_mesh.Node, _deadlines, _context.Time), _membership.DialingOf);
         var api = new AgentApi(this, _context.Time, AgentHealth.SilentAfter, status, _replication, members, ping, commands);
-        return new ApiHandler(api, new ChangeGuard(_settings.Site, _settings.ApiGroup));
+        return new DashboardHandler(_settings.Site, new ApiHandler(api, new ChangeGuard(_settings.Site, _settings.ApiGroup)));
     }
 
     private static ServiceSocket SocketOf(ServiceSettings service) => new(

@@ -45,7 +45,7 @@ internal sealed class AgentListeners(
     /// <summary>Binds all addresses before anything is served, so that a mistake in one leaves nothing half started.</summary>
     /// <param name="api">Answers at the API's address; null when there is none.</param>
     /// <exception cref="IOException">An address cannot be bound.</exception>
-    public async Task BindAsync(ApiHandler? api)
+    public async Task BindAsync(IExchangeHandler? api)
     {
         _instances = InstancesOf().ToFrozenDictionary();
         var listeners = ImmutableArray.CreateBuilder<Listener>();
@@ -122,7 +122,7 @@ internal sealed class AgentListeners(
         where at.Count() == 1
         select KeyValuePair.Create(at.Key, new ListenerService(at.Single().Name, Context(handler, services[at.Single().Name].Counters)));
 
-    private Listener MakeApiListener(System.Net.IPEndPoint address, ApiHandler api) => new(
+    private Listener MakeApiListener(System.Net.IPEndPoint address, IExchangeHandler api) => new(
         new ListenerOptions(address, ApiAnswer.Service),
         Context(api, new InterceptionCounters())
             with

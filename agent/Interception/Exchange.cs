@@ -453,7 +453,7 @@ public sealed class Exchange : ITimed, IInputOwner
         added.AddEncoded(_context.SiteLine);
         added.AddEncoded(_context.Date.Now);
         if (mediaType.Length > 0) added.Add("Content-Type"u8, mediaType);
-        if (size is { } length && status is not 204)
+        if (size is { } length && status is not (204 or 304))
             added.Add("Content-Length"u8, length.ToString(System.Globalization.CultureInfo.InvariantCulture));
         else if (size is null && Request.MinorVersion > 0) added.Add("Transfer-Encoding"u8, "chunked"u8);
         var option = ConnectionOption(status);

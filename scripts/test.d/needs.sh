@@ -12,7 +12,8 @@ declare -A tests_of=(
   [everyday]="tests with a registry, Gitea and the other everyday applications"
   [promtool]="tests of the alerting rules"
   [arm64]="the executable for arm64"
-  [npm]="the Dockerfile's linter"
+  [npm]="the linters of the Dockerfile and the dashboard"
+  [chromium]="tests of the dashboard in a browser"
 )
 
 # Why a need cannot be had, by its name.
@@ -36,7 +37,8 @@ provide() {
       [ -z "$(missing_packages "${arm64_packages[@]}")" ] || may_be_root || unavailable "only root can install ${arm64_packages[*]}"
       [ -d out/arm64-root ] || echo "libc and OpenSSL for arm64, unpacked in out/arm64-root"
       ;;
-    npm) scripts/lib/check-dockerfile --install "${@:2}" ;;
+    npm) scripts/lib/check-dockerfile --install "${@:2}" && scripts/lib/check-dashboard --install "${@:2}" ;;
+    chromium) command -v chromium >/dev/null || may_be_root || unavailable "chromium is not in PATH, and only root can install it" ;;
   esac
 }
 
@@ -58,6 +60,7 @@ want() {
   wanted_needs+=("$1")
   case $1 in
     root) want_packages iproute2 nftables e2fsprogs mmdebstrap ;;
+    chromium) command -v chromium >/dev/null || want_packages chromium ;;
     arm64) [ "$(uname -m)" = aarch64 ] || want_packages "${arm64_packages[@]}" ;;
   esac
 }
@@ -94,7 +97,7 @@ install_packages() {
 install_others() {
   local need
   for need in "${wanted_needs[@]}"; do
-    [[ $need =~ ^(root|arm64)$ ]] || job "$need: set up" provide "$need"
+    [[ $need =~ ^(root|arm64|chromium)$ ]] || job "$need: set up" provide "$need"
   done
 }
 
@@ -102,7 +105,7 @@ install_others() {
 drop_what_was_not_set_up() {
   local need
   for need in "${wanted_needs[@]}"; do
-    [[ $need =~ ^(root|arm64)$ ]] || succeeded "$need: set up" || lacks[$need]="it could not be set up"
+    [[ $need =~ ^(root|arm64|chromium)$ ]] || succeeded "$need: set up" || lacks[$need]="it could not be set up"
   done
 }
 

@@ -17,7 +17,7 @@ internal sealed class OperationCommands(
 
     public ApiAnswer List(ApiRequest request)
     {
-        var activity = status.Activity(request.Flag("all"), request.Limit());
+        var activity = status.Activity(request.Flag("all"), request.Limit(), unresolved: request.Flag("unresolved"));
         return ApiAnswer.Json(200, json =>
         {
             json.WriteString("site", _site);

@@ -60,6 +60,9 @@ internal sealed class ReplicationApi(
                 (["conflicts"], true) => conflicts.List(request),
                 (["conflicts", var id], true) => conflicts.Show(id, request),
                 (["groups"], true) => groups.List(),
+
+                // Reverse proxies decode the slashes of a name that is part of the path.
+                (["replicants"], true) when request.Parameter("name") is { Length: > 0 } name => await describe.RunAsync(name, request),
                 (["replicants"], true) => await replicants.ListAsync(request),
                 (["replicants", "at-risk"], true) => atRisk.List(request.Parameter("service"), request.Limit()),
                 (["replicants", var name], true) => await describe.RunAsync(Uri.UnescapeDataString(name), request),

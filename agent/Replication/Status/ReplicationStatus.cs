@@ -70,13 +70,16 @@ internal sealed class ReplicationStatus(
     /// <param name="withFinished">Whether the operations that have finished lately are included.</param>
     /// <param name="limit">The limit for each group.</param>
     /// <param name="of">The replicant that they are on; null for any.</param>
-    public Listing<GroupActivity> Activity(bool withFinished, int limit, ReplicantKey? of = null)
+    /// <param name="unresolved">Only the operations that have failed or are in doubt, and the moves that have a problem.</param>
+    public Listing<GroupActivity> Activity(bool withFinished, int limit, ReplicantKey? of = null, bool unresolved = false)
     {
         var (activity, hasMore) = (ImmutableArray.CreateBuilder<GroupActivity>(), false);
         foreach (var group in groups.All)
         {
             var moves = administration.DescribeMoves(group.Id);
-            var operations = withFinished ? group.History() : group.Open(static _ => true);
+            if (unresolved) moves = moves.RemoveAll(static move => string.IsNullOrEmpty(move.Problem));
+            var operations = unresolved ? group.Open(static one => one.IsDiverged || one.Steps.Contains(SiteStep.InDoubt))
+                : withFinished ? group.History() : group.Open(static _ => true);
             if (of is not null) (moves, operations) = (moves.RemoveAll(one => one.Key != of), operations.RemoveAll(one => one.Key != of));
             activity.Add(new([.. moves.Take(limit)], [.. operations.TakeLast(limit).Select(operation => Describe(group, operation))]));
             hasMore |= moves.Length > limit || operations.Length > limit;

@@ -25,7 +25,7 @@ public sealed class ArchitectureTests
 
         // One request at one site.
         "Interception", "Logging", "Calls/Bodies", "Calls", "Identity", "Requests/Links", "Requests", "Api",
-        "Health", "Membership", "Pinging",
+        "Health", "Dashboard", "Membership", "Pinging",
 
         // One request at several sites.
         "Otherwise", "Spread/Fetching", "Spread/Merging", "Spread/Watching", "Spread", "Spread/Known",

@@ -1,0 +1,253 @@
+// @ts-check
+// Resources: the search, and one replicant with its state at each site.
+import { api, NOT_REPLICATING, usePoll } from "./api.js";
+import { isUnresolved, unresolvedItems, useUnresolved } from "./attention.js";
+import { age, byName, cheops, count, link, number, OPERATORS } from "./format.js";
+import { isUp } from "./overview.js";
+import { card, command, empty, failure, html, resourceLink, state, table, typing, useAddress, useTyped } from "./parts.js";
+
+const LIMIT = 100;
+const SITES_NAMED_MAX = 6;
+
+/** @type {Record<string, [tone: string, word: string]>} */
+const STATES = {
+  known: ["good", "up to date"],
+  knownByNameOnly: ["good", "up to date"],
+  same: ["good", "up to date"],
+  awaited: ["warn", "not created yet"],
+  behind: ["warn", "behind"],
+  unconfirmed: ["warn", "unconfirmed"],
+  missing: ["bad", "missing"],
+  differs: ["bad", "differs"],
+};
+
+/** @type {(operation: Operation, replicant: Replicant) => boolean} */
+const isOf = (operation, { service, path }) => operation.service === service && operation.replicant === path;
+
+/**
+ * The condition of each replica. Its `state` does not tell of operations that have failed there.
+ * @param {Replicant} replicant
+ * @param {Operation[]} operations of any replicants
+ */
+function replicasOf(replicant, operations) {
+  const own = operations.filter(one => isOf(one, replicant));
+  return Object.entries(replicant.replicas).sort(([one], [other]) => byName(one, other)).map(([site, replica]) => {
+    const step = own.map(one => one.sites[site]).find(one => one && isUnresolved(one))?.step;
+    let [tone, word] = STATES[replica.state] ?? ["warn", replica.state];
+    if (step) [tone, word] = ["bad", step === "failed" ? "operation failed" : "operation in doubt"];
+    else if (tone === "good" && replica.notAllowed) [tone, word] = ["warn", "not allowed"];
+    else if (tone === "good" && replica.pendingOperations > 0) [tone, word] = STATES.behind;
+    return { ...replica, site, tone, word };
+  });
+}
+
+/** @param {string} operator */
+const operatorOf = operator => html`<code>${operator}</code> ${OPERATORS[operator]}`;
+
+/**
+ * @param {Replicant} replicant
+ * @param {Operation[]} operations
+ * @param {Status} status
+ */
+function rowOf(replicant, operations, status) {
+  const replicas = replicasOf(replicant, operations);
+  const troubled = replicas.filter(one => one.tone !== "good");
+  const tone = troubled.some(one => one.tone === "bad") ? "bad" : troubled.length > 0 ? "warn" : "good";
+  const some = (/** @type {string[]} */ names) =>
+    names.slice(0, SITES_NAMED_MAX).join(", ") + (names.length > SITES_NAMED_MAX ? ` and ${names.length - SITES_NAMED_MAX} more` : "");
+  return {
+    key: `${replicant.service} ${replicant.path}`,
+    cells: [
+      resourceLink(replicant),
+      replicant.service,
+      html`${state(tone, `${replicas.length - troubled.length}/${replicas.length}`)}
+        ${troubled.length > 0 && html`<small>${some(troubled.map(one => `${one.site}: ${one.word}`))}</small>`}`,
+      some(replicas.map(one => one.site)),
+      operatorOf(replicant.operator),
+      age(replicant.createdAt, status),
+    ],
+  };
+}
+
+/** @param {ViewProps} props */
+export function Resources({ status, query }) {
+  const [text, setText, search] = useTyped(query.get("search") ?? "");
+  useAddress(link("resources", { search }));
+  /** @type {Polled<Replicants>} */
+  const polled = usePoll(api("replicants", { search: search.trim(), limit: String(LIMIT) }));
+  const unresolved = useUnresolved(1000);
+  const found = unresolved.data || unresolved.error ? polled.data : undefined;
+  const rows = found?.replicants.map(one => rowOf(one, unresolved.data?.operations ?? [], status)) ?? [];
+
+  let summary = "";
+  if (polled.problem === NOT_REPLICATING) summary = `Nothing is replicated: ${status.site} has no other site.`;
+  else if (found?.more) summary = `${count(rows.length, "resource")} so far, and there may be more. Narrow the search to find others.`;
+  else if (rows.length > 0) summary = count(rows.length, "resource");
+  else if (found && search.trim()) summary = "No replicated resource matches the search.";
+  else if (found) summary = "Nothing is replicated yet. Create a resource with a scope such as “Site1 & Site2”.";
+
+  return html`
+    <h1>Resources</h1>
+    <div class="fields" role="search">
+      <label class="wide">Search by path, service or id
+        <input type="search" id="search" value=${text} onInput=${typing(setText)} maxlength="1000" autocomplete="off" spellcheck=${false} />
+      </label>
+    </div>
+    ${failure("the resources", polled)}${failure("the operations", unresolved)}
+    <div class="card ${polled.error || unresolved.error ? "stale" : ""}">
+      ${rows.length > 0 && table(["Resource", "Service", "Ready", "Sites", "Operator", "Age"], rows)}
+      <p class=${rows.length > 0 ? "foot" : "empty"} aria-live="polite">${summary}</p>
+    </div>`;
+}
+
+/**
+ * @param {ReplicantDetail} replicant
+ * @param {Operation[]} unresolved
+ * @param {Site[]} sites
+ * @param {Status} status
+ */
+function sitesCard(replicant, unresolved, sites, status) {
+  const replicas = replicasOf(replicant, unresolved);
+  const rows = replicas.map(replica => {
+    const site = sites.find(one => one.name === replica.site);
+    const notes = [
+      site && !isUp(site) && `The site is ${site.state}: this is its last known state.`,
+      replica.state === "knownByNameOnly" && "Identified by its name only.",
+      replica.notAllowed,
+      replica.detail && `${replica.detail}${replica.foundAt ? ` (found ${age(replica.foundAt, status)} ago)` : ""}`,
+    ];
+    return {
+      key: replica.site,
+      cells: [
+        html`${replica.site}${replica.site === status.site && html` <span class="facts">this site</span>`}`,
+        html`${state(replica.tone === "good" && notes[0] ? "idle" : replica.tone, replica.word)}
+          ${notes.map(note => note && html`<small>${note}</small>`)}`,
+        replica.localId === null ? "" : html`<code>${replica.localPath ?? replica.localId}</code>`,
+        number(replica.pendingOperations),
+      ],
+    };
+  });
+  const run = (/** @type {string} */ verb) => cheops("replicants", verb, replicant.path, "--service", replicant.service);
+  return card("State at each site", html`
+    ${table(["Site", "State", "Local id", "Waiting operations"], rows)}
+    <div class="foot">
+      ${replicas.some(one => one.tone === "bad" && ["missing", "differs"].includes(one.state))
+        && command(run("repair"), "To repair the others, run this at a site whose replica is right")}
+      ${replicas.filter(one => one.state === "unconfirmed").map(one =>
+        html`<div>${command(run("confirm"), `If the resource of this name at ${one.site} is the replica, run this there`)}</div>`)}
+      ${command(run("check"), "This page shows what the agent has on record. To compare the services' contents now")}
+    </div>`);
+}
+
+/** @param {ReplicantDetail} replicant */
+function sharesCard({ shares, takenOver }) {
+  if (!shares) return null;
+  const fields = Object.keys(shares);
+  const sites = [...new Set(Object.values(shares).flatMap(Object.keys))].sort(byName);
+  const totals = fields.map(field => Object.values(shares[field]).reduce((sum, share) => sum + share, 0));
+  return card("Shares", table(["Site", ...fields], sites.map(site => ({
+    key: site,
+    cells: [
+      html`${site}${takenOver?.includes(site) && html`<small>The other sites have taken over its share.</small>`}`,
+      ...fields.map((field, i) => html`
+        <progress aria-hidden="true" max=${totals[i] || 1} value=${shares[field][site] ?? 0} />
+        ${number(shares[field][site] ?? 0)} of ${number(totals[i])}`),
+    ],
+  }))));
+}
+
+/** @param {ReplicantDetail} replicant */
+function differencesCard({ replicas, path, service }) {
+  const rows = Object.entries(replicas).filter(([, replica]) => replica.ownFields).map(([site, replica]) => ({
+    key: site,
+    cells: [site, replica.ownFields?.join(", "), command(cheops("replicants", "reset", path, "--site", site, "--service", service))],
+  }));
+  return rows.length > 0 && card("Differences", table(["Site", "Fields with a value of its own", "To restore the common values"], rows));
+}
+
+/**
+ * A resource at another site has no page here, nor has one whose path is unknown or hidden.
+ * @param {Need[]} needs
+ */
+const needsTable = needs => table(["Resource", "Service", "At another site"], needs.slice(0, LIMIT).map((need, i) => ({
+  key: `${need.service} ${need.path.startsWith("/") ? need.path : i} ${need.site}`,
+  cells: [
+    need.site || !need.path.startsWith("/") ? html`<code>${need.path}</code>` : resourceLink(need),
+    need.service,
+    need.site ? state(need.away ? "bad" : "good", `${need.site}${need.away ? ", unreachable" : ""}`) : "",
+  ],
+})));
+
+/** @param {ReplicantDetail} replicant */
+function needsCards({ path, service, needs, neededBy, moreNeededBy }) {
+  const known = needs.length > 0 ? "These needs are on record" : "No need is on record";
+  const more = needs.length > LIMIT ? ", and more" : "";
+  return [
+    card("Needs", html`
+      ${needs.length > 0 && needsTable(needs)}
+      <div class="foot">
+        ${command(cheops("replicants", path, "--service", service), `${known}${more}. To also read what the resource refers to now`)}
+      </div>`),
+    neededBy.length > 0 && card("Needed by", html`
+      ${needsTable(neededBy)}${(moreNeededBy || neededBy.length > LIMIT) && html`<p class="foot">There may be more than these.</p>`}`),
+  ];
+}
+
+/**
+ * @param {ReplicantDetail} replicant
+ * @param {Operation[]} unresolved those of its operations that need a decision, which may be older than all that it lists
+ * @param {Status} status
+ */
+function operationsCards({ operations, moreOperations }, unresolved, status) {
+  const items = unresolved.slice(0, LIMIT).flatMap(one => unresolvedItems(one, status));
+  const waiting = operations.filter(one => Object.values(one.sites).some(({ step }) => step === "pending") || one.kind === "move");
+  const rows = waiting.slice(0, LIMIT).map(one => ({
+    key: one.id,
+    cells: [
+      html`<code>${one.request}</code>`,
+      Object.entries(one.sites).map(([site, { step, waits }]) =>
+        html`<div>${site}: ${step}${waits && html`<small>${waits}</small>`}</div>`),
+      one.origin,
+      age(one.at, status),
+    ],
+  }));
+  return [
+    items.length > 0 && card("Needs attention", html`<ul class="items">${items}</ul>`),
+    rows.length > 0 && card("Waiting operations", html`
+      ${table(["Request", "Sites", "From", "Age"], rows)}
+      ${(moreOperations || waiting.length > LIMIT) && html`
+        <div class="foot">${command("cheops operations", "There are more. To list them")}</div>`}`),
+  ];
+}
+
+/** @param {ViewProps} props */
+export function Resource({ status, query }) {
+  const [service, path] = [query.get("service") ?? "", query.get("path") || "/"];
+  /** @type {Polled<ReplicantDetail>} */
+  const polled = usePoll(api("replicants", { name: path, service, limit: String(LIMIT) }));
+  /** @type {Polled<Sites>} */
+  const sites = usePoll(api("sites"));
+  const unresolved = useUnresolved(1000);
+
+  // The API takes the path of a deleted resource for an abbreviation of another's.
+  const replicant = polled.data?.path === path && (unresolved.data || unresolved.error) ? polled.data : undefined;
+  const own = unresolved.data?.operations.filter(one => replicant && isOf(one, replicant)) ?? [];
+  const isUnknown = polled.data ? polled.data.path !== path : ["no-replicant", NOT_REPLICATING].includes(polled.problem ?? "");
+  return html`
+    <p class="back"><a href=${link("resources")}>← All resources</a></p>
+    <h1 class="path">${path}</h1>
+    ${isUnknown
+      ? html`<div class="card">${empty(`${status.site} knows no replicant with this path.`)}</div>`
+      : [failure("the resource", polled), failure("the operations", unresolved)]}
+    ${replicant && html`
+      <div class=${polled.error || unresolved.error ? "stale" : undefined}>
+        <p class="lead">In ${replicant.service} · ${operatorOf(replicant.operator)} · created ${age(replicant.createdAt, status)} ago</p>
+        ${replicant.movingTo && html`<p class="notice">It is moving to ${replicant.movingTo.join(", ")}.</p>`}
+        ${replicant.rivals && html`<p class="notice warn">${replicant.rivals.join(" and ")} overwrite each other's changes.</p>`}
+        ${sitesCard(replicant, own, sites.data?.sites ?? [], status)}
+        ${operationsCards(replicant, own, status)}
+        ${sharesCard(replicant)}
+        ${differencesCard(replicant)}
+        ${needsCards(replicant)}
+      </div>`}`;
+}

@@ -1,0 +1,43 @@
+using System.Collections.Concurrent;
+using System.Text.Json.Nodes;
+using Cheops.Tests.System.Harness;
+
+namespace Cheops.Tests.System.Dashboard;
+
+/// <summary>A service whose clients name the items, with <c>PUT /v1/items/NAME</c>. It counts its requests.</summary>
+internal sealed class ItemsService : IAsyncDisposable
+{
+    private readonly ConcurrentDictionary<string, string> _items = new();
+    private readonly RestService _rest;
+    private int _requests;
+
+    public ItemsService(string address) => _rest = new RestService(AnswerAsync, address, 19000);
+
+    public string Url => _rest.Url;
+
+    public int Requests => Volatile.Read(ref _requests);
+
+    /// <summary>The body of the 400 with which it refuses changes; null while it executes them.</summary>
+    public string? Refusal { get; set; }
+
+    public int? PriceOf(string name) => _items.TryGetValue($"/v1/items/{name}", out var item) ? (int?)JsonNode.Parse(item)!["price"] : null;
+
+    public ValueTask DisposeAsync() => _rest.DisposeAsync();
+
+    private async Task AnswerAsync(RestCall call)
+    {
+        Interlocked.Increment(ref _requests);
+        var (path, body) = (call.Target.Split('?')[0], await call.BodyAsync());
+        var exists = _items.TryGetValue(path, out var item);
+        var (status, answer) = call.Method switch
+        {
+            "GET" when path == "/v1/items" => (200, $"[{string.Join(',', _items.Values)}]"),
+            "GET" => exists ? (200, item!) : (404, "{}"),
+            _ when Refusal is { } refusal => (400, refusal),
+            "PUT" => (exists ? 200 : 201, _items[path] = body),
+            "DELETE" => (_items.TryRemove(path, out _) ? 200 : 404, "{}"),
+            _ => (405, "{}"),
+        };
+        await call.AnswerJsonAsync(status, answer);
+    }
+}
