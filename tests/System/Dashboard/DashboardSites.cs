@@ -36,7 +36,7 @@ public sealed class DashboardSites : IAsyncLifetime
             Args =
             [
                 "--disable-gpu", "--disable-quic", "--disable-background-networking", "--disable-component-update", "--no-proxy-server",
-                $"--host-resolver-rules=MAP {OtherName} {Mesh[1].Address}, MAP * ~NOTFOUND, EXCLUDE 127.*",
+                $"--host-resolver-rules=\"MAP {OtherName} {Mesh[1].Address}, MAP * ~NOTFOUND, EXCLUDE 127.*\"",
                 .. Environment.IsPrivilegedProcess ? (string[])["--no-sandbox"] : [],
             ],
         });
