@@ -106,6 +106,8 @@ export function Overview({ status }) {
   /** @type {Polled<Sites>} */
   const polled = usePoll(api("sites"));
   const sites = useShownSites(polled.data, status.alerts);
+  const services = sites.flatMap(site =>
+    Object.keys(site.services).map(name => isUp(site) && !Object.hasOwn(site.notAnswering ?? {}, name)));
   const waiting = status.waiting.map(one => ({
     key: one.site,
     cells: [one.site, number(one.operations), one.oldestSeconds === undefined ? "" : duration(one.oldestSeconds), command(one.command)],
@@ -114,7 +116,7 @@ export function Overview({ status }) {
     <h1 class="unseen">Overview</h1>
     <div class="tiles">
       ${tile("Sites up", polled.data ? `${number(sites.filter(isUp).length)} of ${number(sites.length)}` : "…")}
-      ${tile("Replicants", number(status.replicants), link("resources"))}
+      ${tile("Services up", polled.data ? `${number(services.filter(Boolean).length)} of ${number(services.length)}` : "…")}
       ${tile("Waiting operations", number(status.waiting.reduce((sum, one) => sum + one.operations, 0)))}
       ${tile("Alerts", number(status.alerts.length), link("attention"))}
     </div>

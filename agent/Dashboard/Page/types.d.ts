@@ -5,7 +5,7 @@ interface Alert { name: string; severity: string; topic: string; peer?: string; 
 interface Waiting { site: string; operations: number; oldestSeconds?: number; command: string }
 
 interface Status {
-  site: string; time: string; version: string; ok: boolean; summary: string; replicants: number; waiting: Waiting[]; alerts: Alert[];
+  site: string; time: string; version: string; ok: boolean; summary: string; waiting: Waiting[]; alerts: Alert[];
 }
 
 interface Site {
