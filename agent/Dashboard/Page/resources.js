@@ -112,7 +112,6 @@ function sitesCard(replicant, unresolved, sites, status) {
     const site = sites.find(one => one.name === replica.site);
     const notes = [
       site && !isUp(site) && `The site is ${site.state}: this is its last known state.`,
-      replica.state === "knownByNameOnly" && "Identified by its name only.",
       replica.notAllowed,
       replica.detail && `${replica.detail}${replica.foundAt ? ` (found ${age(replica.foundAt, status)} ago)` : ""}`,
     ];

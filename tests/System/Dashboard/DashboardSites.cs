@@ -10,8 +10,8 @@ public sealed class DashboardSites : IAsyncLifetime
     /// <summary>A name for Site1 that its agent does not know as its own, as a reader at another machine would use.</summary>
     internal const string OtherName = "dashboard.test";
 
-    /// <summary>An item whose name a shell would execute.</summary>
-    internal const string OddName = "it's;$(false)&%3Cb%3E";
+    /// <summary>An item whose name a shell or a browser would execute.</summary>
+    internal const string OddName = "it's;$(false)&<img src=x onerror=alert(1)>\u202E";
 
     private readonly List<ItemsService> _services = [];
     private Mesh? _mesh;
@@ -60,7 +60,7 @@ public sealed class DashboardSites : IAsyncLifetime
     internal async Task<Answer> PutAsync(int site, string name, int price, string? scope = null, string note = "")
     {
         var body = JsonSerializer.Serialize(new { price, note });
-        var answer = await Client.SendAsync(HttpMethod.Put, Mesh[site].Of("items"), $"/v1/items/{name}", scope, body);
+        var answer = await Client.SendAsync(HttpMethod.Put, Mesh[site].Of("items"), $"/v1/items/{Uri.EscapeDataString(name)}", scope, body);
         Assert.True(answer.Status is >= 200 and < 300, $"{answer.Status}: {answer.Body}\n{Mesh.Logs()}");
         return answer;
     }

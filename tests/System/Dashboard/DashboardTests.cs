@@ -111,7 +111,7 @@ public sealed class DashboardTests(DashboardSites sites) : IClassFixture<Dashboa
         var polls = tab.RequestsOf("status");
         await Wait.UntilAsync("the page has been updated", () => tab.RequestsOf("status") > polls + 1);
         await tab.HoldsAsync("document.activeElement.value === \"IT'S\" && location.hash.includes('search=IT')");
-        await tab.TabToAsync($"/v1/items/{DashboardSites.OddName}");
+        await tab.TabToAsync(@"/v1/items/it's;$(false)&<img src=x onerror=alert(1)>\u202e");
         await keys.PressAsync("Enter");
         await tab.ShowsAsync("[aria-label='State at each site']", "Site1 this site up to date", "Site2 up to date");
         await tab.ShowsAsync("[aria-label=Differences]", "Site2 price");

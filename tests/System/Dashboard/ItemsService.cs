@@ -27,7 +27,7 @@ internal sealed class ItemsService : IAsyncDisposable
     private async Task AnswerAsync(RestCall call)
     {
         Interlocked.Increment(ref _requests);
-        var (path, body) = (call.Target.Split('?')[0], await call.BodyAsync());
+        var (path, body) = (Uri.UnescapeDataString(call.Target.Split('?')[0]), await call.BodyAsync());
         var exists = _items.TryGetValue(path, out var item);
         var (status, answer) = call.Method switch
         {
