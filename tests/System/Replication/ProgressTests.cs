@@ -49,6 +49,13 @@ public sealed class ProgressTests
         Assert.Equal(0, await repeated.ExitCodeAsync());
         Assert.EndsWith($"\r\e[K{Image} is replicated at Site1 & Site2\r\n", repeated.Text, StringComparison.Ordinal);
         Assert.Equal(here[$"{Image}/file"], there[$"{Image}/file"]);
+
+        // Being a member is not enough for join --wait.
+        await first.KillAsync();
+        await second.SeesAsync("Site1", "down");
+        var unlinked = await second.CheopsAsync("join", "--timeout", "2s", line);
+        Assert.Equal((1, ""), (unlinked.ExitCode, unlinked.Output));
+        Assert.Contains("timed out after 2s", unlinked.Error, StringComparison.Ordinal);
     }
 
     private async Task<RestService> StartAsync(Site site, ConcurrentDictionary<string, string> items)
