@@ -9,35 +9,54 @@ import { card, command, empty, failure, html, resourceLink, state, table, typing
 const LIMIT = 100;
 const SITES_NAMED_MAX = 6;
 
-/** @type {Record<string, [tone: string, word: string]>} */
-const STATES = {
-  known: ["good", "up to date"],
-  knownByNameOnly: ["good", "up to date"],
-  same: ["good", "up to date"],
-  awaited: ["warn", "not created yet"],
-  behind: ["warn", "behind"],
-  unconfirmed: ["warn", "unconfirmed"],
-  missing: ["bad", "missing"],
-  differs: ["bad", "differs"],
-};
+/** @typedef {{operations: Operation[], sites: Map<string, Site>}} Context the unresolved operations, and all sites by name */
 
 /** @type {(operation: Operation, replicant: Replicant) => boolean} */
 const isOf = (operation, { service, path }) => operation.service === service && operation.replicant === path;
 
 /**
- * The condition of each replica. Its `state` does not tell of operations that have failed there.
- * @param {Replicant} replicant
- * @param {Operation[]} operations of any replicants
+ * What a replica's own record does not tell. Without it no replica is shown, since it could pass for ready.
+ * @returns {{context?: Context, notices: unknown[], isStale: boolean}}
  */
-function replicasOf(replicant, operations) {
+function useSurroundings() {
+  const operations = useUnresolved(1000);
+  /** @type {Polled<Sites>} */
+  const sites = usePoll(api("sites"));
+  return {
+    context: operations.data && sites.data
+      && { operations: operations.data.operations, sites: new Map(sites.data.sites.map(site => [site.name, site])) },
+    notices: [failure("the operations", operations), failure("the sites", sites)],
+    isStale: Boolean(operations.error || sites.error),
+  };
+}
+
+/**
+ * "ready", or the worst of what is wrong with a replica, as in the table of `cheops replicants`.
+ * @param {Replica} replica
+ * @param {string} service
+ * @param {Site | undefined} site
+ * @param {Step | undefined} unresolved
+ */
+function conditionOf({ state, notAllowed, pendingOperations }, service, site, unresolved) {
+  if (unresolved) return { tone: "bad", word: unresolved.step === "failed" ? "operation failed" : "operation in doubt" };
+  if (state === "missing" || state === "differs") return { tone: "bad", word: state };
+  if (notAllowed) return { tone: "bad", word: "not allowed" };
+  if (site && !isUp(site)) return { tone: "warn", word: `site ${site.state}` };
+  if (Object.hasOwn(site?.notAnswering ?? {}, service)) return { tone: "warn", word: "service down" };
+  if (state === "awaited") return { tone: "warn", word: "not created yet" };
+  if (pendingOperations > 0) return { tone: "warn", word: "behind" };
+  return ["known", "knownByNameOnly", "same"].includes(state) ? { tone: "good", word: "ready" } : { tone: "warn", word: state };
+}
+
+/**
+ * @param {Replicant} replicant
+ * @param {Context} context
+ */
+function replicasOf(replicant, { operations, sites }) {
   const own = operations.filter(one => isOf(one, replicant));
   return Object.entries(replicant.replicas).sort(([one], [other]) => byName(one, other)).map(([site, replica]) => {
-    const step = own.map(one => one.sites[site]).find(one => one && isUnresolved(one))?.step;
-    let [tone, word] = STATES[replica.state] ?? ["warn", replica.state];
-    if (step) [tone, word] = ["bad", step === "failed" ? "operation failed" : "operation in doubt"];
-    else if (tone === "good" && replica.notAllowed) [tone, word] = ["warn", "not allowed"];
-    else if (tone === "good" && replica.pendingOperations > 0) [tone, word] = STATES.behind;
-    return { ...replica, site, tone, word };
+    const unresolved = own.map(one => one.sites[site]).find(step => step && isUnresolved(step));
+    return { ...replica, site, ...conditionOf(replica, replicant.service, sites.get(site), unresolved) };
   });
 }
 
@@ -46,11 +65,11 @@ const operatorOf = operator => html`<code>${operator}</code> ${OPERATORS[operato
 
 /**
  * @param {Replicant} replicant
- * @param {Operation[]} operations
+ * @param {Context} context
  * @param {Status} status
  */
-function rowOf(replicant, operations, status) {
-  const replicas = replicasOf(replicant, operations);
+function rowOf(replicant, context, status) {
+  const replicas = replicasOf(replicant, context);
   const troubled = replicas.filter(one => one.tone !== "good");
   const tone = troubled.some(one => one.tone === "bad") ? "bad" : troubled.length > 0 ? "warn" : "good";
   const some = (/** @type {string[]} */ names) =>
@@ -75,11 +94,11 @@ export function Resources({ status, query }) {
   useAddress(link("resources", { search }));
   /** @type {Polled<Replicants>} */
   const polled = usePoll(api("replicants", { search: search.trim(), limit: String(LIMIT) }));
-  const unresolved = useUnresolved(1000);
-  const found = unresolved.data || unresolved.error ? polled.data : undefined;
-  const rows = found?.replicants.map(one => rowOf(one, unresolved.data?.operations ?? [], status)) ?? [];
+  const { context, notices, isStale } = useSurroundings();
+  const found = context && polled.data;
+  const rows = found ? found.replicants.map(one => rowOf(one, context, status)) : [];
 
-  let summary = "";
+  let summary = polled.error || isStale ? "" : "Loading…";
   if (polled.problem === NOT_REPLICATING) summary = `Nothing is replicated: ${status.site} has no other site.`;
   else if (found?.more) summary = `${count(rows.length, "resource")} so far, and there may be more. Narrow the search to find others.`;
   else if (rows.length > 0) summary = count(rows.length, "resource");
@@ -93,8 +112,8 @@ export function Resources({ status, query }) {
         <input type="search" id="search" value=${text} onInput=${typing(setText)} maxlength="1000" autocomplete="off" spellcheck=${false} />
       </label>
     </div>
-    ${failure("the resources", polled)}${failure("the operations", unresolved)}
-    <div class="card ${polled.error || unresolved.error ? "stale" : ""}">
+    ${failure("the resources", polled)}${notices}
+    <div class="card ${(polled.error || isStale) && rows.length > 0 ? "stale" : ""}">
       ${rows.length > 0 && table(["Resource", "Service", "Ready", "Sites", "Operator", "Age"], rows)}
       <p class=${rows.length > 0 ? "foot" : "empty"} aria-live="polite">${summary}</p>
     </div>`;
@@ -102,16 +121,13 @@ export function Resources({ status, query }) {
 
 /**
  * @param {ReplicantDetail} replicant
- * @param {Operation[]} unresolved
- * @param {Site[]} sites
+ * @param {Context} context
  * @param {Status} status
  */
-function sitesCard(replicant, unresolved, sites, status) {
-  const replicas = replicasOf(replicant, unresolved);
+function sitesCard(replicant, context, status) {
+  const replicas = replicasOf(replicant, context);
   const rows = replicas.map(replica => {
-    const site = sites.find(one => one.name === replica.site);
     const notes = [
-      site && !isUp(site) && `The site is ${site.state}: this is its last known state.`,
       replica.notAllowed,
       replica.detail && `${replica.detail}${replica.foundAt ? ` (found ${age(replica.foundAt, status)} ago)` : ""}`,
     ];
@@ -119,7 +135,7 @@ function sitesCard(replicant, unresolved, sites, status) {
       key: replica.site,
       cells: [
         html`${replica.site}${replica.site === status.site && html` <span class="facts">this site</span>`}`,
-        html`${state(replica.tone === "good" && notes[0] ? "idle" : replica.tone, replica.word)}
+        html`${state(replica.tone, replica.word)}
           ${notes.map(note => note && html`<small>${note}</small>`)}`,
         replica.localId === null ? "" : html`<code>${replica.localPath ?? replica.localId}</code>`,
         number(replica.pendingOperations),
@@ -224,26 +240,24 @@ export function Resource({ status, query }) {
   const [service, path] = [query.get("service") ?? "", query.get("path") || "/"];
   /** @type {Polled<ReplicantDetail>} */
   const polled = usePoll(api("replicants", { name: path, service, limit: String(LIMIT) }));
-  /** @type {Polled<Sites>} */
-  const sites = usePoll(api("sites"));
-  const unresolved = useUnresolved(1000);
+  const { context, notices, isStale } = useSurroundings();
 
   // The API takes the path of a deleted resource for an abbreviation of another's.
-  const replicant = polled.data?.path === path && (unresolved.data || unresolved.error) ? polled.data : undefined;
-  const own = unresolved.data?.operations.filter(one => replicant && isOf(one, replicant)) ?? [];
+  const replicant = polled.data?.path === path ? polled.data : undefined;
+  const own = context?.operations.filter(one => replicant && isOf(one, replicant)) ?? [];
   const isUnknown = polled.data ? polled.data.path !== path : ["no-replicant", NOT_REPLICATING].includes(polled.problem ?? "");
   return html`
     <p class="back"><a href=${link("resources")}>← All resources</a></p>
     <h1 class="path">${path}</h1>
     ${isUnknown
       ? html`<div class="card">${empty(`${status.site} knows no replicant with this path.`)}</div>`
-      : [failure("the resource", polled), failure("the operations", unresolved)]}
-    ${replicant && html`
-      <div class=${polled.error || unresolved.error ? "stale" : undefined}>
+      : [failure("the resource", polled), notices]}
+    ${replicant && context && html`
+      <div class=${polled.error || isStale ? "stale" : undefined}>
         <p class="lead">In ${replicant.service} · ${operatorOf(replicant.operator)} · created ${age(replicant.createdAt, status)} ago</p>
         ${replicant.movingTo && html`<p class="notice">It is moving to ${replicant.movingTo.join(", ")}.</p>`}
         ${replicant.rivals && html`<p class="notice warn">${replicant.rivals.join(" and ")} overwrite each other's changes.</p>`}
-        ${sitesCard(replicant, own, sites.data?.sites ?? [], status)}
+        ${sitesCard(replicant, context, status)}
         ${operationsCards(replicant, own, status)}
         ${sharesCard(replicant)}
         ${differencesCard(replicant)}

@@ -20,7 +20,7 @@ public sealed class DashboardTests(DashboardSites sites) : IClassFixture<Dashboa
     private static readonly (string View, string Text)[] Views =
     [
         ("resources", "4 resources"),
-        ("resource?service=items&path=/v1/items/tea", "Site3 up to date"),
+        ("resource?service=items&path=/v1/items/tea", "Site3 ready"),
         ("attention", "Nothing needs attention"),
         ("scope?scope=fastest(everywhere)", "the first of these that works"),
         ("", "Site3 up direct"),
@@ -39,7 +39,10 @@ public sealed class DashboardTests(DashboardSites sites) : IClassFixture<Dashboa
         await tab.ShowsAsync(".map .node.bad", "Site3", "down");
         await tab.ShowsAsync(".map", "no link");
         await tab.ShowsAsync("[aria-label='What waits']", "Site3", "cheops ");
-        await tab.ShowsAsync(".tiles", "2 of 3");
+        await tab.GoAsync("resources");
+        await tab.ShowsAsync("tbody", "/v1/items/tea items 2/3 Site3: site ");
+        await tab.GoAsync("");
+        await tab.ShowsAsync(".tiles", "Sites up 2 of 3");
 
         // An agent that hangs accepts connections, and sends nothing. Site3 changes the same field meanwhile.
         sites.Mesh[1].Agent.Signal(Daemon.SigStop);
@@ -55,7 +58,7 @@ public sealed class DashboardTests(DashboardSites sites) : IClassFixture<Dashboa
             sites.Mesh[1].Agent.Signal(Daemon.SigCont);
         }
 
-        await tab.ShowsAsync(".tiles", "3 of 3");
+        await tab.ShowsAsync(".tiles", "Sites up 3 of 3");
         await tab.ShowsAsync(".map", " drop");
         await tab.GoAsync("attention");
         await tab.ShowsAsync("[aria-label=Conflicts]", "/v1/items/mate", "later", "<img src=x onerror=alert(1)>");
@@ -113,7 +116,7 @@ public sealed class DashboardTests(DashboardSites sites) : IClassFixture<Dashboa
         await tab.HoldsAsync("document.activeElement.value === \"IT'S\" && location.hash.includes('search=IT')");
         await tab.TabToAsync(@"/v1/items/it's;$(false)&<img src=x onerror=alert(1)>\u202e");
         await keys.PressAsync("Enter");
-        await tab.ShowsAsync("[aria-label='State at each site']", "Site1 this site up to date", "Site2 up to date");
+        await tab.ShowsAsync("[aria-label='State at each site']", "Site1 this site ready", "Site2 ready");
         await tab.ShowsAsync("[aria-label=Differences]", "Site2 price");
         await sites.RunAsync(await tab.CopyAsync("replicants reset"));
         await tab.HoldsAsync("!document.querySelector('[aria-label=Differences]')");
