@@ -1536,6 +1536,38 @@ public static class Bounds
     /// <summary>Most hops that <c>Max-Forwards</c> lets a request take; more count as these.</summary>
     public const int MaxForwardsMax = 255;
 
+    // ---- traces ---------------------------------------------------------------------------------------------------
+
+    /// <summary>Spans that <c>OTEL_BSP_MAX_QUEUE_SIZE</c> may let wait for export.</summary>
+    public const int TraceQueueSizeMax = 262_144;
+
+    /// <summary>Characters of a span's attribute.</summary>
+    public const int TraceValueLengthMax = 512;
+
+    /// <summary>Bytes of a collector's response.</summary>
+    public const int TraceResponseSizeMax = 1024 * 1024;
+
+    /// <summary>The first pause after an export has failed.</summary>
+    public const int TracePauseMinMs = 1_000;
+
+    /// <summary>The longest such pause.</summary>
+    public const int TracePauseMaxMs = 30_000;
+
+    /// <summary>The longest pause that a collector can ask for.</summary>
+    public const int TraceRetryAfterMaxMs = 300_000;
+
+    /// <summary>How long an agent that ends tries to export its last spans.</summary>
+    public const int TraceFlushMaxMs = 2_000;
+
+    /// <summary>Attempts of one operation at one site that all have a span. Of later ones, every power of two has.</summary>
+    public const int TraceAttemptsShown = 8;
+
+    /// <summary>Calls that have a span in one attempt, and for one operation outside its attempts.</summary>
+    public const int TraceCallsMax = 64;
+
+    /// <summary>Operations whose attempts are counted.</summary>
+    public const int TraceOperationsMax = 4_096;
+
     // ---- merging (&~) ----
 
     /// <summary>Bytes of one transfer between two sites: all records of a group that the other lacks.</summary>

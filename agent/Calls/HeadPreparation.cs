@@ -1,8 +1,8 @@
-using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Applications;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Support;
+using Cheops.Agent.Tracing;
 using Cheops.Agent.Workflows;
 using Cheops.Proto.Http;
 
@@ -25,7 +25,8 @@ internal sealed class HeadPreparation(Passages passages)
     /// <param name="edits">The edits, still empty.</param>
     /// <param name="asserted">The user to assert in the head, as a front proxy does; null where it travels in the link's opening.</param>
     /// <param name="isRead">Whether the agent must read the answer.</param>
-    public void Prepare(in PlannedRequest request, HeadEdits edits, UserIdentity? asserted, bool isRead)
+    /// <param name="isForSite">Whether another site's agent gets it, which learns the workflow from the link's opening.</param>
+    public void Prepare(in PlannedRequest request, HeadEdits edits, UserIdentity? asserted, bool isRead, bool isForSite = false)
     {
         var exchange = request.Exchange;
         if (exchange.Origin.Link is null) ForwardedFields.Set(exchange, edits, request.Prefix);
@@ -41,7 +42,8 @@ internal sealed class HeadPreparation(Passages passages)
 
         // Whoever sends these would be believed: only what the agent itself has verified may say who the user is.
         if (request.Profile.FrontProxy is { } proxy) AddUser(proxy, edits, request.User, asserted);
-        if (request.Workflow is not null) AddWorkflow(exchange.Request, edits, request.Fields, request.Profile);
+        if (request.Workflow is not null) AddWorkflow(request, edits, isForSite);
+        else if (request.CallSpan is { } span) AddTrace(request, edits, span);
         if (request.IsTagChecked) edits.RemovedNames.Add([.. "If-Match"u8]);
         if (request.Question is { } question) AddQuestion(edits, question, request.Profile);
         if (request.Question is { IsAnonymous: true }) RemoveAllButAddress(exchange.Request, edits);
@@ -92,19 +94,39 @@ internal sealed class HeadPreparation(Passages passages)
         proxy.AddAttributes(edits.Added, asserted);
     }
 
-    private static void AddWorkflow(RequestHead head, HeadEdits edits, ImmutableArray<OutgoingField> fields, ServiceProfile profile)
+    private static void AddWorkflow(in PlannedRequest request, HeadEdits edits, bool isForSite)
     {
-        foreach (var field in fields)
+        foreach (var field in request.Fields)
         {
-            var name = Encoding.ASCII.GetBytes(field.Name);
-            if (head.TryGet(name, out _))
-            {
-                // A signature may cover any header that the client has sent.
-                if (profile.Rules.Signatures?.IsSigned(head) == true) continue;
-                edits.RemovedNames.Add(name);
-            }
-
-            edits.Added.Add(name, field.Value);
+            // Where tracing is off, the next site gets the caller's span, so that its own spans have a parent that was recorded.
+            var isParent = field.Name == WorkflowFields.TraceParentName;
+            if (isParent && request.CallSpan is { } span) Set(request, edits, field.Name, span.Context.ToString());
+            else if (!isParent || !isForSite || !HasTraceParent(request.Exchange.Request)) Set(request, edits, field.Name, field.Value);
         }
+    }
+
+    private static void AddTrace(in PlannedRequest request, HeadEdits edits, TraceSpan span)
+    {
+        var head = request.Exchange.Request;
+        var state = HasTraceParent(head) ? head.ListOf(KnownField.TraceState) : default;
+        Set(request, edits, WorkflowFields.TraceParentName, span.Context.ToString());
+        if (MemberList.Find(state, "cheops"u8).IsEmpty)
+            Set(request, edits, WorkflowFields.TraceStateName, WorkflowFields.StateWith(state, WorkflowFields.NoWorkflow));
+    }
+
+    private static bool HasTraceParent(RequestHead head) =>
+        head.TryGet(KnownField.TraceParent, out var line) && TraceParent.TryParse(head.Value(line), out _);
+
+    private static void Set(in PlannedRequest request, HeadEdits edits, string header, string value)
+    {
+        var (head, name) = (request.Exchange.Request, Encoding.ASCII.GetBytes(header));
+        if (head.TryGet(name, out _))
+        {
+            // A signature may cover any header that the client has sent.
+            if (request.Profile.Rules.Signatures?.IsSigned(head) == true) return;
+            edits.RemovedNames.Add(name);
+        }
+
+        edits.Added.Add(name, value);
     }
 }

@@ -6,6 +6,7 @@ using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Support;
+using Cheops.Agent.Tracing;
 using Cheops.Agent.Transport;
 using Cheops.Agent.Workflows;
 using Cheops.Proto;
@@ -93,7 +94,37 @@ internal sealed class Places(
     }
 
     private ValueTask<Call> TryAtAsync(in PlannedRequest request, string at) =>
-        at != site ? TryThereAsync(request, at) : request.IsStrong && Strong is not null ? TryStrongAsync(request) : TryHereAsync(request);
+        at == site && request.IsStrong && Strong is not null ? TryStrongAsync(request)
+        : request.Exchange.Trace is { } server ? new(TryTracedAsync(request, at, server))
+        : SendAsync(request, at);
+
+    private ValueTask<Call> SendAsync(in PlannedRequest request, string at) =>
+        at == site ? TryHereAsync(request) : TryThereAsync(request, at);
+
+    // The span ends with the response's head. The time of the body is in the server's span.
+    private async Task<Call> TryTracedAsync(PlannedRequest request, string at, TraceSpan server)
+    {
+        var (exchange, workflow, question) = (request.Exchange, request.Workflow, request.Question);
+        var span = server.Tracer.BeginChild(SpanKind.Client, server, workflow);
+        server.Tracer.Describe(
+            span,
+            question is null ? exchange.Request.MethodBytes : question.IsHead ? "HEAD"u8 : "GET"u8,
+            question is null ? exchange.Target : question.Target.Span,
+            request.Service,
+            at == site ? null : at);
+        if (at == site) workflow?.NoteCall(request.Service, span.Context);
+        try
+        {
+            var call = await SendAsync(request with { CallSpan = span }, at);
+            if (call.HasAnswer) span.SetStatus(call.Answer.Status);
+            else span.Fail(call.Problem?.Kind ?? "client-gone", call.Problem?.Title ?? "");
+            return call;
+        }
+        finally
+        {
+            span.Set(HttpSpans.Scope, workflow?.Scope.ToString() ?? "").Finish();
+        }
+    }
 
     private ValueTask<Call> TryStrongAsync(in PlannedRequest request) => new(Strong!.TryAsync(this, request with { IsStrong = false }));
 
@@ -235,7 +266,7 @@ internal sealed class Places(
 
         // There it is the request as the client sent it.
         var call = BeginWithAgent(request, channel);
-        _preparation.Prepare(request, call.Edits, asserted: null, isRead: false);
+        _preparation.Prepare(request, call.Edits, asserted: null, isRead: false, isForSite: true);
         if (request.Question is { Shared: true }) call.Edits.Added.Add(SharedField, SharedAsMarks);
         if (request.Chosen is { } chosen) call.Edits.Added.Add(ChosenField, chosen.ToString());
         Conclude(call, await call.SendAsync(request.OpenBody()), request.Service);

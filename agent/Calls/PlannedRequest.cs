@@ -4,6 +4,7 @@ using Cheops.Agent.Interception;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Support;
+using Cheops.Agent.Tracing;
 using Cheops.Agent.Workflows;
 using Cheops.Proto;
 using Cheops.Proto.Http;
@@ -34,6 +35,9 @@ internal readonly struct PlannedRequest
 
     /// <summary>Fields to set, so that services carry the workflow on.</summary>
     public ImmutableArray<OutgoingField> Fields { get; init; }
+
+    /// <summary>The span of the call that is made with it; null while tracing is off.</summary>
+    public TraceSpan? CallSpan { get; init; }
 
     /// <summary>The path prefix that was taken off; null for none.</summary>
     public string? Prefix { get; init; }

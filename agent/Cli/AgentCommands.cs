@@ -132,7 +132,9 @@ internal static partial class AgentCommands
             $"{service.Name}: requests at {one.Address}{(service.Tls is null ? "" : " (TLS)")} have the scope {one.Scope}\n")));
         var proxies = settings.TrustedProxies.Equals(TrustedProxies.Loopback) ? "" : $"proxies that are believed what they say of clients: {(settings.TrustedProxies.ToString() is { Length: > 0 } some ? some : "none")}\n";
         var table = TextTable.Format(["SERVICE", "LISTEN", "INSTANCE"], rows);
-        return $"site {settings.Site}: the settings are right\n{table}{links}\n{paths}{scoped}{defaults}{proxies}{PolicyOf(settings)}";
+        var traces = settings.Tracing is { } tracing ? $"traces are exported to {tracing.Url}\n" : "";
+        return $"site {settings.Site}: the settings are right\n{table}{links}\n{paths}{scoped}{defaults}{proxies}{traces}"
+            + PolicyOf(settings);
     }
 
     // Each service has a line, since a variable with a suffix may leave one open.

@@ -59,6 +59,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
     private readonly AgentMembership _membership;
     private readonly Members _members;
     private readonly AgentHealth _health;
+    private readonly AgentTracing? _tracing;
     private volatile AgentSettings _settings;
     private volatile bool _bound;
 
@@ -113,7 +114,11 @@ public sealed partial class Agent : IAgent, IAgentStatus
             _services.Values.Select(service => service.Profile.Named(service.Name)), client, context.Time, _mesh.Node.SetServices);
         _watch = new ServiceWatch(
             _services.Values, service => _connectors[service].ConnectAsync, client, context.Time, _mesh.Node.SetTroubles);
-        _listeners = new AgentListeners(context, () => _settings, _deadlines, _profiles, _services, _handler, Warn);
+        _tracing = _settings.Tracing is { } traces ? new AgentTracing(context, traces, _deadlines) : null;
+        _listeners = new AgentListeners(context, () => _settings, _deadlines, _profiles, _services, _handler, Warn)
+        {
+            Spans = _tracing is null ? null : new ServerSpans(_tracing.Tracer, _profiles),
+        };
         _mesh.Node.StreamHandler = _listeners.ServeLinkAsync;
         _membership = new AgentMembership(context, () => _settings, _mesh, _named, _deadlines, OpenReplicationAsync, _log, Warn);
         _members = _membership.Members;
@@ -125,6 +130,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
             Workflows = _workflows,
             Loans = _loans.Book,
             Lent = _lent.Book,
+            Tracer = _tracing?.Tracer,
         };
         _members.LeaveGroups = () => _replication.Opened?.Administration.LeaveAsync() ?? Task.FromResult("");
         _health = new AgentHealth(context, this, _members, _replication);
@@ -305,6 +311,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
         await _workflowSweep.DisposeAsync();
         await _loans.DisposeAsync();
         await _lent.DisposeAsync();
+        if (_tracing is not null) await _tracing.DisposeAsync();
         _deadlines.Dispose();
         _membership.Dispose();
     }
@@ -335,6 +342,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
             .Select(service => new ServedService(service.Name, service.Counters));
         InterceptionMetrics.Write(metrics, [.. served, new ServedService(ServedService.Links, _listeners.LinkCounters)]);
         AgentMetrics.Write(metrics, _services.Values, _mesh, _workflows, _bodies);
+        _tracing?.WriteMetrics(metrics);
         CollaborationMetrics.Write(metrics, _plans, _calls, _replication.Opened?.Status.Lookups);
         Gauges.Write(metrics, _health.Read());
     }

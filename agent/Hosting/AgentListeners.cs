@@ -36,6 +36,9 @@ internal sealed class AgentListeners(
     private Listener? _api;
     private volatile bool _isDraining;
 
+    /// <summary>Makes the spans of requests for services; null while tracing is off.</summary>
+    public ServerSpans? Spans { get; init; }
+
     /// <summary>Counts what comes from other sites.</summary>
     public InterceptionCounters LinkCounters { get; } = new();
 
@@ -124,15 +127,16 @@ internal sealed class AgentListeners(
 
     private Listener MakeApiListener(System.Net.IPEndPoint address, IExchangeHandler api) => new(
         new ListenerOptions(address, ApiAnswer.Service),
-        Context(api, new InterceptionCounters())
+        Context(api, new InterceptionCounters(), isTraced: false)
             with
         { IsDraining = static () => false, ErrorsOf = static _ => ProblemErrors.Instance, ErrorsExpectedBy = static _ => null },
         warn);
 
-    private ServerContext Context(IExchangeHandler handler, InterceptionCounters counters) =>
+    private ServerContext Context(IExchangeHandler handler, InterceptionCounters counters, bool isTraced = true) =>
         new(handler, deadlines, counters, context.Time, context.Settings.Site, _siteLines, new ExchangeLog(context.Log.CreateLogger("request")))
         {
             IsDraining = () => _isDraining,
+            Spans = isTraced ? Spans : null,
             ErrorsOf = service => profiles.For(service).Errors,
             ErrorsExpectedBy = KnownApplications.Catalog.ErrorsExpectedBy,
         };
@@ -148,7 +152,10 @@ internal sealed class AgentListeners(
             SignedIn = _signedIn.Find(inbound.FromSite, inbound.Opening.SignedIn),
             Link = inbound,
         };
-        var connection = new ServerConnection(inbound.Channel, origin, Context(handler, LinkCounters));
+
+        // Agents call each other all the time, and for no client.
+        var isTraced = !origin.Service.StartsWith("cheops.", StringComparison.Ordinal);
+        var connection = new ServerConnection(inbound.Channel, origin, Context(handler, LinkCounters, isTraced));
         var running = connection.RunAsync();
         _inbound[connection] = running;
         await running;

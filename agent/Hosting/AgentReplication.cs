@@ -14,6 +14,7 @@ using Cheops.Agent.Replication.Consensus;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Support;
+using Cheops.Agent.Tracing;
 using Cheops.Agent.Transport;
 using Cheops.Agent.Workflows;
 using Cheops.Store.Log;
@@ -52,6 +53,9 @@ internal sealed class AgentReplication(
     public required WorkflowTable Workflows { get; init; }
 
     public required LongCommands LongCommands { get; init; }
+
+    /// <inheritdoc cref="SiteReplicationParts.Tracer"/>
+    public Tracer? Tracer { get; init; }
 
     /// <inheritdoc cref="SiteReplicationParts.Loans"/>
     public required LoanBook Loans { get; init; }
@@ -111,6 +115,7 @@ internal sealed class AgentReplication(
             RemoveFromMesh = Members.RemoveAsync,
             Workflows = Workflows,
             LongCommands = LongCommands,
+            Tracer = Tracer,
             Loans = Loans,
             Lent = Lent,
             Warn = (name, line) => _log.Event(LogLevel.Warning, name, line),

@@ -41,6 +41,7 @@ public static class SettingsFiles
                 mistakes.Add(new SettingMistake(Variables.ServiceCredential, mistake + suffix));
         }
 
+        if (settings.Tracing?.Tls is { } collector) CheckCollector(mistakes, collector, time);
         if (settings.Mesh.Tls is { } mesh)
         {
             CheckMesh(mistakes, mesh, IsRight(Variables.Site) ? settings.Site : null, time);
@@ -223,6 +224,17 @@ public static class SettingsFiles
         }
 
         return null;
+    }
+
+    // An agent serves without its traces, so these are warnings.
+    private static void CheckCollector(List<SettingMistake> mistakes, UpstreamTlsSettings tls, TimeProvider time)
+    {
+        const string Prefix = TraceSettingsReader.General, Suffix = " (of traces)";
+        var found = new List<SettingMistake>();
+        if (tls.CaFile is { } ca) CheckAuthorities(found, Prefix + "CERTIFICATE", Suffix, ca);
+        if (tls is { CertificateFile: { } certificate, KeyFile: { } key })
+            CheckPair(found, Prefix + "CLIENT_CERTIFICATE", Prefix + "CLIENT_KEY", Suffix, certificate, key, time);
+        mistakes.AddRange(found.Select(static mistake => mistake with { IsWarning = true }));
     }
 
     private static void CheckProgram(List<SettingMistake> mistakes, MeshSettings mesh, string searchPath)

@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.IO.Pipelines;
 using Cheops.Agent.Applications;
+using Cheops.Agent.Tracing;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
 using Cheops.Proto.Http;
@@ -82,6 +83,9 @@ public sealed class Exchange : ITimed, IInputOwner
 
     /// <summary>Puts the request's prefix into the links of its answer; null for a request without a prefix.</summary>
     internal IResponseLinks? Links { get; set; }
+
+    /// <summary>The request's span; null while tracing is off.</summary>
+    internal TraceSpan? Trace { get; set; }
 
     /// <summary>The target that the service gets: the request's, without a scope's prefix.</summary>
     public ReadOnlySpan<byte> Target => _rootedTarget.Length > 0 ? _rootedTarget : Request.Target[_targetStart..];
@@ -212,8 +216,8 @@ public sealed class Exchange : ITimed, IInputOwner
     internal Channel ConnectTo(IExchangeHandler handler)
     {
         var (client, server) = MemoryTransport.Pair();
-        var context = _context with { Handler = handler, Counters = new(), IsDraining = static () => false };
-        _ = new ServerConnection(server, Origin with { SignedIn = SignedIn }, context).RunAsync();
+        var context = _context with { Handler = handler, Counters = new(), IsDraining = static () => false, Spans = null };
+        _ = new ServerConnection(server, Origin with { SignedIn = SignedIn }, context) { Within = Trace }.RunAsync();
         return client;
     }
 

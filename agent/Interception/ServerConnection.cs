@@ -1,5 +1,6 @@
 using Cheops.Agent.Applications;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Tracing;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
 using Cheops.Proto.Http;
@@ -32,6 +33,9 @@ public sealed record ServerContext(
 
     /// <summary>The form that a request shows its client to read, for a service with the default form; null when it shows none.</summary>
     public Func<RequestHead, IErrorFormat?> ErrorsExpectedBy { get; init; } = static _ => null;
+
+    /// <summary>Makes the spans of requests; null for none.</summary>
+    internal ServerSpans? Spans { get; init; }
 
     internal DateLine Date { get; } = new(Time);
 }
@@ -71,6 +75,12 @@ public sealed class ServerConnection
         _context = context;
         _exchange = new Exchange(channel, origin, context);
         _isSecure = origin.Scheme == "https";
+    }
+
+    /// <summary>The span of the request that the agent sends to itself over this connection.</summary>
+    internal TraceSpan? Within
+    {
+        init => _exchange.Trace = value;
     }
 
     /// <summary>Whether it waits for a request of which nothing has come.</summary>
@@ -226,6 +236,7 @@ public sealed class ServerConnection
         _serving = true;
         _active = _context.Counters.RequestBegun(_exchange.Request.Method, _isSecure);
         _exchange.Begin();
+        if (_context.Spans is { } spans) _exchange.Trace = spans.Begin(_exchange.Request);
         _readBefore = _exchange.RequestBody.TotalRead;
         return _context.Time.GetTimestamp();
     }
@@ -248,6 +259,7 @@ public sealed class ServerConnection
         var status = _exchange.ClientGone && !_exchange.AnswerStarted ? 0 : _exchange.Status;
         _context.Counters.RequestEnded(_exchange.Request.Method, _isSecure, status, _exchange.IsCut, _context.Time.GetElapsedTime(started));
         if (_exchange.Failure is not null) _context.Log.Failed(_exchange);
+        _context.Spans?.End(_exchange);
     }
 
     private bool IsFinished => _exchange.RequestBody.IsComplete && _exchange.Pump is null or { IsCompleted: true };

@@ -54,6 +54,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             Deadlines = parts.Deadlines,
             Time = parts.Time,
             Transfers = parts.Blobs.Transfers,
+            Tracer = parts.Tracer,
             Closing = _closing.Token,
         };
         ReplicationLog.Subscribe(context, parts.Warn);

@@ -8,6 +8,7 @@ using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Tracing;
 using Cheops.Agent.Transport;
 using Cheops.Agent.Workflows;
 using Cheops.Store.Table;
@@ -64,6 +65,9 @@ internal sealed record SiteReplicationParts
     public required TimeProvider Time { get; init; }
 
     public required RandomBytes Random { get; init; }
+
+    /// <summary>Null while tracing is off.</summary>
+    public Tracer? Tracer { get; init; }
 
     /// <summary>Makes the protocol that orders the operations.</summary>
     public required Func<ProtocolParts, IReplicationProtocol> Protocol { get; init; }

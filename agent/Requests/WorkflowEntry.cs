@@ -20,14 +20,17 @@ internal sealed class WorkflowEntry(string site, WorkflowTable workflows)
     public (Workflow Workflow, ImmutableArray<OutgoingField> Fields) Enter(Exchange exchange, ServiceProfile profile, in FoundScope found)
     {
         var fields = new HeadFields(exchange.Request);
+        var span = exchange.Trace;
         if (found.Workflow is { } known)
         {
             workflows.Join(known);
+            span?.Tracer.Enter(span, known, isNew: false);
             return (known, WorkflowFields.ToSend(known, profile.Correlation, fields));
         }
 
         var scope = found.Scope ?? new Scope([new Binding(Binding.Addressed, new SiteLocation(site))]);
-        var beginning = workflows.Begin(scope.Resolve(exchange.Origin.Service, site), profile, fields);
+        var beginning = workflows.Begin(scope.Resolve(exchange.Origin.Service, site), profile, fields, span?.Tracer.WorkflowIdOf(span));
+        span?.Tracer.Enter(span, beginning.Workflow, isNew: true);
         beginning.Workflow.HasScope = found.Scope is not null;
         beginning.Workflow.IsOfListener = found.IsOfListener;
         return (beginning.Workflow, beginning.Fields);

@@ -53,6 +53,9 @@ public sealed record AgentSettings
     /// <summary>The least important lines that are logged (<c>CHEOPS_LOG</c>).</summary>
     public LogLevel LogLevel { get; init; } = LogLevel.Information;
 
+    /// <summary>Where traces go (<c>OTEL_*</c>); null while tracing is off.</summary>
+    internal TraceSettings? Tracing { get; init; }
+
     /// <summary>What a person should mend, though the agent runs with it.</summary>
     public ImmutableArray<SettingMistake> Warnings { get; init; } = [];
 

@@ -30,6 +30,7 @@ public static class SettingsChange
         yield return (Variables.ApiGroup, settings.ApiGroup ?? "");
         yield return (Variables.Data, settings.DataDirectory);
         yield return (Variables.Profiles, string.Join(',', settings.Profiles.Select(profile => profile.Name)));
+        yield return ("OTEL_*", settings.Tracing?.Fingerprint ?? "");
         yield return (Variables.TakeOverAfter, $"{settings.TakeOverAfter}");
         yield return (Variables.PathScopes, string.Join(',', settings.Services.Select(service => service.TakesPathScopes)));
         yield return (Variables.TlsCert, string.Join(',', settings.Services.Select(service => service.Tls is not null)));

@@ -25,7 +25,7 @@ public sealed class SettingsReader
     private SettingsReader(IReadOnlyDictionary<string, string> variables) => _variables = variables;
 
     /// <summary>Reads settings. Exactly one of the two results says something.</summary>
-    /// <param name="variables">The variables; those that do not begin with <c>CHEOPS_</c> are passed over.</param>
+    /// <param name="variables">The variables; those that do not begin with <c>CHEOPS_</c> or <c>OTEL_</c> are passed over.</param>
     /// <param name="settings">The settings; null when there is any mistake.</param>
     /// <param name="mistakes">Every mistake; empty when there is none.</param>
     public static bool TryRead(
@@ -39,7 +39,7 @@ public sealed class SettingsReader
     }
 
     /// <summary>Reads settings for whoever looks for more mistakes: what has one is left out, or is as if it were not set.</summary>
-    /// <param name="variables">The variables; those that do not begin with <c>CHEOPS_</c> are passed over.</param>
+    /// <param name="variables">The variables; those that do not begin with <c>CHEOPS_</c> or <c>OTEL_</c> are passed over.</param>
     /// <param name="mistakes">Every mistake; empty when there is none.</param>
     public static AgentSettings ReadWhatIsRight(IReadOnlyDictionary<string, string> variables, out ImmutableArray<SettingMistake> mistakes)
     {
@@ -70,6 +70,7 @@ public sealed class SettingsReader
         var site = ReadSite();
         var services = ReadServices();
         _mistakes.AddRange(Variables.Unknown(_variables.Keys, services.Select(service => service.Name)));
+        var warnings = new List<SettingMistake>();
         var settings = new AgentSettings
         {
             Site = site,
@@ -84,6 +85,8 @@ public sealed class SettingsReader
             TakeOverAfter = ReadTakeOverAfter(),
             TrustedProxies = ReadTrustedProxies(),
             LogLevel = ReadLogLevel(),
+            Tracing = new TraceSettingsReader(Text, warnings).Read(),
+            Warnings = [.. warnings],
         };
         _mistakes.AddRange(SettingsConsistency.Check(settings));
         return settings;

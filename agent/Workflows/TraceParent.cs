@@ -16,6 +16,12 @@ public readonly record struct TraceParent(UInt128 TraceId, ulong ParentId, byte 
 
     private const int Length = 55;
 
+    /// <summary>Whether the caller may have recorded the trace.</summary>
+    public bool IsSampled => (Flags & Sampled) != 0;
+
+    /// <summary>Whether an agent that does not trace has made it. It then names no span, and no sampler has decided.</summary>
+    public bool IsMadeUp => ParentId == (ulong)TraceId && IsSampled;
+
     /// <summary>Reads a field's value.</summary>
     public static bool TryParse(ReadOnlySpan<byte> text, out TraceParent parent)
     {

@@ -9,6 +9,8 @@ namespace Cheops.Agent.Workflows;
 /// </summary>
 public sealed class Workflow
 {
+    private string? _firstCalled;
+
     internal Workflow(WorkflowId id, Scope scope, string service, DateTimeOffset begunAt)
     {
         (Id, Scope, Service, BegunAt) = (id, scope, service, begunAt);
@@ -35,6 +37,15 @@ public sealed class Workflow
 
     /// <summary>The trace it belongs to: the client's when it brought one, else its own id.</summary>
     internal UInt128 TraceId { get; set; }
+
+    /// <summary>The span beneath which a request of it stands that brings no <c>traceparent</c>.</summary>
+    internal ulong ParentId { get; set; }
+
+    /// <summary>The flags of its trace.</summary>
+    internal byte TraceFlags { get; set; }
+
+    /// <summary>The <c>traceparent</c> of such a request.</summary>
+    internal TraceParent Trace => new(TraceId, ParentId, TraceFlags);
 
     /// <summary>Other ids by which it is known; those the services or this agent chose are remembered when it is gone.</summary>
     internal ImmutableArray<string> Aliases { get; set; } = [];
@@ -65,6 +76,12 @@ public sealed class Workflow
 
     /// <summary>Its place among those in flight.</summary>
     internal LinkedListNode<Workflow>? Place { get; set; }
+
+    /// <summary>Notes a traced call to a service here. The first service is taken for the one that makes the sub-requests.</summary>
+    internal void NoteCall(string service, TraceParent call)
+    {
+        if ((_firstCalled ??= service) == service && call.TraceId == TraceId) (ParentId, TraceFlags) = (call.ParentId, call.Flags);
+    }
 }
 
 /// <summary>A workflow as it begins.</summary>

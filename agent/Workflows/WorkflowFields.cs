@@ -12,6 +12,10 @@ internal static class WorkflowFields
     public const string TraceParentName = "traceparent";
     public const string TraceStateName = "tracestate";
     public const string TraceStateKey = "cheops";
+
+    /// <summary>The value of our member of <c>tracestate</c> in a traced call that belongs to no workflow.</summary>
+    public const string NoWorkflow = "none";
+
     public const string BaggageName = "baggage";
     public const string BaggageKey = "cheops-workflow";
     public const string RequestIdName = "x-request-id";
@@ -61,22 +65,31 @@ internal static class WorkflowFields
     public static bool IsAlias(ReadOnlySpan<byte> value) =>
         value.Length is > 0 and <= Bounds.WorkflowAliasLengthMax && !value.ContainsAnyExceptInRange((byte)'!', (byte)'~');
 
+    /// <summary>A context whose parent tells a workflow exactly. A span that an agent has recorded is kept where one does so.</summary>
+    public static TraceParent ParentIn(Workflow workflow, TraceParent context)
+    {
+        var (own, known) = (workflow.Id.SpanId, workflow.ParentId);
+        if (SpanFamily.AreSame(context.ParentId, own)) return context;
+        return context with { ParentId = SpanFamily.AreSame(known, own) ? known : own };
+    }
+
+    /// <summary>A <c>tracestate</c> with our member first.</summary>
+    public static string StateWith(ReadOnlySpan<byte> state, string value) =>
+        MemberList.Put(state, TraceStateKey, value, TraceStateCountMax, TraceStateLengthMax);
+
+    /// <summary>A <c>tracestate</c> without our member, printable and within its bounds.</summary>
+    public static string OthersIn(ReadOnlySpan<byte> state) =>
+        !state.IsEmpty && StateWith(state, NoWorkflow).Split(',', 2) is [_, var others] ? others : "";
+
     private static IdFormat UuidFormat { get; } = new("", true, "");
 
-    // A trace that the client began is kept; the parent becomes a span of ours, which tells the workflow exactly.
+    // A trace that the client began is kept. Without a valid traceparent a tracestate has no meaning (section 4.3), so ours alone takes
+    // its place.
     private static void AddTrace<T>(ImmutableArray<OutgoingField>.Builder sent, Workflow workflow, string id, in T fields) where T : IFieldSource, allows ref struct
     {
-        if (TraceParent.TryParse(fields.Find(TraceParentName), out var parent))
-        {
-            sent.Add(new OutgoingField(TraceParentName, (parent with { ParentId = workflow.Id.SpanId }).ToString()));
-            sent.Add(new OutgoingField(TraceStateName, MemberList.Put(fields.Find(TraceStateName), TraceStateKey, id, TraceStateCountMax, TraceStateLengthMax)));
-            return;
-        }
-
-        // Without a valid traceparent a tracestate has no meaning (section 4.3), so ours alone takes its place. It says that the trace is
-        // recorded: services follow what their caller says, and would record nothing.
-        sent.Add(new OutgoingField(TraceParentName, new TraceParent(workflow.Id.Value, workflow.Id.SpanId, TraceParent.Sampled).ToString()));
-        sent.Add(new OutgoingField(TraceStateName, $"{TraceStateKey}={id}"));
+        var hasParent = TraceParent.TryParse(fields.Find(TraceParentName), out var parent);
+        sent.Add(new OutgoingField(TraceParentName, ParentIn(workflow, hasParent ? parent : workflow.Trace).ToString()));
+        sent.Add(new OutgoingField(TraceStateName, StateWith(hasParent ? fields.Find(TraceStateName) : default, id)));
     }
 
     // What the service would ignore for its form is replaced.

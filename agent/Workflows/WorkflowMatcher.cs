@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text;
 using Cheops.Agent.Profiles;
 
 namespace Cheops.Agent.Workflows;
@@ -12,9 +13,9 @@ namespace Cheops.Agent.Workflows;
 /// client chose the same id twice; those that all known ids have in common are taken. If they disagree, or several
 /// are left, with different scopes, the request is ambiguous. Ids that stand for nothing are disregarded beside one that
 /// does.</para>
-/// <para>A trace that we began is a workflow's own. Of one that the client began, our span tells the workflow exactly; the
-/// trace alone tells it only while a request of it is in flight and nothing else does, since the client may send
-/// requests without scope in the same trace.</para>
+/// <para>A span of ours tells the workflow exactly, or that there is none (<see cref="SpanFamily"/>). Else a trace that we began tells
+/// the workflow that began it, unless other ids name another one of that trace. A client's trace alone tells a workflow only while a
+/// request of it is in flight and nothing else does, since the client may send requests without scope in the same trace.</para>
 /// <para>When nothing matches: an id that is known to have been forgotten makes the request <see cref="MatchKind.Gone"/>;
 /// else a field that a profile says is carried on makes it <see cref="MatchKind.Foreign"/>, so that a service's own
 /// periodic requests never take another's scope.</para>
@@ -41,7 +42,8 @@ internal sealed class WorkflowMatcher
     {
         var found = default(Findings);
         FindOwn(MemberList.Find(fields.Find(WorkflowFields.BaggageName), "cheops-workflow"u8), ref found);
-        FindOwn(MemberList.Find(fields.Find(WorkflowFields.TraceStateName), "cheops"u8), ref found);
+        var state = MemberList.Find(fields.Find(WorkflowFields.TraceStateName), "cheops"u8);
+        FindOwn(state, ref found);
         foreach (var name in _carried)
         {
             var value = fields.Find(name);
@@ -51,7 +53,7 @@ internal sealed class WorkflowMatcher
 
         FindAny(fields.Find(WorkflowFields.RequestIdName), ref found);
         if (TraceParent.TryParse(fields.Find(WorkflowFields.TraceParentName), out var trace))
-            FindTrace(trace, ref found);
+            FindTrace(trace, isUnscoped: Ascii.Equals(state, WorkflowFields.NoWorkflow), ref found);
         return found.Conclude();
     }
 
@@ -80,30 +82,34 @@ internal sealed class WorkflowMatcher
             found.IsGone |= (isOwnForm && _isGone(id, default)) || _isGone(null, value);
     }
 
-    private void FindTrace(TraceParent trace, ref Findings found)
+    private void FindTrace(TraceParent trace, bool isUnscoped, ref Findings found)
     {
-        if (_index.Find(new WorkflowId(trace.TraceId)) is { } begun)
-        {
-            found.Add(begun.Alone);
-            return;
-        }
-
-        if (_index.FindTrace(trace.TraceId) is not { } workflows)
-        {
-            found.IsGone |= _isGone(new WorkflowId(trace.TraceId), default);
-            return;
-        }
-
+        var workflows = _index.FindTrace(trace.TraceId) ?? [];
         foreach (var workflow in workflows)
         {
-            if (workflow.Id.SpanId == trace.ParentId)
-            {
-                found.Add(workflow.Alone);
-                return;
-            }
+            if (!SpanFamily.AreSame(workflow.Id.SpanId, trace.ParentId)) continue;
+            found.Add(workflow.Alone);
+            return;
         }
 
-        if (found.IsEmpty && Array.Exists(workflows, workflow => Volatile.Read(ref workflow.InFlight) > 0))
+        if (isUnscoped || SpanFamily.AreSame(SpanFamily.Unscoped(trace.TraceId), trace.ParentId))
+            return;
+        if (_isGone(SpanFamily.KeyOf(trace.TraceId, trace.ParentId), default))
+        {
+            found.IsGone = true;
+            return;
+        }
+
+        if (_index.Find(new WorkflowId(trace.TraceId)) is { } begun)
+        {
+            if (!found.NamesOnlyOthersInTraceOf(begun))
+                found.Add(begun.Alone);
+            return;
+        }
+
+        if (workflows.Length == 0)
+            found.IsGone |= _isGone(new WorkflowId(trace.TraceId), default);
+        else if (found.IsEmpty && Array.Exists(workflows, workflow => Volatile.Read(ref workflow.InFlight) > 0))
             found.Add(Array.FindAll(workflows, workflow => Volatile.Read(ref workflow.InFlight) > 0));
     }
 
@@ -130,6 +136,16 @@ internal sealed class WorkflowMatcher
         public bool IsCarried { get; set; }
 
         public readonly bool IsEmpty => _workflows is null;
+
+        public readonly bool NamesOnlyOthersInTraceOf(Workflow begun)
+        {
+            foreach (var workflow in _workflows ?? [])
+            {
+                if (workflow == begun || workflow.TraceId != begun.Id.Value) return false;
+            }
+
+            return !IsEmpty;
+        }
 
         public void Add(Workflow[] workflows)
         {

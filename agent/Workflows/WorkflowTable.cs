@@ -59,12 +59,14 @@ public sealed class WorkflowTable
     /// <param name="scope">The scope, resolved (<see cref="Scope.Resolve"/>).</param>
     /// <param name="service">The profile of the service that the client addressed.</param>
     /// <param name="fields">The request's fields.</param>
+    /// <param name="id">Its id, where the request's span has chosen one.</param>
     /// <returns>The workflow, in flight, and the fields to set in the request before it is sent on, also over a link.</returns>
-    public WorkflowBeginning Begin<T>(Scope scope, ServiceProfile service, in T fields) where T : IFieldSource, allows ref struct
+    public WorkflowBeginning Begin<T>(Scope scope, ServiceProfile service, in T fields, WorkflowId? id = null)
+        where T : IFieldSource, allows ref struct
     {
-        var workflow = new Workflow(_newId(), scope, service.Name, _time.GetUtcNow()) { Keep = service.Correlation.Keep };
+        var workflow = new Workflow(id ?? _newId(), scope, service.Name, _time.GetUtcNow()) { Keep = service.Correlation.Keep };
         lock (_lock)
-            Enroll(workflow, service.Correlation, fields);
+            Enroll(workflow, service.Correlation, fields, default);
         return new WorkflowBeginning(workflow, WorkflowFields.ToSend(workflow, service.Correlation, fields));
     }
 
@@ -74,8 +76,9 @@ public sealed class WorkflowTable
     /// <param name="service">The profile of the service that is addressed here.</param>
     /// <param name="fields">The request's fields, which the first site's agent has set.</param>
     /// <param name="via">The sites that the request has passed.</param>
+    /// <param name="trace">Its trace, where the fields have none.</param>
     /// <returns>The workflow, in flight; null when its id is known here with another scope, which is refused.</returns>
-    public Workflow? Adopt<T>(WorkflowId id, Scope scope, ServiceProfile service, in T fields, string via = "")
+    public Workflow? Adopt<T>(WorkflowId id, Scope scope, ServiceProfile service, in T fields, string via = "", TraceParent trace = default)
         where T : IFieldSource, allows ref struct
     {
         lock (_lock)
@@ -83,7 +86,7 @@ public sealed class WorkflowTable
             if (_index.Find(id) is not { } known)
             {
                 var workflow = new Workflow(id, scope, service.Name, _time.GetUtcNow()) { Keep = service.Correlation.Keep, Via = via };
-                Enroll(workflow, service.Correlation, fields);
+                Enroll(workflow, service.Correlation, fields, trace);
                 return workflow;
             }
 
@@ -168,12 +171,17 @@ public sealed class WorkflowTable
         }
     }
 
-    private void Enroll<T>(Workflow workflow, Correlation correlation, in T fields) where T : IFieldSource, allows ref struct
+    private void Enroll<T>(Workflow workflow, Correlation correlation, in T fields, TraceParent trace)
+        where T : IFieldSource, allows ref struct
     {
         ForgetExpired();
         while (_count >= _capacity && ForgetOldest())
             Volatile.Write(ref _evicted, _evicted + 1);
-        workflow.TraceId = TraceParent.TryParse(fields.Find(WorkflowFields.TraceParentName), out var parent) ? parent.TraceId : workflow.Id.Value;
+
+        // A trace that we begin says that it is recorded: services follow what their caller says, and would record nothing.
+        if (TraceParent.TryParse(fields.Find(WorkflowFields.TraceParentName), out var parent)) trace = parent;
+        else if (trace.TraceId == 0) trace = new(workflow.Id.Value, workflow.Id.SpanId, TraceParent.Sampled);
+        (workflow.TraceId, workflow.ParentId, workflow.TraceFlags) = (trace.TraceId, trace.ParentId, trace.Flags);
         _index.Add(workflow);
         foreach (var alias in WorkflowFields.ToKeep(correlation, fields))
         {
@@ -254,6 +262,8 @@ public sealed class WorkflowTable
         if (!workflow.HasScope)
             return;
         _goneIds.Add(workflow.Id.Value);
+        if (workflow.TraceId != workflow.Id.Value)
+            _goneIds.Add(SpanFamily.KeyOf(workflow.TraceId, workflow.Id.SpanId).Value);
         foreach (var alias in workflow.Aliases)
             _goneAliases.Add(alias);
         _goneAt = _time.GetUtcNow();

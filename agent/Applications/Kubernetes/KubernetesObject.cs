@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Unicode;
+using Cheops.Agent.Translation.Text;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Applications.Kubernetes;

@@ -5,6 +5,7 @@ using System.Text;
 using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Resources;
+using Cheops.Agent.Translation.Text;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Applications.Kubernetes;

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text;
+using Cheops.Agent.Translation.Text;
 
 namespace Cheops.Agent.Applications.Kubernetes;
 

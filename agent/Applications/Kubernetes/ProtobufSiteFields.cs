@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Text;
 using Cheops.Agent.Translation.Json;
+using Cheops.Agent.Translation.Text;
 
 namespace Cheops.Agent.Applications.Kubernetes;
 

@@ -61,7 +61,7 @@ internal static class SettingsLoader
         var profiles = ProfileLoader.Load(settings.Profiles, out var inProfiles, [.. settings.Services.Select(service => service.Name)]);
         wrong = [.. wrong, .. inProfiles];
         if (inProfiles.All(static one => one.IsWarning)) wrong = [.. wrong, .. ProfileLoader.CheckDefaultScopes(settings, profiles)];
-        wrong = [.. wrong, .. ScopedListener.Warnings(settings, profiles.ServiceNames)];
+        wrong = [.. wrong, .. ScopedListener.Warnings(settings, profiles.ServiceNames), .. settings.Warnings];
         mistakes = [.. wrong.Where(one => !one.IsWarning).Select(one => one.ToString())];
         return mistakes.IsEmpty ? settings with { Warnings = wrong } : null;
     }

@@ -125,7 +125,9 @@ internal sealed class OperationExecutor
     private async Task<AttemptResult> RunOnceAsync(IExecutionContext execution, RetryState retry)
     {
         var job = await NextJobAsync(execution);
+        using var traced = _instance.Client.Spans?.Begin(job.Operation, job.Decides);
         var result = await Attempts.RunAsync(new Attempt(job, execution, retry, _context.Closing));
+        if (result.Outcome is { Kind: var kind }) traced?.Conclude(WordFor(kind), kind is not (OutcomeKind.Done or OutcomeKind.Absent));
         var operation = job.Operation;
         if (result.Outcome is not { Kind: OutcomeKind.Done } done || operation.Kind == OperationKind.Delete || operation.IsRepair())
             return result;
@@ -152,6 +154,14 @@ internal sealed class OperationExecutor
         if (job.Replicant is { } replicant) _context.Events.Publish(new AttemptStarted(job.Operation, replicant));
         return job;
     }
+
+    private static string WordFor(OutcomeKind kind) => kind switch
+    {
+        OutcomeKind.Done => "applied",
+        OutcomeKind.Absent => "skipped",
+        OutcomeKind.InDoubt => "in-doubt",
+        _ => "failed",
+    };
 
     private static ExecutionOutcome NoPermit(OperationView operation) => ExecutionOutcome.Without(
         OutcomeKind.NotExecuted,

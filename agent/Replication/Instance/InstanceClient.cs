@@ -7,7 +7,9 @@ using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Traces;
 using Cheops.Agent.Support;
+using Cheops.Agent.Workflows;
 using Cheops.Proto.Http;
 using Cheops.Proto.Operations;
 
@@ -52,6 +54,9 @@ internal sealed class InstanceClient(
     private readonly ConcurrentDictionary<OperationId, FallbackOptions> _fallbackOptions = new();
     private readonly ConcurrentDictionary<OperationId, ResponseSpools> _spools = new();
     private readonly ConcurrentDictionary<OperationId, BufferedResponse> _responses = new();
+
+    /// <summary>Makes the spans of operations; null while tracing is off.</summary>
+    public OperationSpans? Spans { get; } = context.Tracer is { } tracer ? new(tracer) : null;
 
     /// <summary>Whether an operation is an operator's or the agent's own. A client's operation has the client's address.</summary>
     public static bool IsSiteOperation(Operation operation) =>
@@ -208,10 +213,13 @@ internal sealed class InstanceClient(
             if (caller.AsFrontProxy && !request.IsOneRequest) return Refusal("the operation is no valid HTTP request");
             if (needsSlash || TrailingSlash.IsInProfile(context.Profiles.For(request.Service), request.Target.Span))
                 request = TrailingSlash.AddTo(request);
-            using var visit = workflows?.Enter(operation, ref request);
+            var trace = Spans is null ? OperationTrace.PassedOnFrom(operation) : OperationSpans.ContextOf(operation);
+            using var visit = workflows?.Enter(operation, trace?.Parent ?? default, ref request);
+            var call = trace is null ? null : Trace(operation, trace, visit?.Workflow, ref request);
             reply = receive is null
                 ? await service.SendAsync(request, cancellation)
                 : await service.ReadAsync(request, receive, cancellation);
+            call?.End(reply.Response?.Status ?? 0, hasReached: reply.Kind != ReplyKind.Unreachable);
             if (reply.Response is { } response) visit?.See(response);
             limiters.Of(request.Service).Report(reply);
         }
@@ -219,6 +227,25 @@ internal sealed class InstanceClient(
         return TrailingSlash.IsAskedFor(reply.Response, request.Target.Span)
             ? await SendAsAsync(operation, caller, build, receive, cancellation, needsSlash: true)
             : reply;
+    }
+
+    // The client's own workflow may have the same trace, so both headers say which workflow the request is of, if any.
+    private OperationSpans.CallSpan? Trace(Operation operation, OperationTrace trace, Workflow? workflow, ref InstanceRequest request)
+    {
+        var call = Spans?.BeginCall(operation, workflow);
+        if (call is null && Spans is not null) return null;
+        call?.Span.Tracer.Describe(call.Span, Encoding.ASCII.GetBytes(request.Method), request.Target.Span, request.Service);
+        var sent = call?.Sent ?? trace.Parent;
+        if (workflow is not null)
+        {
+            sent = WorkflowFields.ParentIn(workflow, sent);
+            workflow.NoteCall(request.Service, sent);
+        }
+
+        var state = WorkflowFields.StateWith(Encoding.ASCII.GetBytes(trace.State), workflow?.Id.ToString() ?? WorkflowFields.NoWorkflow);
+        var headers = HeaderLines.With(request.Headers.Span, WorkflowFields.TraceParentName, sent.ToString());
+        request = request with { Headers = HeaderLines.With(headers, WorkflowFields.TraceStateName, state) };
+        return call;
     }
 
     private Caller CallerOf(Operation operation)

@@ -29,7 +29,7 @@ internal sealed class OperationWorkflows(ReplicationContext context, WorkflowTab
     private readonly ScopeCache _scopes = new();
 
     /// <summary>Puts a request into its workflow, until the result is disposed of; null when it needs none.</summary>
-    public Visit? Enter(Operation operation, ref InstanceRequest request)
+    public Visit? Enter(Operation operation, TraceParent trace, ref InstanceRequest request)
     {
         var (service, profile) = (request.Service, context.Profiles.For(request.Service));
         var loans = request.Method is "GET" or "HEAD" ? [] : _lending.Of(TargetParts.PathOf(request.Target.Span), service, profile);
@@ -41,7 +41,7 @@ internal sealed class OperationWorkflows(ReplicationContext context, WorkflowTab
         var via = OperationOrigins.ViaOf(operation);
         var none = new HeadFields(_noHeaders);
         var within = scope ?? new Scope([new Binding(service, new SiteLocation(context.Site))]);
-        if (table.Adopt(IdOf(operation), within, profile, none, via == context.Site ? "" : via) is not { } workflow) return null;
+        if (table.Adopt(IdOf(operation), within, profile, none, via == context.Site ? "" : via, trace) is not { } workflow) return null;
         workflow.HasScope = scope is not null;
         Lending.Borrow(workflow, loans);
         var headers = request.Headers;
@@ -91,6 +91,8 @@ internal sealed class OperationWorkflows(ReplicationContext context, WorkflowTab
     /// <summary>One request within a workflow.</summary>
     internal sealed class Visit(OperationWorkflows owner, Workflow workflow, InstanceRequest request, ServiceVisit visit) : IDisposable
     {
+        public Workflow Workflow => workflow;
+
         public void See(BufferedResponse response) => owner.See(workflow, request, response);
 
         /// <inheritdoc/>

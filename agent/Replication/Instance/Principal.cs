@@ -4,6 +4,7 @@ using Cheops.Agent.Calls;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Traces;
 using Cheops.Proto.Http;
 using Cheops.Proto.Operations;
 
@@ -32,6 +33,8 @@ internal sealed record Principal(
         var headers = new FieldLines().Add("Host"u8, Encoding.Latin1.GetString(head.Authority));
         headers.AddEncoded(HeaderLines.Pick(ForwardedFields.Kept(request.Exchange, null).Written.ToArray(), OperationHeaders.Address));
         AddUser(headers, request);
+        if (request.Exchange.Trace is { } span)
+            headers.Add(Encoding.ASCII.GetBytes(OperationTrace.Header), OperationTrace.Of(span).ToString());
         var (user, written) = (request.User, headers.Written.ToArray());
         return new(user?.Name ?? "", user?.Groups ?? [], written, id => credentials.For(request, sites, id));
     }

@@ -5,6 +5,7 @@ using Cheops.Agent.Mesh;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Progress;
 using Cheops.Agent.Support;
+using Cheops.Agent.Tracing;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
@@ -25,6 +26,9 @@ internal sealed record ReplicationContext
     public required Deadlines Deadlines { get; init; }
 
     public required TimeProvider Time { get; init; }
+
+    /// <summary>Null while tracing is off.</summary>
+    public Tracer? Tracer { get; init; }
 
     public ReplicationEvents Events { get; } = new();
 

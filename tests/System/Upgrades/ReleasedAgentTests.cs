@@ -1,5 +1,6 @@
 using Cheops.Tests.System.Harness;
 using Cheops.Tests.System.Replication;
+using Cheops.Tests.System.Tracing;
 
 namespace Cheops.Tests.System.Upgrades;
 
@@ -14,10 +15,12 @@ public sealed class ReleasedAgentTests
     [MemberData(nameof(All))]
     public async Task A_released_site_works_with_those_of_today_and_goes_on_when_it_is_upgraded(string release)
     {
-        // Site2 dials Site1 and is dialed by Site3.
+        // Site2 dials Site1 and is dialed by Site3. Site1 traces, so its operations have a header that no release knows.
+        await using var collector = new TestCollector();
         var (executable, natsServer) = (Releases.Executable(release), Releases.NatsServer);
         await using var sites = await NumbersSites.StartAsync(3, 3, site =>
         {
+            if (site.Name == "Site1") collector.SetUp(site);
             if (site.Name != "Site2") return;
             site.Program = [executable];
             site.Settings["CHEOPS_NATS_SERVER"] = natsServer;

@@ -21,17 +21,19 @@ public sealed class ArchitectureTests
 
         // What is known of applications, and the pure code that uses it.
         "Applications", "Profiles", "Profiles/Inference", "Translation/Ids", "Translation/Changes", "Translation/Resources",
-        "Translation/Shares", "Workflows", "Planning",
+        "Translation/Shares", "Workflows", "Tracing", "Planning",
 
         // One request at one site.
         "Interception", "Logging", "Calls/Bodies", "Calls", "Identity", "Requests/Links", "Requests", "Api",
         "Health", "Dashboard", "Membership", "Pinging",
+        "Tracing/Export",
 
         // One request at several sites.
         "Otherwise", "Spread/Fetching", "Spread/Merging", "Spread/Watching", "Spread", "Spread/Known",
 
         // Replication.
-        "Replication/Model", "Replication/Bodies", "Replication/Index", "Replication/Instance", "Replication/Runs", "Replication/Execution",
+        "Replication/Model", "Replication/Traces",
+        "Replication/Bodies", "Replication/Index", "Replication/Instance", "Replication/Runs", "Replication/Execution",
         "Replication/Probing", "Replication/Handovers",
         "Replication/Consensus/State", "Replication/Consensus/Groups", "Replication/Consensus/Moves", "Replication/Consensus",
         "Replication/Reconciliation", "Replication/Writes/Context", "Replication/Needs", "Replication/Writes/Steps",
@@ -113,8 +115,11 @@ public sealed class ArchitectureTests
         CallersOf("Replication.Instance.InstanceClient.SendAsync").Where(caller => caller != "Replication/Instance/InstanceClient"));
 
     // Each of these three takes a client's request, an operation, or the agent's own user, and no other code has a connection.
+    // The collector of traces is no service, and has a pool of its own.
     [Theory]
-    [InlineData("Calls.UpstreamPool.AcquireAsync", "Calls/LocalServiceClient Calls/Places Replication/Instance/PooledReplicaService")]
+    [InlineData(
+        "Calls.UpstreamPool.AcquireAsync",
+        "Calls/LocalServiceClient Calls/Places Replication/Instance/PooledReplicaService Tracing/Export/Collector")]
     [InlineData("Replication.Instance.IReplicaService.SendAsync", "Replication/Instance/InstanceClient")]
     [InlineData("Replication.Instance.IReplicaService.ReadAsync", "Replication/Instance/InstanceClient")]
     public void No_service_is_called_without_a_principal(string method, string callers) =>

@@ -171,6 +171,8 @@ public class WorkflowModelTests
             var exact = byTrace.FindAll(one => one.Hex == trace || one.Workflow.Id.SpanId == span);
             if (exact.Count > 0)
                 sets.Add(exact);
+            else if (sets.Count == 0 && _gone.Exists(one => trace != "" && one.Trace == trace && one.Workflow.Id.SpanId == span))
+                return (MatchKind.Gone, []);
             else if (sets.Count == 0 && byTrace.Exists(one => one.InFlight > 0))
                 sets.Add(byTrace.FindAll(one => one.InFlight > 0));
             if (_known.Count + _gone.Count == 0)

@@ -51,6 +51,9 @@ internal sealed class ChangeAttempt
     /// <summary>Whether this site may have carried it out before it lost data.</summary>
     public bool IsForgotten { get; }
 
+    /// <summary>How the site has passed the change, for its trace; null while it has not, or is to try it again.</summary>
+    public string? Outcome { get; private set; }
+
     public bool IsOfReplica => Replica is not null && Change.Creates.Any(Replica.Creates.Contains);
 
     public bool IsTerminating => Replica is { Replicant.IsTerminating: true };
@@ -106,6 +109,14 @@ internal sealed class ChangeAttempt
             foreach (var ruling in kind == SetbackKind.Deferred ? [] : Rulings(edit.Record)) edit.Remove(new(ruling.Dot));
             also?.Invoke(edit);
         });
+        Outcome = kind switch
+        {
+            null => "applied",
+            SetbackKind.Skipped => "skipped",
+            SetbackKind.Failed => "failed",
+            SetbackKind.InDoubt => "in-doubt",
+            _ => null,
+        };
         return true;
     }
 

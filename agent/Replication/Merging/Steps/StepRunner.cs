@@ -166,7 +166,13 @@ internal sealed class StepRunner(StepParts parts, LocalChanges local, RemoteChan
             }
         }
 
-        if (attempt is not null) return await (isTakenOut ? remote.FindBegunAsync(attempt) : remote.CarryOutAsync(attempt));
+        if (attempt is not null)
+        {
+            using var traced = attempt.Change.Request is { } request ? parts.Instance.Client.Spans?.Begin(request, decides: false) : null;
+            var isOver = await (isTakenOut ? remote.FindBegunAsync(attempt) : remote.CarryOutAsync(attempt));
+            if (attempt.Outcome is { } outcome) traced?.Conclude(outcome, isError: outcome is "failed" or "in-doubt");
+            return isOver;
+        }
 
         await (work.Step?.Kind switch
         {

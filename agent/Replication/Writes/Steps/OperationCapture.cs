@@ -9,6 +9,7 @@ using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Traces;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Ids;
@@ -117,7 +118,7 @@ internal sealed class OperationCapture(ReplicationContext context, SealedCredent
         if (request.Workflow?.Scope is { } scope && OtherBindings.MayMatter(scope, request.Service))
             operation = operation.Within(scope.ToString());
         if (operation.ExceededLimit() is { } limit) return ReplicationProblems.NotReplicable($"{method} {shape.Collection}: {limit}");
-        write.Operation = operation;
+        write.Operation = OperationTrace.Record(operation, exchange);
         return null;
     }
 

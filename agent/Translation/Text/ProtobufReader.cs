@@ -1,4 +1,4 @@
-namespace Cheops.Agent.Applications.Kubernetes;
+namespace Cheops.Agent.Translation.Text;
 
 /// <summary>
 /// Reads the fields of one protobuf message, which may be truncated. It allocates nothing, and trusts no length beyond the bytes that it
@@ -10,6 +10,9 @@ internal ref struct ProtobufReader(ReadOnlySpan<byte> message)
 
     /// <summary>Bytes that are not read yet.</summary>
     public readonly int Left => _rest.Length;
+
+    /// <summary>The value of the last varint field that was read.</summary>
+    public ulong Varint { get; private set; }
 
     /// <summary>
     /// Reads the next field. <paramref name="bytes"/> is the content of a length-delimited field, and empty for others.
@@ -26,7 +29,9 @@ internal ref struct ProtobufReader(ReadOnlySpan<byte> message)
         switch (tag & 7)
         {
             case 0:
-                return TryVarint(out _);
+                if (!TryVarint(out var value)) return false;
+                Varint = value;
+                return true;
             case 1:
                 return TrySkip(8);
             case 2 when TryVarint(out var length):
