@@ -27,7 +27,7 @@ internal static partial class AgentCommands
             SIGTERM and SIGINT drain: nothing new is taken, what is under way finishes, exit code 0.
             SIGHUP reads certificates again, and settings from the file of --env-file.
             """,
-        Options = [CommonOptions.EnvFile],
+        Options = [CommonOptions.EnvFile with { Help = "read CHEOPS_* variables from this file too; those of the environment come first" }],
         Examples =
         [
             "cheops agent --env-file /etc/cheops/cheops.env",
@@ -43,7 +43,7 @@ internal static partial class AgentCommands
         Details = SettingsHelp + "\nFiles, keys and programs that the settings name are looked at too, and the nats-server that the agent"
             + "\nwill start checks the configurations that it will get. Nothing is bound or changed.",
         Options = [CommonOptions.EnvFile, CommonOptions.Output],
-        Examples = ["cheops check --env-file /etc/cheops/cheops.env", "cheops check --output json"],
+        Examples = ["cheops check", "cheops check --env-file site2.env", "cheops check --output json"],
         Run = RunCheckAsync,
     };
 
@@ -61,7 +61,17 @@ internal static partial class AgentCommands
     {
         if (invocation.Context.Compose is not { } compose) return invocation.Fail(ExitCode.Failed, "no agent can be run in this process");
         AgentProcess.PrepareSockets();
-        if (SettingsLoader.Load(invocation, out var mistakes) is not { } settings) return FailAll(invocation, mistakes);
+
+        // An agent that is started by hand must not become the installed site by accident, nor write its data as another user.
+        var installed = SettingsLoader.InstalledFile(invocation);
+        invocation = invocation with { Context = invocation.Context with { InstalledSettings = null } };
+        if (SettingsLoader.Load(invocation, out var mistakes) is not { } settings)
+        {
+            if (File.Exists(installed))
+                await invocation.Error.WriteLineAsync($"an agent reads {installed} only with --env-file, as 'systemctl start cheops' does");
+            return FailAll(invocation, mistakes);
+        }
+
         var process = new AgentProcess(compose, invocation.Context.Time);
         return await process.RunAsync(settings, log => ReadAgain(invocation, log), invocation.Context.Environment, invocation.Error);
     }
@@ -84,6 +94,8 @@ internal static partial class AgentCommands
 
     private static async Task<int> RunCheckAsync(Invocation invocation)
     {
+        if (SettingsLoader.InstalledFile(invocation) is { } installed && File.Exists(installed))
+            await invocation.Error.WriteLineAsync($"checking the installed settings, {installed}");
         var settings = SettingsLoader.Load(invocation, out var mistakes);
         ServerCheck.Findings? found = null;
         if (settings is not null)

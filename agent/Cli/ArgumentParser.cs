@@ -25,7 +25,7 @@ internal sealed class ArgumentParser(ImmutableArray<Command> commands, CliContex
         var two = arguments.Length > 1 ? $"{arguments[0]} {arguments[1]}" : "";
         var first = arguments[0];
         if (commands.FirstOrDefault(one => one.Name == two) is { } longer) return ParseCommand(longer, arguments[2..]);
-        if (commands.FirstOrDefault(one => one.Name == first) is { } command) return ParseCommand(command, arguments[1..]);
+        if (commands.FirstOrDefault(one => one.Name == first) is { } command) return ParseWithHint(command, arguments[1..]);
         if (commands.Any(one => one.Name.StartsWith(first + " ", StringComparison.Ordinal)))
         {
             if (arguments.Length == 1 || IsHelp(arguments[1])) return new(HelpFor: first);
@@ -34,6 +34,20 @@ internal sealed class ArgumentParser(ImmutableArray<Command> commands, CliContex
         }
 
         return new(Mistake: $"there is no command '{first}'{NearestName.Hint(first, commands.Select(one => one.Name))}");
+    }
+
+    // A command that has subcommands may take an argument too, so a word that is near a subcommand is no mistake by itself.
+    private ParsedArguments ParseWithHint(Command command, ReadOnlySpan<string> arguments)
+    {
+        var parsed = ParseCommand(command, arguments);
+        var word = parsed.Invocation is { Positionals: [var first, ..] } ? first : arguments is [var next, ..] ? next : "";
+        var subcommands = commands.Where(one => one.Name.StartsWith(command.Name + " ", StringComparison.Ordinal));
+        if (NearestName.Find(word, subcommands.Select(one => one.Name.Split(' ')[1])) is not { } nearest) return parsed;
+
+        var hint = $"; did you mean '{command.Name} {nearest}'?";
+        return parsed.Mistake is not null
+            ? new(Mistake: $"cheops {command.Name} has no '{word}'{hint}")
+            : parsed with { Invocation = parsed.Invocation is { } invocation ? invocation with { SubcommandHint = hint } : null };
     }
 
     private ParsedArguments ParseCommand(Command command, ReadOnlySpan<string> arguments)

@@ -6,55 +6,81 @@ using Cheops.Agent.Cli.Running;
 
 namespace Cheops.Agent.Cli;
 
+/// <summary>The commands under one heading of <c>cheops --help</c>.</summary>
+internal sealed class CommandSection(string heading, params ImmutableArray<Command> commands)
+{
+    public string Heading => heading;
+
+    public ImmutableArray<Command> Commands => commands;
+}
+
 /// <summary>All commands.</summary>
 internal static class CommandTable
 {
-    public static ImmutableArray<Command> All { get; } =
+    public static CommandSection[] Sections { get; } =
     [
-        StatusCommand.Command,
-        AgentCommands.Agent,
-        AgentCommands.Check,
-        AgentCommands.Health,
-        MembershipCommands.Invite,
-        MembershipCommands.Invites,
-        MembershipCommands.Withdraw,
-        JoinCommand.Command,
-        MembershipCommands.Leave,
-        SitesCommand.Command,
-        PingCommand.Command,
-        MeshCommands.Config,
-        MeshCommands.Renew,
-        RemoveSiteCommand.Command,
-        ReplicantsCommand.Command,
-        GroupCommands.Lead,
-        ReplicaSiteCommands.AddSite,
-        ReplicaSiteCommands.RemoveSite,
-        CheckReplicantsCommand.Command,
-        AtRiskCommand.Command,
-        RepairCommand.Command,
-        ReplicantChangeCommands.Reset,
-        ReplicantChangeCommands.Mode,
-        ReplicantChangeCommands.Divide,
-        ReplicantChangeCommands.Confirm,
-        OperationsCommand.Command,
-        ResolveCommands.Retry,
-        ResolveCommands.Skip,
-        ResolveCommands.Done,
-        ConflictCommands.List,
-        ConflictCommands.Restore,
-        ConflictCommands.Dismiss,
-        GroupCommands.Groups,
-        ExplainCommand.Command,
-        RunCommand.Command,
-        ContextsCommand.Command,
-        RegionsCommand.Command,
-        RedirectCommands.Install,
-        RedirectCommands.Remove,
-        RedirectCommands.Show,
-        ProfileCommands.Infer,
-        ProfileCommands.Check,
-        ProfileCommands.Show,
-        CompletionCommand.Command,
-        VersionCommand.Command,
+        new(
+            "Inspect",
+            StatusCommand.Command,
+            SitesCommand.Command,
+            ReplicantsCommand.Command,
+            OperationsCommand.Command,
+            ConflictCommands.List,
+            GroupCommands.Groups,
+            CheckReplicantsCommand.Command,
+            AtRiskCommand.Command,
+            PingCommand.Command),
+        new(
+            "Use scopes",
+            RunCommand.Command,
+            ExplainCommand.Command,
+            ContextsCommand.Command,
+            RegionsCommand.Command),
+        new(
+            "Change replicants",
+            ReplicaSiteCommands.AddSite,
+            ReplicaSiteCommands.RemoveSite,
+            ReplicantChangeCommands.Mode,
+            ReplicantChangeCommands.Divide,
+            ReplicantChangeCommands.Reset,
+            GroupCommands.Lead),
+        new(
+            "Resolve problems",
+            RepairCommand.Command,
+            ReplicantChangeCommands.Confirm,
+            ResolveCommands.Retry,
+            ResolveCommands.Skip,
+            ResolveCommands.Done,
+            ConflictCommands.Restore,
+            ConflictCommands.Dismiss),
+        new(
+            "Link sites",
+            MembershipCommands.Invite,
+            MembershipCommands.Invites,
+            MembershipCommands.Withdraw,
+            JoinCommand.Command,
+            MembershipCommands.Leave,
+            RemoveSiteCommand.Command,
+            MeshCommands.Renew,
+            MeshCommands.Config),
+        new(
+            "Run the agent",
+            AgentCommands.Agent,
+            AgentCommands.Check,
+            AgentCommands.Health,
+            RedirectCommands.Install,
+            RedirectCommands.Remove,
+            RedirectCommands.Show),
+        new(
+            "Describe applications",
+            ProfileCommands.Infer,
+            ProfileCommands.Check,
+            ProfileCommands.Show),
+        new(
+            "Other",
+            CompletionCommand.Command,
+            VersionCommand.Command),
     ];
+
+    public static ImmutableArray<Command> All { get; } = [.. Sections.SelectMany(static section => section.Commands)];
 }

@@ -53,7 +53,7 @@ internal static class ExplainCommand
     {
         mistake = "";
         if (invocation.Value(Service) is { } given) return given;
-        if (SettingsLoader.Variables(invocation, out mistake) is not { } variables) return null;
+        if (SettingsLoader.Read(invocation, out mistake, out _) is not { } variables) return null;
         if (SettingsReader.TryRead(variables, out var settings, out _) && settings.Services.Length == 1) return settings.Services[0].Name;
         mistake = "say --service SERVICE: a scope is explained for the service that a client addresses";
         return null;

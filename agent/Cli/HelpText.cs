@@ -24,9 +24,15 @@ internal static class HelpText
     {
         var text = new StringBuilder();
         if (isAll) text.Append("cheops: one agent per site lets an unmodified REST application work across sites.\n\n");
-        text.Append("Commands:\n");
-        AppendColumns(text, commands.Select(one => (one.Name, one.Summary)));
-        text.Append("\ncheops COMMAND --help tells more, with examples. ").Append(ExitCodes).Append('\n');
+        var width = commands.Max(one => one.Name.Length);
+        foreach (var section in isAll ? CommandTable.Sections : [new("Commands", commands)])
+        {
+            text.Append(section.Heading).Append(":\n");
+            AppendColumns(text, section.Commands.Select(one => (one.Name.PadRight(width), one.Summary)));
+            text.Append('\n');
+        }
+
+        text.Append("cheops COMMAND --help tells more, with examples.\n").Append(ExitCodes).Append('\n');
         return text.ToString();
     }
 

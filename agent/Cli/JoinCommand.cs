@@ -30,9 +30,8 @@ internal static class JoinCommand
         Run = RunAsync,
     };
 
-    private static async Task<int> RunAsync(Invocation given)
+    private static async Task<int> RunAsync(Invocation invocation)
     {
-        var invocation = MembershipCommands.WithInstalled(given);
         var text = invocation.Positionals is [var first, ..] && first != "-" ? first : await invocation.Context.In().ReadToEndAsync();
         return JoinLine.TryRead(text, out var line) is { } wrong
             ? invocation.Fail(ExitCode.Mistake, wrong)
@@ -65,7 +64,7 @@ internal static class JoinCommand
         command.Afterwards = $"{line.Site} has joined, and its agent goes on linking; 'cheops sites' shows the links";
         var links = await AwaitLinksAsync(command, sites, barred);
         command.Clear();
-        await invocation.Out.WriteAsync(SitesCommand.Table(links.Body));
+        SitesCommand.Print(invocation, links.Body);
         var unlinked = $"It has no link with {string.Join(", ", links.Unlinked)} yet: the table or the agent's log says why";
         var next = links.Unlinked.Count > 0 ? unlinked
             : $"Requests may name the sites now, such as with the field Scope: SERVICE: {line.Inviter}";

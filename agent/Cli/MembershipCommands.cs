@@ -9,9 +9,6 @@ namespace Cheops.Agent.Cli;
 /// <summary><c>cheops invite</c>, <c>invites</c> and <c>leave</c>: how sites come to know each other.</summary>
 internal static class MembershipCommands
 {
-    // Where the unit has its settings: whoever installed it so need not name them again.
-    private const string InstalledSettings = "/etc/cheops/cheops.env";
-
     private static readonly Option For = new("--for", "TIME", "how long the invitation is good: 30m, 1h, 7d (default: 24h)");
     internal static readonly Option Address =
         new("--address", "HOST:PORT", "where others reach this site, if not at an address of this machine; several by commas");
@@ -68,15 +65,8 @@ internal static class MembershipCommands
         Run = LeaveAsync,
     };
 
-    internal static Invocation WithInstalled(Invocation invocation) =>
-        invocation.Has(CommonOptions.EnvFile) || invocation.Has(CommonOptions.Api)
-        || invocation.Context.Environment.Keys.Any(name => name.StartsWith("CHEOPS_", StringComparison.Ordinal)) || !File.Exists(InstalledSettings)
-            ? invocation
-            : invocation with { Options = invocation.Options.SetItem(CommonOptions.EnvFile.Name, InstalledSettings) };
-
-    private static async Task<int> InviteAsync(Invocation given)
+    private static async Task<int> InviteAsync(Invocation invocation)
     {
-        var invocation = WithInstalled(given);
         if (SecondsOf(invocation.Value(For) ?? "24h") is not { } seconds) return invocation.Fail(ExitCode.Mistake, "--for: expected a number and s, m, h or d, such as 1h, at most 31d");
         if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
         var site = invocation.Positionals[0];
@@ -118,22 +108,37 @@ internal static class MembershipCommands
     internal static int Failed(Invocation invocation, ApiReply reply) =>
         invocation.Fail(reply.Status == 422 ? ExitCode.Mistake : ExitCode.Failed, reply.Reason());
 
-    private static async Task<int> ListAsync(Invocation given)
+    private static async Task<int> ListAsync(Invocation invocation)
     {
-        var invocation = WithInstalled(given);
         if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
         var reply = await client.GetAsync(MembersApi.InvitationsPath);
         if (reply.Status != 200) return Failed(invocation, reply);
-        using var document = JsonDocument.Parse(reply.Body);
-        var rows = document.RootElement.GetProperty("invitations").EnumerateArray()
-            .Select(one => new[] { one.GetProperty("site").GetString()!, one.GetProperty("state").GetString()!, $"{one.GetProperty("until").GetDateTimeOffset():yyyy-MM-dd HH:mm} UTC" }).ToArray();
-        await invocation.Out.WriteAsync(invocation.WantsJson ? reply.Body : TextTable.Format(["SITE", "STATE", "GOOD UNTIL"], rows));
+        Screen.Print(invocation, reply.Body, InvitationsTable, DrawInvitations);
         return ExitCode.Ok;
     }
 
-    private static async Task<int> WithdrawAsync(Invocation given)
+    private static string InvitationsTable(JsonElement root) => TextTable.Format(
+        ["SITE", "STATE", "GOOD UNTIL"],
+        [.. root.GetProperty("invitations").EnumerateArray().Select(static one => new[]
+        {
+            ApiJson.Raw(one, "site"), ApiJson.Raw(one, "state"), $"{one.GetProperty("until").GetDateTimeOffset():yyyy-MM-dd HH:mm} UTC",
+        })]);
+
+    private static void DrawInvitations(Screen screen, JsonElement root)
     {
-        var invocation = WithInstalled(given);
+        var table = new TerminalTable("SITE", "STATE", "EXPIRES");
+        foreach (var one in root.GetProperty("invitations").EnumerateArray())
+        {
+            var (state, since) = (ApiJson.Text(one, "state"), screen.Since(one, "until"));
+            var expires = state is "used" or "withdrawn" ? "-" : since < TimeSpan.Zero ? $"in {Age.Of(-since)}" : $"{Age.Of(since)} ago";
+            table.Add(ApiJson.Text(one, "site"), new(state, state == "expired" ? Style.Warning : Style.Plain), expires);
+        }
+
+        screen.Add(table, "No invitations.");
+    }
+
+    private static async Task<int> WithdrawAsync(Invocation invocation)
+    {
         if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
         var reply = await client.PostAsync($"{MembersApi.WithdrawnPath}?site={Uri.EscapeDataString(invocation.Positionals[0])}");
         if (reply.Status != 200) return Failed(invocation, reply);
@@ -141,9 +146,8 @@ internal static class MembershipCommands
         return ExitCode.Ok;
     }
 
-    private static async Task<int> LeaveAsync(Invocation given)
+    private static async Task<int> LeaveAsync(Invocation invocation)
     {
-        var invocation = WithInstalled(given);
         if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
         var reply = await client.PostAsync($"{MembersApi.LeftPath}{(invocation.Has(Force) ? "?force=1" : "")}", Bounds.SiteRemovalAnswerTimeMaxMs + Bounds.JoinTimeMaxMs);
         if (reply.Status != 200) return Failed(invocation, reply);

@@ -45,9 +45,8 @@ internal static class MeshCommands
         Run = RenewAsync,
     };
 
-    private static async Task<int> RenewAsync(Invocation given)
+    private static async Task<int> RenewAsync(Invocation invocation)
     {
-        var invocation = MembershipCommands.WithInstalled(given);
         if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
         var isKey = invocation.Has(NewKey);
         var reply = await client.PostAsync($"{MembersApi.RenewedPath}{(isKey ? "?key=1" : "")}", Bounds.JoinTimeMaxMs);

@@ -27,9 +27,8 @@ internal static class PingCommand
         Run = RunAsync,
     };
 
-    private static async Task<int> RunAsync(Invocation given)
+    private static async Task<int> RunAsync(Invocation invocation)
     {
-        var invocation = MembershipCommands.WithInstalled(given);
         if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
         var query = $"site={Uri.EscapeDataString(invocation.Positionals[0])}{(invocation.Has(NoRate) ? "&rate=0" : "")}";
         var reply = await client.PostAsync($"{PingApi.Path}?{query}", Bounds.PingTimeMaxMs);

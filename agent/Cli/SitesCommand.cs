@@ -32,9 +32,67 @@ internal static class SitesCommand
         if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
         var reply = await client.GetAsync(AgentApi.SitesPath);
         if (reply.Status != 200) return invocation.Fail(ExitCode.Failed, reply.Reason());
-        await invocation.Out.WriteAsync(invocation.WantsJson ? reply.Body : Table(reply.Body));
+        Print(invocation, reply.Body);
         return ExitCode.Ok;
     }
+
+    /// <summary>Prints the API's list of sites.</summary>
+    internal static void Print(Invocation invocation, string body)
+    {
+        if (Screen.IsUsedBy(invocation)) Screen.Print(invocation, body, null, Draw);
+        else invocation.Out.Write(invocation.WantsJson ? body : Table(body));
+    }
+
+    private static void Draw(Screen screen, JsonElement root)
+    {
+        var table = new TerminalTable(screen.Columns(6, "SITE", "STATE", "LINK", "ROUND TRIP", "HEARD", "SERVICES", "AGENT"))
+        {
+            CutColumn = 5,
+        };
+        var unreachable = "";
+        foreach (var site in root.GetProperty("sites").EnumerateArray())
+        {
+            var (name, state, isSelf) = (Text(site, "name"), Text(site, "state"), site.GetProperty("self").GetBoolean());
+            var isReachable = SiteStates.IsReachable(state);
+            var row = table.Add(screen.Columns<Styled>(
+                6,
+                name,
+                new(state, state is "up" or "idle" ? Style.Plain : isReachable ? Style.Warning : Style.Error),
+                isSelf ? "this site" : LinkOf(site, isReachable && state != "idle"),
+                isReachable && Number(site, "roundTripMs") is { } ms ? string.Create(CultureInfo.InvariantCulture, $"{ms:0.0} ms") : "-",
+                isSelf ? "-" : Number(site, "heardSecondsAgo") is { } seconds ? $"{Core.Age.OfSeconds(seconds)} ago" : "never",
+                ServicesOf(site, withVersions: screen.IsWide),
+                Text(site, "agentVersion")));
+            if (ApiJson.Has(site, "reason")) row.Note(Text(site, "reason"), isReachable ? Style.Warning : Style.Error);
+            foreach (var trouble in TroublesOf(site)) row.Note(trouble, Style.Error);
+            foreach (var rights in RightsOf(site)) row.Note(rights, Style.Quiet);
+            if (!isReachable && !isSelf && unreachable.Length == 0) unreachable = name;
+        }
+
+        screen.Add(table, "No sites.");
+        if (unreachable.Length == 0) return;
+        screen.Text.Line();
+        screen.Advise($"To see why {unreachable} is unreachable:", screen.Command("ping", unreachable));
+    }
+
+    private static string LinkOf(JsonElement site, bool isLinked) =>
+        (!isLinked ? "none" : ApiJson.Has(site, "through") ? $"through {Text(site, "through")}" : "direct")
+        + (IsUnproven(site) ? ", unproven" : "");
+
+    private static bool IsUnproven(JsonElement site) => site.TryGetProperty("proven", out var proven) && !proven.GetBoolean();
+
+    private static string ServicesOf(JsonElement site, bool withVersions)
+    {
+        var services = site.GetProperty("services").EnumerateObject()
+            .Select(one => withVersions && one.Value.GetString() is { Length: > 0 } version ? $"{one.Name} {version}" : one.Name);
+        return string.Join(", ", services) is { Length: > 0 } list ? list : "-";
+    }
+
+    private static IEnumerable<string> TroublesOf(JsonElement site) =>
+        ApiJson.Members(site, "notAnswering").Select(one => $"{one.Name} does not answer: {one.Value.GetString()}");
+
+    private static string[] RightsOf(JsonElement site) =>
+        [.. Narrowed(site, "allows", "allows this site"), .. Narrowed(site, "allowedHere", "allowed here")];
 
     internal static string Table(string body)
     {
@@ -53,15 +111,13 @@ internal static class SitesCommand
     private static string[] Row(JsonElement site)
     {
         var isSelf = site.GetProperty("self").GetBoolean();
-        var services = site.GetProperty("services").EnumerateObject()
-            .Select(one => one.Value.GetString() is { Length: > 0 } version ? $"{one.Name} {version}" : one.Name);
         return
         [
             site.GetProperty("name").GetString()!,
             site.GetProperty("state").GetString()!,
             Number(site, "roundTripMs") is { } ms ? string.Create(CultureInfo.InvariantCulture, $"{ms:0.0##} ms ({Age(Number(site, "roundTripSecondsAgo"))})") : "-",
             isSelf ? "this site" : Age(Number(site, "heardSecondsAgo")),
-            string.Join(", ", services) is { Length: > 0 } list ? list : "-",
+            ServicesOf(site, withVersions: true),
             Text(site, "agentVersion"),
             ReasonOf(site),
         ];
@@ -69,11 +125,13 @@ internal static class SitesCommand
 
     private static string ReasonOf(JsonElement site)
     {
-        var troubles = site.TryGetProperty("notAnswering", out var services) ? services.EnumerateObject().Select(one => $"{one.Name} does not answer: {one.Value.GetString()}") : [];
-        string[] all = [.. Text(site, "through") is var through and not "-" ? [$"through {through}"] : Array.Empty<string>(), .. Text(site, "reason") is var reason and not "-" ? [reason] : Array.Empty<string>(), .. troubles];
-        if (site.TryGetProperty("proven", out var proven) && !proven.GetBoolean()) all = [.. all, "unproven"];
-        all = [.. all, .. Narrowed(site, "allows", "allows this site"), .. Narrowed(site, "allowedHere", "allowed here")];
-        return all.Length == 0 ? "-" : string.Join("; ", all);
+        var all = new List<string>();
+        if (Text(site, "through") is var through and not "-") all.Add($"through {through}");
+        if (Text(site, "reason") is var reason and not "-") all.Add(reason);
+        all.AddRange(TroublesOf(site));
+        if (IsUnproven(site)) all.Add("unproven");
+        all.AddRange(RightsOf(site));
+        return all.Count == 0 ? "-" : string.Join("; ", all);
     }
 
     // Nothing is said where all services may be written.

@@ -38,6 +38,8 @@ internal sealed class ApiUnreachableException(string message, Exception? inner =
 /// <summary>Asks an agent's API: one request on a connection of its own.</summary>
 internal sealed class ApiClient(HostPort address, TimeProvider time)
 {
+    private string UnreadSettings { get; init; } = "";
+
     /// <summary>Finds the agent to ask from <c>--api</c>, else from the settings.</summary>
     /// <returns>Null when there is a mistake, which <paramref name="mistake"/> tells.</returns>
     public static ApiClient? From(Invocation invocation, out string mistake)
@@ -51,14 +53,15 @@ internal sealed class ApiClient(HostPort address, TimeProvider time)
             return null;
         }
 
-        if (SettingsLoader.Variables(invocation, out mistake) is not { } variables) return null;
+        // A user who may not read the installed settings may still use the API at its default address.
+        if (SettingsLoader.Read(invocation, out mistake, out var unread) is not { } variables) return null;
         var listen = SettingsReader.ReadApiListen(variables, out var wrongSetting);
         if (wrongSetting is not null) mistake = wrongSetting.ToString();
         else if (listen is null) mistake = "CHEOPS_API_LISTEN is empty: the agent of this site has no API; say --api HOST:PORT";
         if (listen is null || wrongSetting is not null) return null;
         var host = listen.Address.Equals(IPAddress.Any) ? "127.0.0.1"
             : listen.Address.Equals(IPAddress.IPv6Any) ? "::1" : listen.Address.ToString();
-        return new ApiClient(new HostPort(host, listen.Port), invocation.Context.Time);
+        return new ApiClient(new HostPort(host, listen.Port), invocation.Context.Time) { UnreadSettings = unread };
     }
 
     /// <summary>Asks.</summary>
@@ -95,7 +98,9 @@ internal sealed class ApiClient(HostPort address, TimeProvider time)
         catch (Exception e) when (e is SocketException or IOException and not ApiUnreachableException)
         {
             throw new ApiUnreachableException(
-                $"no agent answers at {address} ({e.Message}); is it running? --api or CHEOPS_API_LISTEN says where it is", e);
+                $"no agent answers at {address} ({e.Message}); is it running? --api or CHEOPS_API_LISTEN says where it is"
+                + (UnreadSettings.Length > 0 ? $"\nThe installed settings may have another address. {UnreadSettings}" : ""),
+                e);
         }
     }
 

@@ -75,6 +75,9 @@ internal sealed record Invocation(Command Command, CliContext Context)
 
     public ImmutableArray<string> Rest { get; init; } = [];
 
+    /// <summary>The end of an error message, if the first argument looks like a mistyped subcommand; else empty.</summary>
+    public string SubcommandHint { get; init; } = "";
+
     public TextWriter Out => Context.Out;
 
     public TextWriter Error => Context.Error;
@@ -108,6 +111,9 @@ internal sealed record CliContext
 
     public required IReadOnlyDictionary<string, string> Environment { get; init; }
 
+    /// <summary>The file with the settings of the agent that systemd runs; null where none is looked for.</summary>
+    public string? InstalledSettings { get; init; }
+
     /// <summary>Standard input, opened when it is asked for.</summary>
     public Func<TextReader> In { get; init; } = static () => Console.In;
 
@@ -124,14 +130,14 @@ internal static class CommonOptions
 {
     public static readonly Option Api = new("--api", "HOST:PORT", "the agent to ask (default: CHEOPS_API_LISTEN, else 127.0.0.1:7070)");
 
-    public static readonly Option Output = new("--output", "FORMAT", "table for people, json for programs (default: table)")
+    public static readonly Option Output = new("--output", "FORMAT", "table (the default); wide, with whole ids; json for programs")
     {
         Short = "-o",
-        Choices = ["table", "json"],
+        Choices = ["table", "wide", "json"],
     };
 
     public static readonly Option EnvFile = new(
-        "--env-file", "FILE", "read CHEOPS_* variables from this file too; those of the environment come first")
+        "--env-file", "FILE", "read CHEOPS_* variables from this file instead of the installed one; those of the environment come first")
     {
         IsFile = true,
     };

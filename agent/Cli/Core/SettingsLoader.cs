@@ -5,16 +5,38 @@ using Cheops.Proto;
 
 namespace Cheops.Agent.Cli.Core;
 
-/// <summary>Reads settings for commands: from the environment and the file that <c>--env-file</c> names.</summary>
+/// <summary>Reads settings for commands: from the environment, then from the file of <c>--env-file</c> or the installed one.</summary>
 internal static class SettingsLoader
 {
+    // Whoever sets one of these means another agent than the installed one, whose other settings must not be mixed in.
+    private static readonly string[] OfAnotherAgent =
+        [Settings.Variables.Site, Settings.Variables.Services, Settings.Variables.ApiListen, Settings.Variables.Data];
+
+    /// <summary>The installed file, if a command is to look for it; null when the command names its agent in another way.</summary>
+    public static string? InstalledFile(Invocation invocation) =>
+        invocation.Has(CommonOptions.EnvFile) || invocation.Has(CommonOptions.Api)
+        || OfAnotherAgent.Any(invocation.Context.Environment.ContainsKey)
+            ? null
+            : invocation.Context.InstalledSettings;
+
     /// <summary>The variables, those of the environment before those of the file.</summary>
     /// <returns>Null when the file cannot be read or has a mistake, which <paramref name="mistake"/> tells.</returns>
     public static IReadOnlyDictionary<string, string>? Variables(Invocation invocation, out string mistake)
     {
-        mistake = "";
-        var environment = invocation.Context.Environment;
-        if (invocation.Value(CommonOptions.EnvFile) is not { } file) return environment;
+        var variables = Read(invocation, out mistake, out var unread);
+        if (unread.Length > 0) mistake = unread;
+        return mistake.Length > 0 ? null : variables;
+    }
+
+    /// <summary>Like <see cref="Variables"/>, for a command that can do without an installed file that cannot be read.</summary>
+    /// <param name="invocation">The command.</param>
+    /// <param name="mistake">Why the result is null.</param>
+    /// <param name="unread">Why the installed file is passed over; empty when it is not, or does not exist.</param>
+    public static IReadOnlyDictionary<string, string>? Read(Invocation invocation, out string mistake, out string unread)
+    {
+        (mistake, unread) = ("", "");
+        var (environment, given) = (invocation.Context.Environment, invocation.Value(CommonOptions.EnvFile));
+        if ((given ?? InstalledFile(invocation)) is not { } file) return environment;
         string? text;
         try
         {
@@ -22,13 +44,15 @@ internal static class SettingsLoader
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            mistake = $"--env-file: {e.Message}";
-            return null;
+            if (given is not null) mistake = $"--env-file: {e.Message}";
+            else if (e is UnauthorizedAccessException) unread = $"{file} is not readable for this user: run the command as root";
+            else if (e is not (FileNotFoundException or DirectoryNotFoundException)) unread = $"{file} is not readable: {e.Message}";
+            return given is null ? environment : null;
         }
 
         if (text is null)
         {
-            mistake = $"--env-file: {file} is larger than {Bounds.EnvironmentFileSizeMax} bytes";
+            mistake = $"{(given is null ? "" : "--env-file: ")}{file} is larger than {Bounds.EnvironmentFileSizeMax} bytes";
             return null;
         }
 

@@ -32,26 +32,38 @@ internal sealed class TerminalTable(params string[] headings)
         return _rows[^1];
     }
 
+    /// <summary>The columns that it takes when no cell is cut, without its notes.</summary>
+    public int Width => _rows.Count == 0 ? 0 : TotalOf(Widths());
+
     /// <summary>Lays the table out for a terminal with so many columns.</summary>
     public StyledText Render(int width = int.MaxValue)
     {
-        List<Row> rows = KeepsOrder ? [.. _rows] : [.. _rows.OrderBy(static row => row.Key, NaturalOrder.Instance)];
-        if (headings.Length > 0) rows.Insert(0, new Row([.. headings.Select(static heading => new Styled(heading, Style.Strong))]));
-        var text = new StyledText();
-        if (rows.Count == 0) return text;
+        var (text, widths) = (new StyledText(), Widths());
+        if (CutColumn >= 0 && TotalOf(widths) - width is > 0 and var excess)
+            widths[CutColumn] = Math.Min(widths[CutColumn], Math.Max(CutWidthMin, widths[CutColumn] - excess));
+        if (headings.Length > 0) Append(text, new Row([.. headings.Select(static heading => new Styled(heading, Style.Strong))]), widths);
+        foreach (var row in KeepsOrder ? _rows : [.. _rows.OrderBy(static row => row.Key, NaturalOrder.Instance)])
+            Append(text, row, widths);
+        return text;
+    }
 
-        var widths = new int[rows[0].Cells.Length];
-        var total = Indent.Length - Gap;
+    private int[] Widths()
+    {
+        var widths = new int[_rows is [var first, ..] ? first.Cells.Length : headings.Length];
         for (var i = 0; i < widths.Length; i++)
         {
-            foreach (var row in rows) widths[i] = Math.Max(widths[i], Columns.Of(row.Cells[i].Text));
-            total += widths[i] + Gap;
+            widths[i] = i < headings.Length ? headings[i].Length : 0;
+            foreach (var row in _rows) widths[i] = Math.Max(widths[i], Columns.Of(row.Cells[i].Text));
         }
 
-        if (CutColumn >= 0 && total > width)
-            widths[CutColumn] = Math.Min(widths[CutColumn], Math.Max(CutWidthMin, widths[CutColumn] - (total - width)));
-        foreach (var row in rows) Append(text, row, widths);
-        return text;
+        return widths;
+    }
+
+    private int TotalOf(int[] widths)
+    {
+        var total = Indent.Length - Gap;
+        foreach (var width in widths) total += width + Gap;
+        return total;
     }
 
     private void Append(StyledText text, Row row, int[] widths)

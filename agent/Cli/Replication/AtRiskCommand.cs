@@ -25,7 +25,8 @@ internal static class AtRiskCommand
             invocation,
             $"{ReplicationPaths.Replicants}/at-risk?service={Uri.EscapeDataString(invocation.Value(Service) ?? "")}"
             + $"&limit={Uri.EscapeDataString(invocation.Value(Limit) ?? "")}",
-            Table),
+            Table,
+            ReplicantsScreen.AtRisk),
     };
 
     private static string Table(JsonElement list)

@@ -97,7 +97,8 @@ internal static class CheckReplicantsCommand
         if (invocation.WantsJson) await invocation.Out.WriteAsync(reply.Body);
         else
         {
-            if (wrong.Length > 0) await invocation.Out.WriteAsync(TextTable.Format(["REPLICANT", "SITE", "STATE", "DETAIL"], wrong));
+            var table = wrong.Length > 0 ? TextTable.Format(["REPLICANT", "SITE", "STATE", "DETAIL"], wrong) : "";
+            Screen.Print(invocation, reply.Body, _ => table, ReplicantsScreen.Findings);
             foreach (var replicant in all) await invocation.Out.WriteAsync(RepairCommand.NotCompared(replicant));
             if (told.RootElement.TryGetProperty("forgotten", out var forgotten))
                 await invocation.Out.WriteLineAsync($"{forgotten.GetArrayLength()} forgotten, since no site has a replica any more");

@@ -19,7 +19,8 @@ internal static class ConflictCommands
 
     private static readonly Option All = new("--all", "", "every conflict that this site knows");
 
-    private static readonly Positional Id = new("ID", "the conflict's id, as 'cheops conflicts' lists it") { IsOptional = true };
+    private static readonly Positional Id =
+        new("ID", "the conflict's id, as 'cheops conflicts' lists it, or its beginning") { IsOptional = true };
 
     /// <summary><c>cheops conflicts</c>.</summary>
     public static readonly Command List = new()
@@ -35,7 +36,7 @@ internal static class ConflictCommands
         Examples = ["cheops conflicts", "cheops conflicts 5c1e0a7b93d2", "cheops conflicts -o json | jq '.conflicts[].path'"],
         Run = static invocation => invocation.Positionals is [var id]
             ? ShowAsync(invocation, $"{Conflicts}/{Uri.EscapeDataString(id)}", static conflict => Describe(conflict, int.MaxValue))
-            : ShowAsync(invocation, invocation.Value(Limit) is { } limit ? $"{Conflicts}?limit={limit}" : Conflicts, DescribeAll),
+            : ShowAsync(invocation, invocation.Value(Limit) is { } limit ? $"{Conflicts}?limit={limit}" : Conflicts, DescribeAll, Draw),
     };
 
     /// <summary><c>cheops conflicts restore</c>.</summary>
@@ -75,7 +76,7 @@ internal static class ConflictCommands
         if (target is null) return invocation.Fail(ExitCode.Mistake, "give either a conflict's ID or --all");
         if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
         var reply = await client.PostAsync(target, Bounds.OperationWaitMaxMs + Bounds.ApiTimeMaxMs);
-        if (reply.Status != 200) return invocation.Fail(ExitCode.Failed, reply.Reason());
+        if (reply.Status != 200) return Fail(invocation, reply);
 
         var exitCode = ExitCode.Ok;
         var told = Format(reply.Body, root =>
@@ -97,12 +98,43 @@ internal static class ConflictCommands
         return (conflicts.Count == 0 ? "no conflicts\n" : string.Join('\n', conflicts)) + More(root, "there are more conflicts than these");
     }
 
+    // The agent lists the oldest first.
+    private static void Draw(Screen screen, JsonElement root)
+    {
+        var table = new TerminalTable("CONFLICT", "AGE", "SERVICE", "PATH", "FIELD") { CutColumn = 3, KeepsOrder = true };
+        var first = "";
+        foreach (var conflict in root.GetProperty("conflicts").EnumerateArray())
+        {
+            var (id, age) = (Text(conflict, "id"), screen.AgeOf(conflict.GetProperty("lost"), "at"));
+            var row = table.Add(id, age, Text(conflict, "service"), screen.Path(Text(conflict, "path")), SubjectOf(conflict));
+            foreach (var side in (string[])["lost", "kept"])
+            {
+                if (!conflict.TryGetProperty(side, out var change)) continue;
+                var cells = Row(side, change, screen.IsWide ? int.MaxValue : ValueLengthMax);
+                var user = cells[3] == "-" ? "" : $" by {cells[3]}";
+                row.Note($"{side}: {cells[4]} (at {cells[2]}{user})", side == "lost" ? Style.Warning : Style.Plain);
+            }
+
+            if (Text(conflict, "reason") is not ("" or "-") and var reason) row.Note(reason);
+            if (first.Length == 0) first = id;
+        }
+
+        screen.Add(table, $"No conflicts at {Text(root, "site")}.");
+        screen.AddIfCut(root, "conflicts");
+        if (first.Length == 0) return;
+        screen.Text.Line();
+        screen.Advise("To bring back what was lost:", screen.Command("conflicts restore", first));
+        screen.Advise("To drop it:", screen.Command("conflicts dismiss", first));
+    }
+
+    private static string SubjectOf(JsonElement conflict) =>
+        Text(conflict, "field") is { Length: > 0 } field ? field : $"({Text(conflict, "kind")})";
+
     // Paths, fields and values are each too long for a table of one line a conflict.
     private static string Describe(JsonElement conflict, int valueLengthMax)
     {
-        var what = Text(conflict, "field") is { Length: > 0 } field ? field : $"({Text(conflict, "kind")})";
         var lost = Row("  lost", conflict.GetProperty("lost"), valueLengthMax);
-        return $"{Text(conflict, "id")}  {Text(conflict, "service")}  {Text(conflict, "path")}  {what}\n"
+        return $"{Text(conflict, "id")}  {Text(conflict, "service")}  {Text(conflict, "path")}  {SubjectOf(conflict)}\n"
             + TextTable.Format(lost, conflict.TryGetProperty("kept", out var kept) ? [Row("  kept", kept, valueLengthMax)] : [])
             + (Text(conflict, "reason") is not ("" or "-") and var reason ? $"  {reason}\n" : "");
     }

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Cheops.Agent.Api;
 using Cheops.Agent.Cli.Core;
+using Cheops.Agent.Translation.Text;
 using static Cheops.Agent.Cli.Core.ApiJson;
 using static Cheops.Agent.Cli.Replication.ReplicationRequests;
 
@@ -14,9 +15,13 @@ internal static class GroupCommands
     {
         Name = "groups",
         Summary = "list the replicant groups of this site: members, leader, how far each is",
+        Details = """
+            On a terminal each member has a row with its pending, failed and in-doubt operations. The leader also knows by how
+            many entries a member's log is behind.
+            """,
         Options = [CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
         Examples = ["cheops groups", "cheops groups -o json"],
-        Run = invocation => ShowAsync(invocation, ReplicationPaths.Groups, GroupsTable),
+        Run = invocation => ShowWithSitesAsync(invocation, ReplicationPaths.Groups, GroupsTable, GroupsScreen.List),
     };
 
     /// <summary><c>cheops replicants lead</c>.</summary>
@@ -31,7 +36,7 @@ internal static class GroupCommands
             """,
         Positionals =
         [
-            new("GROUP", "the group's sites, as 'cheops groups' prints them, such as 'Site1 & Site2'"),
+            new("GROUP", "the group's sites, as 'cheops groups' prints them, such as 'Site1 & Site2'; or the beginning of its id"),
             new("SITE", "the site that is to lead"),
         ],
         Options = [CommonOptions.Api, CommonOptions.EnvFile],
@@ -44,33 +49,52 @@ internal static class GroupCommands
         if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
         var reply = await client.GetAsync(ReplicationPaths.Groups);
         if (reply.Status != 200) return invocation.Fail(ExitCode.Failed, reply.Reason());
-        var wanted = invocation.Positionals[0].Split('&', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
-            .Order(StringComparer.Ordinal).ToArray();
-        using var document = JsonDocument.Parse(reply.Body);
-        foreach (var group in document.RootElement.GetProperty("groups").EnumerateArray())
+        var (name, leader) = (invocation.Positionals[0], invocation.Positionals[1]);
+        var wanted = name.Split('&', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Order(StringComparer.Ordinal);
+        var sites = string.Join(" & ", wanted);
+        var found = Format(reply.Body, root => Find(root, group => NameOf(group) == sites) is [var named, ..]
+            ? [named]
+            : Find(root, group => IdAbbreviation.Matches(name, Text(group, "id"))));
+        return found switch
         {
-            if (!SitesOf(group).SequenceEqual(wanted) || Merges(group)) continue;
-            return await ChangeAsync(
-                invocation,
-                $"{ReplicationPaths.Groups}/{group.GetProperty("id").GetString()}/lead/{Uri.EscapeDataString(invocation.Positionals[1])}",
-                _ => $"{invocation.Positionals[1]} leads {string.Join(" & ", wanted)}\n");
-        }
-
-        return invocation.Fail(ExitCode.Mistake, $"this site has no group {string.Join(" & ", wanted)}; 'cheops groups' lists them");
+            [] => invocation.Fail(ExitCode.Mistake, $"this site has no group {sites}; 'cheops groups' lists them"),
+            [[var id, var members]] => await ChangeAsync(
+                invocation, $"{ReplicationPaths.Groups}/{id}/lead/{Uri.EscapeDataString(leader)}", _ => $"{leader} leads {members}\n"),
+            _ => invocation.Fail(
+                ExitCode.Mistake,
+                $"{name} fits {found.Count} groups: {string.Join(", ", found.ConvertAll(static one => $"{one[0]} ({one[1]})"))}; "
+                + "give more of the id"),
+        };
     }
 
-    private static bool Merges(JsonElement group) => Text(group, "operator") == "&~";
+    // The id and the name of each group that can have a leader, and passes the filter.
+    private static List<string[]> Find(JsonElement root, Func<JsonElement, bool> filter)
+    {
+        var found = new List<string[]>();
+        foreach (var group in root.GetProperty("groups").EnumerateArray())
+        {
+            if (!Merges(group) && filter(group)) found.Add([Text(group, "id"), NameOf(group)]);
+        }
+
+        return found;
+    }
+
+    public static bool Merges(JsonElement group) => Text(group, "operator") == "&~";
+
+    public static string NameOf(JsonElement group) => string.Join(Merges(group) ? " &~ " : " & ", SitesOf(group));
+
+    public static string StateOf(JsonElement group) => Merges(group) ? "-" : group.GetProperty("awake").GetBoolean() ? "awake" : "asleep";
+
+    public static bool LacksWitness(JsonElement group) => Text(group, "witness") == "-" && SitesOf(group).Length == 2 && !Merges(group);
 
     private static string GroupsTable(JsonElement root) => TextTable.Format(
         ["GROUP", "WITNESS", "LEADER", "STATE", "TERM", "COMMITTED", "APPLIED", "OPEN", "DIVERGED", "PROBLEM"],
         [.. root.GetProperty("groups").EnumerateArray().Select(group => new[]
         {
-            string.Join(Merges(group) ? " &~ " : " & ", SitesOf(group)),
-            Text(group, "witness") is var witness && witness == "-" && SitesOf(group).Length == 2 && !Merges(group)
-                ? "no witness"
-                : witness,
+            NameOf(group),
+            LacksWitness(group) ? "no witness" : Text(group, "witness"),
             Text(group, "leader"),
-            Merges(group) ? "-" : group.GetProperty("awake").GetBoolean() ? "awake" : "asleep",
+            StateOf(group),
             Number(group, "term"),
             Number(group, "commitIndex"),
             Number(group, "appliedIndex"),

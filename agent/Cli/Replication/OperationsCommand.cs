@@ -37,7 +37,7 @@ internal static class OperationsCommand
     private static async Task<int> RunOperationsAsync(Invocation invocation)
     {
         var target = ReplicationPaths.Operations + Query(invocation, invocation.Has(Everything) ? "all=1" : null);
-        if (!invocation.Has(Watch)) return await ShowAsync(invocation, target, OperationsTable);
+        if (!invocation.Has(Watch)) return await ShowAsync(invocation, target, OperationsTable, Draw);
         if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
         for (var before = ""; ;)
         {
@@ -45,12 +45,22 @@ internal static class OperationsCommand
             if (reply.Status != 200) return invocation.Fail(ExitCode.Failed, reply.Reason());
             if (reply.Body != before)
             {
-                await invocation.Out.WriteAsync(invocation.WantsJson ? reply.Body : Format(reply.Body, OperationsTable) + "\n");
+                Screen.Print(invocation, reply.Body, static root => OperationsTable(root) + "\n", DrawWithTime);
                 await invocation.Out.FlushAsync();
                 before = reply.Body;
             }
 
             await Task.Delay(TimeSpan.FromMilliseconds(Bounds.HeartbeatMs), invocation.Context.Time);
+        }
+
+        void Draw(Screen screen, JsonElement root) => OperationsScreen.List(screen, root, invocation.Has(Everything));
+
+        // The ages of a table that stays on the screen count from this time.
+        void DrawWithTime(Screen screen, JsonElement root)
+        {
+            screen.Text.Line(invocation.Context.Time.GetUtcNow().ToString("u", CultureInfo.InvariantCulture), Style.Quiet);
+            Draw(screen, root);
+            screen.Text.Line();
         }
     }
 
@@ -65,15 +75,18 @@ internal static class OperationsCommand
             string.Join("; ", one.GetProperty("sites").EnumerateObject().Select(site => Step(site.Name, site.Value))),
         })]) + More(root, "there are more operations than these newest ones of each group");
 
-    private static string Step(string site, JsonElement step)
+    private static string Step(string site, JsonElement step) =>
+        $"{site}={Text(step, "step")}{(ReasonOf(step) is { Length: > 0 } reason ? $" ({reason})" : "")}";
+
+    /// <summary>Why a site waits, or what its service has responded; empty when neither is known.</summary>
+    public static string ReasonOf(JsonElement step)
     {
-        var word = $"{site}={Text(step, "step")}";
-        if (step.TryGetProperty("waits", out var waits)) return $"{word} ({waits.GetString()})";
-        if (!step.TryGetProperty("answer", out var answer) || answer.GetString() is not { Length: > 0 } text) return word;
+        if (step.TryGetProperty("waits", out var waits)) return waits.GetString() ?? "";
+        if (!step.TryGetProperty("answer", out var answer) || answer.GetString() is not { Length: > 0 } text) return "";
         var said = string.Concat(ResponseText.MessageIn(text).Select(c => Printable.IsControl(c) || c == '\uFFFD' ? ' ' : c));
 
         // A command that is cut would name another resource.
         if (said.Length > AnswerLengthMax && !said.Contains("cheops ", StringComparison.Ordinal)) said = said[..AnswerLengthMax] + "…";
-        return $"{word} ({Number(step, "status")}: {said})";
+        return $"{Number(step, "status")}: {said}";
     }
 }

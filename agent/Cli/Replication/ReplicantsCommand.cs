@@ -15,28 +15,46 @@ internal static class ReplicantsCommand
     public static readonly Command Command = new()
     {
         Name = "replicants",
-        Summary = "list the replicated resources of this site, with their replicas' ids",
+        Summary = "list the replicated resources of this site, or describe one",
+        Details = """
+            On a terminal, READY counts the sites that are reachable and have the replica with all its changes.
+            With REPLICANT it shows that one's sites, operations and needs, and the command for what is wrong with it.
+            Give the path of a replicant that has the name of a subcommand, such as 'check'.
+            """,
+        Positionals = [Replicant with { IsOptional = true }],
         Options = [Service, Limit, CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
-        Examples = ["cheops replicants", "cheops replicants -s kube -o json | jq '.replicants[].path'"],
-        Run = invocation => ShowAsync(invocation, ReplicationPaths.Replicants + Query(invocation), ReplicantsTable),
+        Examples =
+        [
+            "cheops replicants",
+            "cheops replicants /apis/apps/v1/namespaces/default/deployments/web",
+            "cheops replicants -s kube -o json | jq '.replicants[].path'",
+        ],
+        Run = static invocation => invocation.Positionals switch
+        {
+            [] => ShowWithSitesAsync(invocation, ReplicationPaths.Replicants + Query(invocation), ReplicantsTable, ReplicantsScreen.List),
+            [""] => Task.FromResult(invocation.Fail(ExitCode.Mistake, "REPLICANT is empty")),
+            _ => ShowWithSitesAsync(invocation, PathOf(invocation) + Query(invocation), null, ReplicantScreen.Describe),
+        },
     };
 
     private static string ReplicantsTable(JsonElement root) => TextTable.Format(
         ["SERVICE", "RESOURCE", "PATH", "REPLICAS"],
-        [.. root.GetProperty("replicants").EnumerateArray().Select(one => new[]
-        {
-            Text(one, "service"),
-            KindOf(Text(one, "resource"), Text(one, "path")),
-            Text(one, "path"),
-            string.Join("; ", one.GetProperty("replicas").EnumerateObject().Select(replica => Replica(replica, Text(one, "metaId"))))
-                + (Has(one, "movingTo") ? $" (moves to {string.Join(" & ", Texts(one, "movingTo"))})" : "")
-                + (Has(one, "rivals") ? $" ({string.Join(" and ", Texts(one, "rivals"))} overwrite each other's changes)" : "")
-                + (Shares(one) is { Length: > 0 } shares ? $" ({shares})" : ""),
-        })]) + More(root, "there are more replicants than these");
+        [.. root.GetProperty("replicants").EnumerateArray()
+            .Select(one => new[] { Text(one, "service"), KindOf(one), Text(one, "path"), ReplicasOf(one) })])
+        + More(root, "there are more replicants than these");
+
+    /// <summary>All that a list knows of a replicant's replicas, in one line.</summary>
+    public static string ReplicasOf(JsonElement one) =>
+        string.Join("; ", one.GetProperty("replicas").EnumerateObject().Select(replica => Replica(replica, Text(one, "metaId"))))
+        + (Has(one, "movingTo") ? $" (moves to {string.Join(" & ", Texts(one, "movingTo"))})" : "")
+        + (Has(one, "rivals") ? $" ({string.Join(" and ", Texts(one, "rivals"))} overwrite each other's changes)" : "")
+        + (Shares(one) is { Length: > 0 } shares ? $" ({shares})" : "");
 
     // What a profile knows by one template for many kinds has the kind's name in its path alone.
-    private static string KindOf(string resource, string path) =>
-        path.Split('/') is [.., var kind, _] && !kind.EndsWith(resource, StringComparison.Ordinal) ? kind : resource;
+    public static string KindOf(JsonElement one) =>
+        Text(one, "path").Split('/') is [.., var kind, _] && !kind.EndsWith(Text(one, "resource"), StringComparison.Ordinal)
+            ? kind
+            : Text(one, "resource");
 
     private static string Replica(JsonProperty replica, string metaId)
     {

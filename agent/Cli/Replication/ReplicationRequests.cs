@@ -13,7 +13,7 @@ internal static class ReplicationRequests
     public static readonly Option Limit =
         new("--limit", "N", "at most so many; of operations, the newest of each group (default: 1000)") { IsNumber = true };
 
-    public static readonly Positional Replicant = new("REPLICANT", "its path, or its meta-id, as 'cheops replicants' lists them");
+    public static readonly Positional Replicant = new("REPLICANT", "its path or its meta-id, whole or as 'cheops replicants' shows it");
 
     /// <summary>The query with <c>--service</c>, <c>--limit</c> and those of <paramref name="more"/> that are not null.</summary>
     /// <param name="invocation">The command.</param>
@@ -29,14 +29,36 @@ internal static class ReplicationRequests
     public static string PathOf(Invocation invocation) =>
         $"{ReplicationPaths.Replicants}/{Uri.EscapeDataString(invocation.Positionals[0])}";
 
-    public static async Task<int> ShowAsync(Invocation invocation, string target, Func<JsonElement, string> table)
+    /// <summary>Gets something and prints it, as <see cref="Screen.Print"/> does.</summary>
+    public static async Task<int> ShowAsync(
+        Invocation invocation, string target, Func<JsonElement, string> plain, Action<Screen, JsonElement>? draw = null)
     {
         if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
         var reply = await client.GetAsync(target);
-        if (reply.Status != 200) return invocation.Fail(ExitCode.Failed, reply.Reason());
-        await invocation.Out.WriteAsync(invocation.WantsJson ? reply.Body : ApiJson.Format(reply.Body, table));
+        if (reply.Status != 200) return FailByName(invocation, reply);
+        Screen.Print(invocation, reply.Body, plain, draw);
         return ExitCode.Ok;
     }
+
+    /// <summary>The same for a screen that shows which sites are unreachable.</summary>
+    public static async Task<int> ShowWithSitesAsync(
+        Invocation invocation, string target, Func<JsonElement, string>? plain, Action<Screen, JsonElement, SiteStates> draw)
+    {
+        if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
+        var reply = await client.GetAsync(target);
+        if (reply.Status != 200) return FailByName(invocation, reply);
+        var sites = Screen.IsUsedBy(invocation) || (plain is null && !invocation.WantsJson) ? await SiteStates.AskAsync(client) : null;
+        Screen.Print(invocation, reply.Body, plain, (screen, root) => draw(screen, root, sites!));
+        return ExitCode.Ok;
+    }
+
+    // A name that means nothing may be a mistyped subcommand.
+    private static int FailByName(Invocation invocation, ApiReply reply) => reply.Status != 404 ? Fail(invocation, reply)
+        : invocation.SubcommandHint.Length > 0
+            ? invocation.Fail(ExitCode.Mistake, $"nothing is named '{invocation.Positionals[0]}'{invocation.SubcommandHint}")
+        : invocation.Positionals is [{ Length: > 0 }] && reply.Body.Contains("problem:not-found\"", StringComparison.Ordinal)
+            ? invocation.Fail(ExitCode.Failed, "the agent is older than this command; after an upgrade, restart the agent")
+        : Fail(invocation, reply);
 
     public static async Task<int> ChangeAsync(
         Invocation invocation, string target, Func<string, string>? tell, Func<string, bool>? isDone = null)

@@ -15,7 +15,8 @@ internal static class ResolveCommands
 
     private static readonly Option LocalId = new("--local-id", "ID", "of a create: the id that the service there gave to what was created");
 
-    private static readonly Positional Id = new("ID", "the operation's id, as 'cheops operations' and the field Cheops-Operation tell it");
+    private static readonly Positional Id =
+        new("ID", "the operation's id, from 'cheops operations' or the header Cheops-Operation; or its beginning");
 
     /// <summary><c>cheops operations retry</c>.</summary>
     public static readonly Command Retry = Resolving(
@@ -86,11 +87,13 @@ internal static class ResolveCommands
     private static async Task<int> RunSkipAsync(Invocation invocation)
     {
         if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
-        var target = $"{ReplicationPaths.Operations}/{Uri.EscapeDataString(invocation.Positionals[0])}";
-        var reply = await client.GetAsync(target);
-        if (reply.Status != 200) return invocation.Fail(ExitCode.Failed, reply.Reason());
+        var reply = await client.GetAsync($"{ReplicationPaths.Operations}/{Uri.EscapeDataString(invocation.Positionals[0])}");
+        if (reply.Status != 200) return Fail(invocation, reply);
         var text = invocation.WantsJson ? "" : Format(reply.Body, operation => LeftOutText(operation, invocation.Value(AtSite)));
-        target += $"/skip{SiteQuery(invocation)}";
+
+        // By the whole id, so that the operation that is skipped is the one that is described.
+        var id = Format(reply.Body, static operation => Raw(operation, "id"));
+        var target = $"{ReplicationPaths.Operations}/{Uri.EscapeDataString(id)}/skip{SiteQuery(invocation)}";
         return await ChangeAsync(invocation, target, body => invocation.WantsJson ? body : Format(body, root =>
             Text(root, "gaveUp") is var run and not "-"
                 ? $"{invocation.Value(AtSite) ?? "this site"} no longer waits for {run}; it keeps the changes that waited, and goes on\n"

@@ -76,7 +76,7 @@ public sealed class CommandLineTests : IDisposable
     [Theory]
     [InlineData("sitess", "did you mean 'sites'?")]
     [InlineData("sites --outptu json", "did you mean '--output'?")]
-    [InlineData("sites --output xml", "table or json")]
+    [InlineData("sites --output xml", "table or wide or json")]
     [InlineData("sites --output", "needs a value")]
     [InlineData("sites --api a --api b", "given twice")]
     [InlineData("sites extra", "more than it takes")]

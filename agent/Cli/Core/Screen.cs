@@ -1,0 +1,94 @@
+using System.Text.Json;
+using Cheops.Agent.Translation.Text;
+
+namespace Cheops.Agent.Cli.Core;
+
+/// <summary>A command's output for a person, while it is put together.</summary>
+internal sealed class Screen(Invocation invocation)
+{
+    private readonly Dictionary<string, string> _byAbbreviation = [];
+    private readonly DateTimeOffset _now = invocation.Context.Time.GetUtcNow();
+
+    public StyledText Text { get; } = new();
+
+    /// <summary>Whether all columns and whole ids are shown, and nothing is cut.</summary>
+    public bool IsWide => invocation.Context.OutTerminal is null || invocation.Value(CommonOptions.Output) == "wide";
+
+    public int Width => IsWide ? int.MaxValue : invocation.Context.OutTerminal!.Width;
+
+    /// <summary>Whether a command prints for a person. Otherwise its text is the one that scripts rely on.</summary>
+    public static bool IsUsedBy(Invocation invocation) => invocation.Context.OutTerminal is not null && !invocation.WantsJson;
+
+    /// <summary>Prints a response of the API as JSON, for a person, or as text for scripts.</summary>
+    /// <param name="invocation">The command.</param>
+    /// <param name="body">The response.</param>
+    /// <param name="plain">Gives the text for scripts; null where that is the screen without styles.</param>
+    /// <param name="draw">Fills the screen; null where a person gets the text for scripts.</param>
+    public static void Print(Invocation invocation, string body, Func<JsonElement, string>? plain, Action<Screen, JsonElement>? draw)
+    {
+        if (invocation.WantsJson) invocation.Out.Write(body);
+        else if (plain is not null && (draw is null || !IsUsedBy(invocation))) invocation.Out.Write(ApiJson.Format(body, plain));
+        else if (invocation.Context.OutTerminal is { } terminal) terminal.Write(ApiJson.Format(body, Draw));
+        else invocation.Out.Write(ApiJson.Format(body, Draw).ToString());
+
+        StyledText Draw(JsonElement root)
+        {
+            var screen = new Screen(invocation);
+            draw!(screen, root);
+            return screen.Text;
+        }
+    }
+
+    /// <summary>Takes note of an id that will be shown, so that no two get the same abbreviation.</summary>
+    public void Expect(string id)
+    {
+        var abbreviation = IdAbbreviation.Of(id);
+        if (!_byAbbreviation.TryAdd(abbreviation, id) && _byAbbreviation[abbreviation] != id) _byAbbreviation[abbreviation] = "";
+    }
+
+    /// <summary>An id as it is shown, in a form that commands accept.</summary>
+    public string Id(string id) =>
+        !IsWide && IdAbbreviation.Of(id) is var abbreviation && _byAbbreviation.GetValueOrDefault(abbreviation, id) == id
+            ? abbreviation
+            : id;
+
+    /// <summary>A replicant's path with its last segment as <see cref="Id"/> gives it.</summary>
+    public string Path(string path) => path[..(path.LastIndexOf('/') + 1)] + Id(path[(path.LastIndexOf('/') + 1)..]);
+
+    /// <summary>How long ago a member's time is; negative for the future.</summary>
+    public TimeSpan Since(JsonElement of, string name) => _now - of.GetProperty(name).GetDateTimeOffset();
+
+    public string AgeOf(JsonElement of, string name) => Age.Of(Since(of, name));
+
+    /// <summary>The first <paramref name="narrow"/> of a row's cells or headings; all of them when <see cref="IsWide"/>.</summary>
+    public T[] Columns<T>(int narrow, params T[] all)
+        where T : class => IsWide ? all : all[..narrow];
+
+    /// <summary>A command to copy, quoted for the shell. It reaches the agent that this command has reached.</summary>
+    public string Command(string command, params string[] words)
+    {
+        if (invocation.Value(CommonOptions.Api) is { } api) words = [.. words, CommonOptions.Api.Name, api];
+        else if (invocation.Value(CommonOptions.EnvFile) is { } file) words = [.. words, CommonOptions.EnvFile.Name, file];
+        return Shell.Command($"cheops {command}", words);
+    }
+
+    /// <summary>Adds a table, or a sentence if it has no rows.</summary>
+    public void Add(TerminalTable table, string ifEmpty)
+    {
+        if (table.Count == 0) Text.Line(table.Indent + ifEmpty);
+        else Text.Append(table.Render(Width));
+    }
+
+    /// <summary>Says so if the agent has cut a list.</summary>
+    public void AddIfCut(JsonElement list, string what)
+    {
+        if (list.GetProperty("more").GetBoolean()) Text.Line($"There are more {what} than these: --limit N shows more.", Style.Warning);
+    }
+
+    /// <summary>Adds a sentence, and below it a command on a line of its own.</summary>
+    public void Advise(string sentence, string command) =>
+        Text.Line(Proto.Printable.Line(sentence)).Append("  ").Line(command, Style.Strong);
+
+    /// <summary>A number with its noun, such as <c>1 operation</c> or <c>2 operations</c>.</summary>
+    public static string Count(long count, string noun) => $"{count} {noun}{(count == 1 ? "" : "s")}";
+}
