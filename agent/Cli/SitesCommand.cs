@@ -76,8 +76,8 @@ internal static class SitesCommand
     }
 
     private static string LinkOf(JsonElement site, bool isLinked) =>
-        (!isLinked ? "none" : ApiJson.Has(site, "through") ? $"through {Text(site, "through")}" : "direct")
-        + (IsUnproven(site) ? ", unproven" : "");
+        !isLinked ? "none"
+        : (ApiJson.Has(site, "through") ? $"through {Text(site, "through")}" : "direct") + (IsUnproven(site) ? ", unproven" : "");
 
     private static bool IsUnproven(JsonElement site) => site.TryGetProperty("proven", out var proven) && !proven.GetBoolean();
 

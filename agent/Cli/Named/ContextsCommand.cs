@@ -20,7 +20,7 @@ internal static class ContextsCommand
     public static readonly Command Command = new()
     {
         Name = "contexts",
-        Summary = "make a kubeconfig's contexts for scopes: one for each site, everywhere, each, deep, and those you name",
+        Summary = "add kubeconfig contexts: one a site, everywhere, each, deep, your own",
         Details = """
             kubectl, Helm, k9s and whatever else reads a kubeconfig then choose a scope by its context:
               kubectl --context everywhere get pods -A

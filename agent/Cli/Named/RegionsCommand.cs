@@ -24,7 +24,7 @@ internal static class RegionsCommand
     public static readonly Command Command = new()
     {
         Name = "regions",
-        Summary = "give a cloud in clouds.yaml regions for scopes: one for each site, one for all, and those you name",
+        Summary = "add regions to clouds.yaml: one a site, one for all, your own",
         Details = """
             The openstack command, and whatever else uses openstacksdk, then chooses a scope by a region, without a plug-in:
               openstack --os-cloud edge --os-region-name everywhere server list

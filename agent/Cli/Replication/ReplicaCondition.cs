@@ -35,6 +35,8 @@ internal sealed class ReplicaCondition(string site, JsonElement replica, Styled 
     // A state that this version does not know is shown, and is not ready.
     private static Styled WordFor(string site, string service, JsonElement replica, SiteStates sites) => Text(replica, "state") switch
     {
+        _ when Has(replica, "failedOperations") => new Styled("failed", Style.Error),
+        _ when Has(replica, "inDoubtOperations") => new Styled("in-doubt", Style.Error),
         ("missing" or "differs") and var state => new Styled(state, Style.Error),
         _ when Has(replica, "notAllowed") => new Styled("not allowed", Style.Error),
         _ when sites.TroubleOf(site) is { Length: > 0 } state => new Styled(state, Style.Warning),

@@ -83,13 +83,12 @@ internal static class ReplicantScreen
                 if (total.Value.TryGetProperty(replica.Site, out var share)) shares.Add($"{total.Name}={share.GetRawText()}");
             }
 
-            var row = table.Add(
-                replica.Site, replica.Word, Number(json, "pendingOperations"), Text(json, "localId"), string.Join(", ", shares));
-            if (Has(json, "detail")) row.Note(Text(json, "detail"), replica.Word.Style);
+            var id = Text(json, "localId") + (Text(json, "state") == "knownByNameOnly" ? " (known by name only)" : "");
+            var row = table.Add(replica.Site, replica.Word, Number(json, "pendingOperations"), id, string.Join(", ", shares));
+            if (Has(json, "detail")) row.Note($"{Text(json, "state")}: {Text(json, "detail")}", Style.Error);
             if (Has(json, "notAllowed")) row.Note(Text(json, "notAllowed"), Style.Error);
             if (Has(json, "localPath")) row.Note($"path there: {Text(json, "localPath")}");
             if (Has(json, "ownFields")) row.Note($"own fields: {string.Join(", ", Texts(json, "ownFields"))}");
-            if (Text(json, "state") == "knownByNameOnly") row.Note("known by name only", Style.Quiet);
         }
 
         return table;
@@ -108,14 +107,14 @@ internal static class ReplicantScreen
         return table;
     }
 
-    // A sentence and a command; nothing for a replica that needs no person.
+    // A sentence and a command; nothing for a replica that needs no person, or whose operations have the advice.
     private static string[] AdviceFor(Screen screen, JsonElement root, ReplicaCondition replica)
     {
         var (site, isHere) = (replica.Site, replica.Site == Text(root, "site"));
         string[] name = [Raw(root, "path"), "-s", Raw(root, "service")];
         return replica.Word.Text switch
         {
-            "ready" or "behind" or "not created yet" => [],
+            "ready" or "behind" or "not created yet" or "failed" or "in-doubt" => [],
             "missing" or "differs" when isHere =>
                 ["To restore this site's replica, run at a site whose replica is right:", Shell.Command("cheops replicants repair", name)],
             "missing" or "differs" =>

@@ -25,9 +25,10 @@ internal static class ReplicantsScreen
         if (troubled.Count == 0) return;
 
         var first = (troubled.Find(static row => row.Status.Style == Style.Error) ?? troubled[0]).Json;
+        var unready = troubled.FindAll(static row => !row.Replicas.TrueForAll(static one => one.IsReady)).Count;
         screen.Text.Line();
         screen.Advise(
-            $"{troubled.Count} of {Screen.Count(rows.Count, "replicant")} {(troubled.Count == 1 ? "has" : "have")} a status. For details:",
+            $"{(unready > 0 ? $"Not ready: {unready} of {Screen.Count(rows.Count, "replicant")}. " : "")}For details and what to do:",
             screen.Command("replicants", screen.Path(Raw(first, "path")), "-s", Raw(first, "service")));
     }
 
@@ -51,7 +52,9 @@ internal static class ReplicantsScreen
         }
 
         if (table.Count > 0) screen.Text.Append(table.Render(screen.Width)).Line();
-        if (repair.Length > 0) screen.Advise("If this site's replica is right, give the others the same:", repair);
+        if (repair.Length == 0) return;
+        screen.Advise("If this site's replica is right, give the others the same:", repair);
+        screen.Text.Line();
     }
 
     public static void AtRisk(Screen screen, JsonElement root)

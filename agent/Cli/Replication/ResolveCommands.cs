@@ -20,7 +20,7 @@ internal static class ResolveCommands
 
     /// <summary><c>cheops operations retry</c>.</summary>
     public static readonly Command Retry = Resolving(
-        "retry", "carry out again what failed, or is in doubt, at a site; or what waits for its user, as the site itself", AllWaiting) with
+        "retry", "execute again at a site what failed, is in doubt, or waits for its user", AllWaiting) with
     {
         Details = """
             --all serves a site that comes back after its users' tokens have expired: wherever its service

@@ -55,6 +55,8 @@ internal sealed class ReplicationStatus(
             var finding = seemsIntact && last is { IsWrong: true } ? last : null;
             return new ReplicaView(member, record.LocalIds.GetValueOrDefault(member), pending, finding?.State ?? state, finding)
             {
+                FailedOperations = backlog?.Failed.Count(operation => operation.StepAt(member) == SiteStep.Failed) ?? 0,
+                InDoubtOperations = backlog?.Queue.Count(operation => operation.StepAt(member) == SiteStep.InDoubt) ?? 0,
                 OwnFields = index.Differences.NamesAt(record, member),
                 NotAllowed = member == site || !mesh.IsNarrowed() || !mesh.Sites.Any(known => known.Name == member)
                     ? null

@@ -16,6 +16,12 @@ internal sealed record ReplicaView(string Site, string? LocalId, int PendingOper
     /// <summary>Why the replica and this site's do not follow each other; null when they do.</summary>
     public string? NotAllowed { get; init; }
 
+    /// <summary>The number of unresolved operations that have failed at the site. They are not among the pending ones.</summary>
+    public int FailedOperations { get; init; }
+
+    /// <summary>The number of pending operations that are in doubt at the site.</summary>
+    public int InDoubtOperations { get; init; }
+
     /// <summary>The names of the fields in which it differs on purpose.</summary>
     public string[] OwnFields { get; init; } = [];
 }

@@ -110,6 +110,8 @@ internal static class StatusJson
             json.WriteString("localId", address?.Id);
             if (address is { Kind: AddressKind.Elsewhere, Detail: var path }) json.WriteString("localPath", path);
             json.WriteNumber("pendingOperations", replica.PendingOperations);
+            if (replica.FailedOperations > 0) json.WriteNumber("failedOperations", replica.FailedOperations);
+            if (replica.InDoubtOperations > 0) json.WriteNumber("inDoubtOperations", replica.InDoubtOperations);
             json.WriteString("state", WordFor(replica.State));
             json.WriteUnlessEmpty("notAllowed", replica.NotAllowed);
             if (replica.OwnFields.Length > 0)
