@@ -7,7 +7,7 @@ using Cheops.Agent.Transport;
 namespace Cheops.Agent.Membership;
 
 /// <summary>What a site's membership is made from.</summary>
-internal sealed record MembersParts
+internal sealed class MembersParts
 {
     /// <summary>This site.</summary>
     public required string Site { get; init; }

@@ -274,7 +274,7 @@ public sealed record ResourceProfile
     public ImmutableArray<FieldPath> Summed { get; init; } = [];
 
     /// <summary>Paths below an item, each with its leading slash, and what becomes of requests to them.</summary>
-    public FrozenDictionary<string, ActionRule> Actions { get; init; } = FrozenDictionary<string, ActionRule>.Empty;
+    public IReadOnlyDictionary<string, ActionRule> Actions { get; init; } = new Dictionary<string, ActionRule>();
 
     /// <summary>Marks by which a request says that it changes nothing: it is never replicated.</summary>
     public ImmutableArray<RequestMark> Never { get; init; } = [];
@@ -286,8 +286,8 @@ public sealed record ResourceProfile
     public ImmutableArray<OperationProfile> Operations { get; init; } = [];
 
     /// <summary>How two operations made apart are merged, for each ordered pair of kinds.</summary>
-    public FrozenDictionary<(string First, string Second), Resolution> Resolution { get; init; } =
-        FrozenDictionary<(string First, string Second), Resolution>.Empty;
+    public IReadOnlyDictionary<(string First, string Second), Resolution> Resolution { get; init; } =
+        new Dictionary<(string First, string Second), Resolution>();
 }
 
 /// <summary>A kind of resource that another service is asked to make, and that belongs to its site.</summary>

@@ -284,7 +284,7 @@ internal sealed class ResourceReader
         return [.. made];
     }
 
-    private static FrozenDictionary<string, ActionRule>? ReadActions(ProfileObject document)
+    private static Dictionary<string, ActionRule>? ReadActions(ProfileObject document)
     {
         if (document.Object("actions") is not { } all)
             return null;
@@ -297,7 +297,7 @@ internal sealed class ResourceReader
                 actions[name.TrimEnd('/')] = all.ChoiceOf(rule, path, ActionRule.Never, ("operation", ActionRule.Operation), ("never", ActionRule.Never), ("local", ActionRule.Local), ("asItem", ActionRule.AsItem));
         }
 
-        return actions.ToFrozenDictionary();
+        return actions;
     }
 
     private ImmutableArray<OperationProfile>? ReadOperations(ProfileObject document)
@@ -331,7 +331,7 @@ internal sealed class ResourceReader
         return operations.ToImmutable();
     }
 
-    private FrozenDictionary<(string, string), Resolution>? ReadResolution(ProfileObject document, string[] kinds)
+    private Dictionary<(string, string), Resolution>? ReadResolution(ProfileObject document, string[] kinds)
     {
         if (document.Object("resolution") is not { } rows)
             return null;
@@ -352,7 +352,7 @@ internal sealed class ResourceReader
             }
         }
 
-        return resolution.ToFrozenDictionary();
+        return resolution;
     }
 
     private static void CheckKind(ProfileObject document, string kind, string path, string[] kinds)

@@ -16,7 +16,7 @@ using Cheops.Store.Table;
 namespace Cheops.Agent.Replication;
 
 /// <summary>What replication at a site is made from.</summary>
-internal sealed record SiteReplicationParts
+internal sealed class SiteReplicationParts
 {
     public required string Site { get; init; }
 

@@ -13,7 +13,7 @@ internal interface ICollaboration
 }
 
 /// <summary>Which collaboration carries out which kind of plan. A plan's way through the code begins here.</summary>
-internal sealed record Collaborations
+internal sealed class Collaborations
 {
     /// <summary>One site: <see cref="Requests.OneSite"/>.</summary>
     public required ICollaboration OneSite { get; init; }

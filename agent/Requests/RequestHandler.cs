@@ -9,7 +9,7 @@ using Cheops.Proto.Scopes;
 namespace Cheops.Agent.Requests;
 
 /// <summary>What the steps of a request are made from.</summary>
-internal sealed record RequestSteps
+internal sealed class RequestSteps
 {
     public required ProfileSet Profiles { get; init; }
 

@@ -25,7 +25,7 @@ internal sealed class CollectionDeletions(string site, Places places, IBodyStore
     /// <param name="request">The request.</param>
     /// <param name="sites">The sites.</param>
     /// <param name="here">Deletes what this site has, with its replicants; null to do as at the others.</param>
-    public async ValueTask<bool> TryAsync(PlannedRequest request, SitesAsked sites, Func<PlannedRequest, ValueTask>? here = null)
+    public async Task<bool> TryAsync(PlannedRequest request, SitesAsked sites, Func<PlannedRequest, ValueTask>? here = null)
     {
         // 1.
         var exchange = request.Exchange;
@@ -57,7 +57,7 @@ internal sealed class CollectionDeletions(string site, Places places, IBodyStore
 
     /// <summary>Sends the deletion to each site that has what it names. Where none has, the nearest says so.</summary>
     /// <remarks>The first response waits on its connection.</remarks>
-    public async ValueTask DeleteAsync(
+    public async Task DeleteAsync(
         PlannedRequest request, SitesAsked sites, HashSet<string> having, AskedSites asked, Func<PlannedRequest, ValueTask>? here = null)
     {
         var exchange = request.Exchange;

@@ -28,7 +28,7 @@ internal sealed class DividedTrials(string site, Places places, IBodyStore bodie
     /// <summary>Answers the request, unless this site has no share of what it names.</summary>
     /// <param name="request">The dry run.</param>
     /// <param name="known">What is known of the sites.</param>
-    public async ValueTask<bool> TryAsync(PlannedRequest request, ImmutableArray<SiteStatus> known)
+    public async Task<bool> TryAsync(PlannedRequest request, ImmutableArray<SiteStatus> known)
     {
         var exchange = request.Exchange;
         var path = exchange.Path.ToArray();

@@ -23,7 +23,7 @@ namespace Cheops.Agent.Spread;
 internal sealed class DividedWatches(string site, Places places, IMesh mesh, IReplicantIndex replicants)
 {
     /// <summary>Answers the request, unless this site cannot be watched from there: it says why.</summary>
-    public async ValueTask<bool> TryAsync(PlannedRequest request)
+    public async Task<bool> TryAsync(PlannedRequest request)
     {
         var exchange = request.Exchange;
         var query = new WatchQuery(Encoding.UTF8.GetString(exchange.Target), request.Profile.Lists);

@@ -23,7 +23,7 @@ namespace Cheops.Agent.Spread;
 internal sealed class JoinedWatches(string site, Places places, IMesh mesh, IReplicantIndex replicants)
 {
     /// <summary>Answers the request, unless none of the sites can be watched and there are alternatives.</summary>
-    public async ValueTask<bool> TryAsync(PlannedRequest request, SitesAsked sites)
+    public async Task<bool> TryAsync(PlannedRequest request, SitesAsked sites)
     {
         var exchange = request.Exchange;
         var query = new WatchQuery(Encoding.UTF8.GetString(exchange.Target), request.Profile.Lists);

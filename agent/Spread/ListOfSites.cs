@@ -47,7 +47,7 @@ internal sealed class ListOfSites(string site, Places places, IReplicantIndex re
     /// <summary>1. Looks at the responses.</summary>
     /// <returns>The query by which the sites have to be asked again; null when their responses will do.</returns>
     /// <exception cref="IOException">A response broke off.</exception>
-    public async ValueTask<ListQuery?> LookAsync()
+    public async Task<ListQuery?> LookAsync()
     {
         _have = [.. Asked.All.Where(static one => one.Has)];
         _surveys = await Task.WhenAll(_have.Select(SurveyAsync).ToArray());
@@ -62,7 +62,7 @@ internal sealed class ListOfSites(string site, Places places, IReplicantIndex re
 
     /// <summary>Answers the request, unless none of the sites has a list and there are alternatives.</summary>
     /// <exception cref="IOException">The lists cannot be joined, and the client is still to be answered.</exception>
-    public async ValueTask<bool> TryAnswerAsync()
+    public async Task<bool> TryAnswerAsync()
     {
         Asked.AddTo(sites.Trail);
         if (_have.Length == 0)

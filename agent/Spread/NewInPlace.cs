@@ -29,7 +29,7 @@ internal sealed class NewInPlace(string site, Places places, IBodyStore bodies)
     /// <param name="request">The request.</param>
     /// <param name="others">The other sites.</param>
     /// <param name="make">Makes it here, and answers the client.</param>
-    public async ValueTask<bool> TryAsync(PlannedRequest request, SitesAsked others, Func<PlannedRequest, ValueTask> make)
+    public async Task<bool> TryAsync(PlannedRequest request, SitesAsked others, Func<PlannedRequest, ValueTask> make)
     {
         var exchange = request.Exchange;
         if (exchange.Request.Framing == BodyFraming.None || ResourceOf(request) is not { Visibility: Visibility.Global, IdChosenBy: IdChooser.Client } resource) return false;

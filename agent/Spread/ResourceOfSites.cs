@@ -25,7 +25,7 @@ internal sealed class ResourceOfSites(string site, Places places, IReplicantInde
     /// <param name="sites">The sites.</param>
     /// <param name="make">Answers a request that makes or deletes the resource, where none has it; null for the first site.</param>
     /// <param name="parent">The path of the resource below which the request acts (<see cref="ParentOf"/>); null for none.</param>
-    public async ValueTask<bool> TryAsync(PlannedRequest request, SitesAsked sites, Func<ValueTask>? make = null, byte[]? parent = null)
+    public async Task<bool> TryAsync(PlannedRequest request, SitesAsked sites, Func<ValueTask>? make = null, byte[]? parent = null)
     {
         var exchange = request.Exchange;
         var path = parent ?? exchange.ResourcePath.ToArray();

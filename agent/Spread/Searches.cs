@@ -13,7 +13,7 @@ namespace Cheops.Agent.Spread;
 internal sealed class Searches(Places places)
 {
     /// <summary>Answers the request, unless nothing is found at the site and there are alternatives.</summary>
-    public async ValueTask<bool> TryAsync(PlannedRequest request, SitesAsked sites)
+    public async Task<bool> TryAsync(PlannedRequest request, SitesAsked sites)
     {
         var exchange = request.Exchange;
         var asked = new AskedSites([new AskedSite(sites.Names[0], await places.TryAsync(request, sites.Names[0]))], sites.Known);

@@ -57,7 +57,7 @@ internal sealed class UnjoinedReads(string site, Places places, IBodyStore bodie
     /// </summary>
     /// <param name="request">The request.</param>
     /// <param name="sites">The sites.</param>
-    public async ValueTask<bool> TryAsync(PlannedRequest request, SitesAsked sites)
+    public async Task<bool> TryAsync(PlannedRequest request, SitesAsked sites)
     {
         var exchange = request.Exchange;
         await using var own = request.Kept is null ? KeptBodyOf(exchange) : null;

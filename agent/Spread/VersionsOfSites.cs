@@ -17,7 +17,7 @@ internal sealed class VersionsOfSites(Places places)
     private static readonly CallLimits Limits = new(Bounds.SummedAnswerSizeMax, Bounds.ListHeadsTimeMaxMs);
 
     /// <summary>Answers the request; false when the nearest site has no such document, and the client is still to be answered.</summary>
-    public async ValueTask<bool> TryAsync(PlannedRequest request, SitesAsked sites)
+    public async Task<bool> TryAsync(PlannedRequest request, SitesAsked sites)
     {
         var (exchange, nearest) = (request.Exchange, sites.NearestFirst().First());
         var versions = new CommonVersions(request.Profile.Discovery!);

@@ -30,8 +30,10 @@ internal sealed class WorkQueue<TKey>(Func<TKey, Task<WorkResult>> attempt, Back
     private int _count;
     private Task _batch = Task.CompletedTask;
 
-    private sealed class Item
+    private sealed class Item(TKey key)
     {
+        public TKey Key => key;
+
         /// <summary>The place in the queue. A retry goes to the back, so that a failing key starves no other.</summary>
         public long Sequence { get; set; }
 
@@ -62,7 +64,7 @@ internal sealed class WorkQueue<TKey>(Func<TKey, Task<WorkResult>> attempt, Back
     /// <summary>The keys that are queued now.</summary>
     public TKey[] Keys()
     {
-        lock (_gate) return [.. _items.Keys];
+        lock (_gate) return Array.ConvertAll(Items(), static item => item.Key);
     }
 
     /// <summary>Queues a key. A key that is queued already keeps its pause.</summary>
@@ -78,12 +80,18 @@ internal sealed class WorkQueue<TKey>(Func<TKey, Task<WorkResult>> attempt, Back
     /// <summary>Makes the queue hold exactly these keys. Known keys keep their pauses, and a running attempt is left to end.</summary>
     public void Sync(IEnumerable<TKey> keys, int delayMs = 0)
     {
-        TKey[] wanted = [.. keys];
+        var wanted = new List<TKey>(keys);
         lock (_gate)
         {
-            foreach (var key in _items.Keys.Except(wanted).ToArray())
+            var kept = new HashSet<Item>();
+            foreach (var key in wanted)
             {
-                if (_items[key].Running is null) Remove(key);
+                if (_items.TryGetValue(key, out var item)) kept.Add(item);
+            }
+
+            foreach (var item in Items())
+            {
+                if (item.Running is null && !kept.Contains(item)) Remove(item.Key);
             }
 
             foreach (var key in wanted)
@@ -112,10 +120,10 @@ internal sealed class WorkQueue<TKey>(Func<TKey, Task<WorkResult>> attempt, Back
     public void Tick(int limit = int.MaxValue)
     {
         if (IsEmpty || !_batch.IsCompleted) return;
-        TKey[] due;
-        lock (_gate) due = [.. _items.Where(IsDue).OrderBy(pair => pair.Value.Sequence).Take(limit).Select(pair => pair.Key)];
+        Item[] due;
+        lock (_gate) due = [.. Items().Where(IsDue).OrderBy(static item => item.Sequence).Take(limit)];
         if (!IsConcurrent) _batch = RunSequentiallyAsync(due);
-        else Array.ForEach(due, key => _ = RunNowAsync(key));
+        else Array.ForEach(due, item => _ = RunNowAsync(item.Key));
     }
 
     /// <summary>Attempts a queued key without waiting for its pause, or joins its running attempt.</summary>
@@ -155,12 +163,19 @@ internal sealed class WorkQueue<TKey>(Func<TKey, Task<WorkResult>> attempt, Back
         return result == WorkResult.Done;
     }
 
-    private bool IsDue(KeyValuePair<TKey, Item> pair) =>
-        pair.Value.Running is null && time.GetElapsedTime(pair.Value.PausedAt).TotalMilliseconds >= pair.Value.PauseMs;
-
-    private async Task RunSequentiallyAsync(TKey[] keys)
+    // Queries run over items and not over keys: their code is then shared by all types of keys.
+    private Item[] Items()
     {
-        foreach (var key in keys) await RunNowAsync(key).IgnoringErrors();
+        var items = new Item[_items.Count];
+        _items.Values.CopyTo(items, 0);
+        return items;
+    }
+
+    private bool IsDue(Item item) => item.Running is null && time.GetElapsedTime(item.PausedAt).TotalMilliseconds >= item.PauseMs;
+
+    private async Task RunSequentiallyAsync(Item[] items)
+    {
+        foreach (var item in items) await RunNowAsync(item.Key).IgnoringErrors();
     }
 
     private void End(TKey key, Item item, WorkResult result)
@@ -175,7 +190,7 @@ internal sealed class WorkQueue<TKey>(Func<TKey, Task<WorkResult>> attempt, Back
 
     private void Insert(TKey key, int delayMs)
     {
-        _items[key] = new Item { Sequence = ++_sequence, PausedAt = time.GetTimestamp(), PauseMs = delayMs };
+        _items[key] = new Item(key) { Sequence = ++_sequence, PausedAt = time.GetTimestamp(), PauseMs = delayMs };
         Volatile.Write(ref _count, _items.Count);
     }
 

@@ -15,7 +15,7 @@ namespace Cheops.Agent.Mesh.Relaying;
 public delegate ValueTask<ByteTransport> LinkSecurity(ByteTransport bytes, string site, bool calls, CancellationToken cancellation);
 
 /// <summary>What links through other sites need of the mesh.</summary>
-internal sealed record RelayedParts
+internal sealed class RelayedParts
 {
     /// <summary>This site.</summary>
     public required string Site { get; init; }

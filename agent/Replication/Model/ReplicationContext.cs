@@ -13,7 +13,7 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Model;
 
 /// <summary>The surroundings that every part of replication at one site shares.</summary>
-internal sealed record ReplicationContext
+internal sealed class ReplicationContext
 {
     /// <summary>This site's name.</summary>
     public required string Site { get; init; }

@@ -26,7 +26,7 @@ internal sealed class PendingDeletions
     private readonly ExpiringMap<string, ReplicantRecord> _deleted;
     private bool _isRecovered;
 
-    private readonly record struct Watched(GroupId Group, ReplicantKey Key, OperationId CreatedBy)
+    private sealed record Watched(GroupId Group, ReplicantKey Key, OperationId CreatedBy)
     {
         public static Watched Of(ReplicantRecord record) => new(record.Group, record.Key, record.CreatedBy);
     }

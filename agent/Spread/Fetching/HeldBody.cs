@@ -75,7 +75,7 @@ internal sealed class HeldBody(BodySource source) : BodySource
 
     /// <summary>Holds the body up to its end, or until there are <paramref name="size"/> bytes.</summary>
     /// <exception cref="IOException">The body broke off.</exception>
-    public async ValueTask FillAsync(int size)
+    public async Task FillAsync(int size)
     {
         while (!HasEnded && (_held.WrittenCount < size || source.IsComplete))
         {

@@ -65,7 +65,7 @@ internal sealed class KnownLooks(string site, KnownThings things, KnownReaders r
     /// <param name="thing">What is known of it.</param>
     /// <param name="isChange">Whether the service has executed a change, so that the state that is kept is out of date.</param>
     /// <returns>Whether it is there, and noted.</returns>
-    public async ValueTask<bool> LookAsync(Places places, PlannedRequest request, KnownThing thing, bool isChange = true)
+    public async Task<bool> LookAsync(Places places, PlannedRequest request, KnownThing thing, bool isChange = true)
     {
         var (client, before) = (await readers.OfAsync(request), thing.Readers);
         var question = new Question(Encoding.ASCII.GetBytes(thing.Path));

@@ -27,7 +27,7 @@ internal sealed class KnownReaders(TokenUsers tokens)
     public const string Admitted = "?";
 
     /// <summary>The readers that have the view of a request's client.</summary>
-    public async ValueTask<string> OfAsync(PlannedRequest request)
+    public async Task<string> OfAsync(PlannedRequest request)
     {
         var profile = request.Profile;
         if (profile.Identity == IdentityRule.FrontProxy) return Anybody;

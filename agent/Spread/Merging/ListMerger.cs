@@ -184,7 +184,7 @@ internal sealed class ListMerger(ImmutableArray<SiteList> lists, MergeRules rule
         return lists[0];
     }
 
-    private async ValueTask FinishAsync()
+    private async Task FinishAsync()
     {
         _isEnded = true;
 
@@ -199,7 +199,7 @@ internal sealed class ListMerger(ImmutableArray<SiteList> lists, MergeRules rule
         foreach (var list in rules.Page is null && rules.Lists.Counts.IsEmpty ? lists[..1] : lists) await list.DrainAsync();
     }
 
-    private async ValueTask CountRestAsync()
+    private async Task CountRestAsync()
     {
         try
         {

@@ -17,7 +17,7 @@ internal sealed class MergedBody(ListMerger merger, Func<string, string> urlOf) 
 
     /// <summary>Finds the first element, or that there is none, before anything is written.</summary>
     /// <exception cref="IOException">The answers cannot be made one.</exception>
-    public async ValueTask BeginAsync() => _moving = Task.FromResult(await merger.MoveNextAsync());
+    public async Task BeginAsync() => _moving = Task.FromResult(await merger.MoveNextAsync());
 
     /// <inheritdoc/>
     public override BodyFraming Framing => BodyFraming.Chunked;

@@ -24,7 +24,7 @@ internal sealed class PagePlanner(ListQuery query, ListProfile lists, ListSurvey
     /// <summary>The query by which the sites have to be asked again; null when their responses will do.</summary>
     /// <param name="answering">The sites that have responded, with a list or with 404.</param>
     /// <exception cref="IOException">A site did not respond, or the page cannot be found.</exception>
-    public async ValueTask<ListQuery?> CorrectionAsync(IEnumerable<string> answering)
+    public async Task<ListQuery?> CorrectionAsync(IEnumerable<string> answering)
     {
         if (query.HasTwoPositions && surveys.Length > 0)
             throw new NotJoinedException($"the request has '{query.PositionName}' with two numbers; send one of them");
@@ -54,7 +54,7 @@ internal sealed class PagePlanner(ListQuery query, ListProfile lists, ListSurvey
     /// <summary>Plans the page.</summary>
     /// <param name="mayShare">Whether any of the sites may have replicas.</param>
     /// <exception cref="IOException">A site did not respond, or the lists cannot be joined.</exception>
-    public async ValueTask<JoinedPage> PlanAsync(bool mayShare)
+    public async Task<JoinedPage> PlanAsync(bool mayShare)
     {
         RequireCommonMeaning();
         var largest = surveys.MaxBy(static survey => survey.Count)!;

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using System.Globalization;
 using System.Text;
 using Cheops.Proto;
@@ -40,33 +39,46 @@ public sealed class JointVersion
     /// <summary>The length of the longest joint version.</summary>
     public const int SizeMax = 1 + Bounds.JointVersionSitesMax * (IdSize + VersionSize);
 
-    private readonly ImmutableSortedDictionary<long, SiteVersion> _sites;
+    // In the order of their ids.
+    private readonly Position[] _sites;
 
-    private JointVersion(ImmutableSortedDictionary<long, SiteVersion> sites) => _sites = sites;
+    private JointVersion(Position[] sites) => _sites = sites;
+
+    private sealed class Position(long id, SiteVersion version)
+    {
+        public long Id => id;
+
+        public SiteVersion Version => version;
+    }
 
     /// <summary>The version that stands for no site.</summary>
-    public static JointVersion None { get; } = new(ImmutableSortedDictionary<long, SiteVersion>.Empty);
+    public static JointVersion None { get; } = new([]);
 
     /// <summary>The number of sites.</summary>
-    public int Count => _sites.Count;
+    public int Count => _sites.Length;
 
     /// <summary>The position at a site; null when the version does not stand for that site.</summary>
-    public SiteVersion? Of(string site) => _sites.TryGetValue(IdOf(site), out var version) ? version : null;
+    public SiteVersion? Of(string site) => PlaceOf(IdOf(site)) is >= 0 and var at ? _sites[at].Version : null;
 
     /// <summary>This version with another position at one site.</summary>
-    public JointVersion With(string site, SiteVersion version) => new(_sites.SetItem(IdOf(site), version));
+    public JointVersion With(string site, SiteVersion version)
+    {
+        var id = IdOf(site);
+        var at = PlaceOf(id);
+        return new([.. _sites.AsSpan(0, at < 0 ? ~at : at), new(id, version), .. _sites.AsSpan(at < 0 ? ~at : at + 1)]);
+    }
 
     /// <summary>Whether the version stands for exactly these sites.</summary>
-    public bool IsOf(IReadOnlyCollection<string> sites) => sites.Count == Count && sites.All(site => _sites.ContainsKey(IdOf(site)));
+    public bool IsOf(IReadOnlyCollection<string> sites) => sites.Count == Count && sites.All(site => PlaceOf(IdOf(site)) >= 0);
 
     /// <summary>The version's digits; empty for no site, or for more than <see cref="Bounds.JointVersionSitesMax"/> sites.</summary>
     public override string ToString()
     {
         if (Count is 0 or > Bounds.JointVersionSitesMax) return "";
         var text = new StringBuilder("1", 1 + Count * (IdSize + VersionSize));
-        foreach (var id in _sites.Keys) text.Append(id.ToString("D12", CultureInfo.InvariantCulture));
-        foreach (var version in _sites.Values)
-            text.Append((char)('0' + (int)version.Shown)).Append(version.Number.ToString("D19", CultureInfo.InvariantCulture));
+        foreach (var site in _sites) text.Append(site.Id.ToString("D12", CultureInfo.InvariantCulture));
+        foreach (var site in _sites)
+            text.Append((char)('0' + (int)site.Version.Shown)).Append(site.Version.Number.ToString("D19", CultureInfo.InvariantCulture));
         return text.ToString();
     }
 
@@ -75,7 +87,7 @@ public sealed class JointVersion
     {
         var count = (text.Length - 1) / (IdSize + VersionSize);
         if (text.Length is < SizeMin or > SizeMax || text.Length != 1 + count * (IdSize + VersionSize) || text[0] != '1') return null;
-        var sites = ImmutableSortedDictionary.CreateBuilder<long, SiteVersion>();
+        var sites = new Position[count];
         var ids = text.Slice(1, count * IdSize);
         var versions = text[(1 + count * IdSize)..];
         var before = -1L;
@@ -84,10 +96,23 @@ public sealed class JointVersion
             var version = versions.Slice(i * VersionSize, VersionSize);
             if (!TryNumber(ids.Slice(i * IdSize, IdSize), out var id) || id <= before) return null;
             if (version[0] is < '0' or > '2' || !TryNumber(version[1..], out var number)) return null;
-            sites[before = id] = new SiteVersion((Shown)(version[0] - '0'), number);
+            sites[i] = new(before = id, new SiteVersion((Shown)(version[0] - '0'), number));
         }
 
-        return new JointVersion(sites.ToImmutable());
+        return new JointVersion(sites);
+    }
+
+    // As Array.BinarySearch: the complement of the place to insert at, when the id is not there.
+    private int PlaceOf(long id)
+    {
+        var (low, high) = (0, _sites.Length);
+        while (low < high)
+        {
+            var middle = (low + high) / 2;
+            (low, high) = _sites[middle].Id < id ? (middle + 1, high) : (low, middle);
+        }
+
+        return low < _sites.Length && _sites[low].Id == id ? low : ~low;
     }
 
     private static bool TryNumber(ReadOnlySpan<char> digits, out long number) =>
