@@ -175,7 +175,7 @@ def main():
     document = {'rounds': args.rounds, 'seconds': args.seconds, 'idle_rss_mib': start_rss, 'direct_p50_ms': direct, 'rows': rows}
     if args.json:
         write(args.json, json.dumps(document, indent=1))
-    print('| | CPU per request (× HAProxy, spread) | µs | requests/s | p99 at 64, ms | added p50 at 1, ms | CPU s per GB (× HAProxy) | MiB at 64 busy connections | at 1,024 busy | at 1,024 idle |')
+    print('| | CPU per request (cost × HAProxy, spread) | µs | requests/s | p99 at 64, ms | added p50 at 1, ms | CPU s per GB (cost × HAProxy) | MiB at 64 busy connections | at 1,024 busy | at 1,024 idle |')
     print('|---|---|---|---|---|---|---|---|---|---|')
     for row in sorted(rows, key=lambda row: row['cpu_ratio']):
         print('| {peer} | {cpu_ratio:.2f} ({cpu_ratio_low:.2f} to {cpu_ratio_high:.2f}) | {cpu_us_per_request:.1f} | {requests_per_second:,.0f} | {p99_ms_64:.2f} | {added_p50_ms_1:.3f} | {cpu_s_per_gb:.2f} ({gb_ratio:.2f}) | {rss_mib_64:.1f} | {rss_mib_1024:.1f} | {rss_mib_1024_idle:.1f} |'.format(**row))

@@ -10,6 +10,7 @@ import json
 import pathlib
 import random
 import statistics
+import subprocess
 import sys
 import tempfile
 import time
@@ -118,7 +119,7 @@ def uneven(run: Run) -> Iterator[Figure]:
         yield run.round_trips(f'{title}: create', '1.4', [create(number) for number in range(run.args.rounds)])
         sites.settle()
         pending = sum(answer.is_pending for answer in clients.map(create, range(100, 164)))
-        yield Figure(f'{title}, {CLIENTS} clients: answers that say "pending"', 'none', f'{pending} of 64', [pending])
+        yield Figure(f'{title}, {CLIENTS} clients: responses that say "pending"', 'none', f'{pending} of 64', [pending])
 
 
 def rest(run: Run, heartbeat: int, goal: str) -> Iterator[Figure]:
@@ -200,10 +201,14 @@ ROWS: dict[str, Callable[[Run], Iterator[Figure]]] = {
 }
 
 
+def version_of(executable: pathlib.Path) -> str:
+    return subprocess.run([executable, 'version'], capture_output=True, text=True, check=True).stdout.split()[1]
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument('--cheops', required=True)
-    parser.add_argument('--release', type=pathlib.Path, help='an executable to compare with; its folder names the column')
+    parser.add_argument('--release', type=pathlib.Path, help='the executable of an earlier version, to compare with')
     parser.add_argument('--directory', type=pathlib.Path, default=tempfile.gettempdir(), help='where the sites keep their data')
     parser.add_argument('--rows', default=','.join(ROWS), help='default: %(default)s')
     parser.add_argument('--rounds', type=int, default=5, choices=range(1, 100), metavar='N', help='requests for each figure')
@@ -215,7 +220,7 @@ def main() -> None:
         parser.error(f'there is no row {min(unknown)!r}, only {", ".join(ROWS)}')
     runs = {'measured': Run(args.cheops, False, args)}
     if args.release:
-        runs[f'release {args.release.resolve().parent.name}'] = Run(str(args.release.resolve()), True, args)
+        runs[f'version {version_of(args.release)}'] = Run(str(args.release.resolve()), True, args)
     figures: dict[str, dict[str, Figure]] = {}
     for row, (column, run) in itertools.product(args.rows.split(','), runs.items()):
         for figure in ROWS[row](run):

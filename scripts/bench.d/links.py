@@ -102,15 +102,15 @@ def main():
         return spread([value * by for value in values])
 
     document = {'rounds': args.rounds, 'bare_ms': scaled(asked, 1e3), 'forwarded_ms': scaled(ours, 1e3), 'ratio': ratio(ours, asked),
-                'bare_per_second_64': spread(rates_asked), 'requests_per_second_64': spread(rates), 'rate_ratio': ratio(rates, rates_asked),
-                'copy_mb_s': scaled(copies, 1e-6), 'download_mb_s': scaled(loads, 1e-6), 'share': ratio(loads, copies)}
+                'bare_per_second_64': spread(rates_asked), 'requests_per_second_64': spread(rates), 'rate_ratio': ratio(rates_asked, rates),
+                'copy_mb_s': scaled(copies, 1e-6), 'download_mb_s': scaled(loads, 1e-6), 'download_ratio': ratio(copies, loads)}
     if args.json:
         pathlib.Path(args.json).write_text(json.dumps(document, indent=1))
-    print('| forwarded request, p50 at 1 (× a bare NATS request, spread) | forwarded requests/s at 64 (× bare NATS requests, spread) | 1 GB download, MB/s (× a copy over the same servers, spread) |')
+    print('| forwarded request, p50 at 1 (cost × a bare NATS request, spread) | forwarded requests/s at 64 (cost × bare NATS, spread) | 1 GB download, MB/s (cost × a copy over the same servers, spread) |')
     print('|---|---|---|')
     print(('| {forwarded_ms[median]:.2f} ms ({ratio[median]:.2f}, {ratio[low]:.2f} to {ratio[high]:.2f}) '
            '| {requests_per_second_64[median]:,.0f} ({rate_ratio[median]:.2f}, {rate_ratio[low]:.2f} to {rate_ratio[high]:.2f}) '
-           '| {download_mb_s[median]:.0f} ({share[median]:.2f}, {share[low]:.2f} to {share[high]:.2f}) |').format(**document))
+           '| {download_mb_s[median]:.0f} ({download_ratio[median]:.2f}, {download_ratio[low]:.2f} to {download_ratio[high]:.2f}) |').format(**document))
 
 
 main()

@@ -90,7 +90,7 @@ def main():
         rows.append(measure(args.cheops, count, pace, args.rounds, 95 + number))
     if args.json:
         pathlib.Path(args.json).write_text(json.dumps({'rounds': args.rounds, 'rows': rows}, indent=1))
-    print('| sites | MB/s of each | first byte, ms | whole list, ms (spread) | × the slowest site alone | each asked after the other, then jq, ms | MiB above idle |')
+    print('| sites | MB/s of each | first byte, ms | whole list, ms (spread) | cost × the slowest site alone | each asked after the other, then jq, ms | MiB above idle |')
     print('|---|---|---|---|---|---|---|')
     for row in rows:
         print(('| {sites} | {pace} | {first_ms[median]:.0f} | {whole_ms[median]:.0f} ({whole_ms[low]:.0f} to {whole_ms[high]:.0f}) | {ratio[median]:.2f} | {jq_ms[median]:.0f} '

@@ -103,7 +103,10 @@ def table(figures: Figures, changes: int, apart: int) -> str:
         return '{median:.2f} × ({low:.2f} to {high:.2f})'.format(**spread([a / b for a, b in zip(figures[name], figures[to])]))
 
     def beside_etcd(what: str, digits: int) -> list[str]:
-        ours = [f'{median(name, digits)}: {ratio(name, f"{what} etcd")}' for name in (f'{what} &~', f'{what} &')]
+        def cost(name: str) -> str:
+            return ratio('rate etcd', name) if what == 'rate' else ratio(name, f'{what} etcd')
+
+        ours = [f'{median(name, digits)}: cost {cost(name)}' for name in (f'{what} &~', f'{what} &')]
         return [*ours, median(f'{what} etcd', digits)]
 
     def grown(what: str) -> list[str]:
@@ -115,8 +118,8 @@ def table(figures: Figures, changes: int, apart: int) -> str:
         ['', 'goal', 'measured', 'with `&`', 'etcd'],
         ['---'] * 5,
         ['`&~`: round trips that a change waits for', 'none', median('change &~'), median('change &'), ''],
-        ['`&~`: latency of one client, ms', 'at most 2 × etcd', *beside_etcd('latency', 2)],
-        ['`&~`: changes/s of 64 clients', 'at least 0.6 × etcd', *beside_etcd('rate', 0)],
+        ['`&~`: latency of one client, ms', 'cost at most 2 × etcd', *beside_etcd('latency', 2)],
+        ['`&~`: changes/s of 64 clients', 'cost at most 1.67 × etcd', *beside_etcd('rate', 0)],
         [f'`&~`: {apart:,} changes made apart, merged at {ROUND_TRIP_MS} ms', '10 s for 10,000', f'{median("merge")} s', '', ''],
         grown('disk'),
         grown('memory'),

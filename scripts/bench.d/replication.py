@@ -115,15 +115,15 @@ def main():
             stop(*etcd.members)
         shutil.rmtree(directory)
     ratio = {
-        'throughput_64': spread([a / b for a, b in zip(results['cheops']['rate_64'], results['etcd']['rate_64'])]),
-        'latency_1': spread([b / a for a, b in zip(results['cheops']['p50_1'], results['etcd']['p50_1'])]),
+        'throughput_64': spread([b / a for a, b in zip(results['cheops']['rate_64'], results['etcd']['rate_64'])]),
+        'latency_1': spread([a / b for a, b in zip(results['cheops']['p50_1'], results['etcd']['p50_1'])]),
     }
     rows = {name: {what: spread(values) for what, values in r.items()} for name, r in results.items()}
     document = {'rounds': args.rounds, 'seconds': args.seconds, 'ratio': ratio, 'following_s': spread(following), 'rows': rows}
     if args.json:
         pathlib.Path(args.json).write_text(json.dumps(document, indent=1))
     names = {'cheops': 'cheops, create at three sites', 'etcd': 'etcd, put', 'service': 'the service alone'}
-    print('| | p50 at 1, ms (spread) | × etcd | operations/s at 64 (spread) | × etcd (spread) | p99 at 64, ms | CPU per operation, µs |')
+    print('| | p50 at 1, ms (spread) | cost × etcd (spread) | operations/s at 64 (spread) | cost × etcd (spread) | p99 at 64, ms | CPU per operation, µs |')
     print('|---|---|---|---|---|---|---|')
     for name, row in rows.items():
         latency, through = ('', '') if name != 'cheops' else (

@@ -1,18 +1,20 @@
 #!/usr/bin/python3
 """Puts the results of the parts of scripts/bench together: each part's JSON gets the machine and the versions, the tables
-become one page, plots are drawn as SVG, and with --readme the page takes its place in docs/benchmarks.md."""
+become one page, plots are drawn as SVG, and with --readme the figures take their places in docs/benchmarks.md and the README."""
 import argparse, datetime, json, os, pathlib, platform, re, subprocess
 
+import peers
+
 TITLES = {
-    'intercept': 'In front of one service (nginx, 128-byte answers, 64 connections; 1 MB answers for CPU per GB), HAProxy = 1; HAProxy with one thread and nginx with one '
-                 'worker, Cheops and YARP as they come; {of}:',
-    'footprint': 'Before it does anything; {of}, of one start with a link:',
+    'intercept': 'In front of one service (nginx, 128-byte responses, 64 connections; 1 MB responses for CPU per GB), HAProxy = 1; HAProxy with one thread and nginx with one '
+                 'worker, Cheops and YARP with their defaults; {of}:',
+    'footprint': 'An idle agent; {of}, and one start for the figures with a link:',
     'links': 'Through two agents to another site (loopback), beside programs with the NATS client that the agent uses; {of}:',
     'lines': 'Sites that are 100 ms apart. A figure without a unit is the round trips of a write with `&`; {of}:',
-    'lists': 'One list of 10,000 elements of 1 KB (`everywhere`), from sites with the same number each, whose services answer at a fixed pace; beside '
-             'asking each site and joining the answers with jq; {of}:',
-    'replication': 'Creates of 256 bytes replicated to three sites, carried out by three services that do nothing, beside etcd with three members on the same disk '
-                   '(an operation is committed twice, before it is carried out and with its outcome, and its client is answered when the other sites have followed; etcd commits a put once); {of}, of the service alone one round:',
+    'lists': 'One list of 10,000 elements of 1 KB (`everywhere`), from sites with the same number each, whose services respond at a fixed pace; beside '
+             'asking each site and joining the responses with jq; {of}:',
+    'replication': 'Creates of 256 bytes replicated to three sites, executed by three services that do nothing, beside etcd with three members on the same disk '
+                   '(an operation is committed twice, before it is executed and with its outcome, and its client gets the response when the other sites have followed; etcd commits a put once); {of}, of the service alone one round:',
     'operators': 'Changes of 1,000 replicants of 256 bytes at three sites; latency and rate are {of}, the rest is of one run:',
     'replicants': 'With many replicants and groups, {of}; after updates, from one run and over its sites; and without the leader:',
     'micro': 'Single operations (BenchmarkDotNet, {of}):',
@@ -95,11 +97,20 @@ def rounds(of):
 def page(out, now, results, parts):
     versions = ', '.join(f'{name} {number(now["versions"][key])}' for name, key in (
         ('HAProxy', 'haproxy'), ('nginx', 'nginx'), ('YARP', 'yarp'), ('nats-server', 'nats-server'), ('etcd', 'etcd'), ('.NET', 'dotnet')))
-    shown = [f'Measured {now["at"][:10]} by `scripts/bench` on {now["cpu"]}, {now["cores"]} cores, {now["system"]}; load average {now["load_average"]:.1f}. {versions}. '
-             'Where there is a spread, it is from the lowest to the highest. To repeat it: `scripts/bench --rounds 3 --readme`.']
+    shown = [f'Cheops {number(now["versions"]["cheops"])}, measured {now["at"][:10]} in one run of `scripts/bench` on {now["cpu"]}, {now["cores"]} cores, {now["system"]}; load average {now["load_average"]:.1f}. {versions}. '
+             'A spread goes from the lowest round to the highest.']
     for part in parts:
         shown.append(f'{TITLES[part].format(of=rounds(results[part]))}\n\n{(out / f"{part}.md").read_text().strip()}')
     return '\n\n'.join(shown) + '\n'
+
+
+def replace(file: str, marker: str, text: str) -> None:
+    """Puts a text between two markers of a page."""
+    path = pathlib.Path(file)
+    new, count = re.subn(rf'(<!-- {marker}:begin -->\n).*?(<!-- {marker}:end -->)', lambda m: f'{m[1]}\n{text}\n{m[2]}', path.read_text(), flags=re.S)
+    if count != 1:
+        raise SystemExit(f'{file} has lost its markers "{marker}"')
+    path.write_text(new)
 
 
 def main():
@@ -121,12 +132,9 @@ def main():
     if args.readme:
         if missing := [part for part in COMPARED if part not in results]:
             raise SystemExit(f'{SHOWN} shows what was measured in one run; not measured in this one: {", ".join(missing)}')
-        shown = pathlib.Path(SHOWN)
-        compared = page(out, now, results, COMPARED)
-        new, count = re.subn(r'(<!-- bench:begin -->\n).*?(<!-- bench:end -->)', lambda m: m[1] + compared + m[2], shown.read_text(), flags=re.S)
-        if count != 1:
-            raise SystemExit(f'{SHOWN} has lost its bench markers')
-        shown.write_text(new)
+        replace(SHOWN, 'bench', page(out, now, results, COMPARED))
+        replace(SHOWN, 'gaps', peers.gaps(results))
+        replace('README.md', 'figures', peers.headline(results))
     print(text, end='')
 
 
