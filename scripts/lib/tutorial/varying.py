@@ -15,6 +15,8 @@ MASKS = [(re.compile(pattern), mask) for pattern, mask in [
     (r"-[bcdf4-9]{6,10}-[a-z0-9]{5}\b", "-POD"),
     (r"\b[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\b|\b[0-9a-f]{8,}\b", "ID"),
     (r"(?<![\w.])<?(\d+(\.\d+)? ?(ms|s|min|m))+\b", "DURATION"),
+    # A link that has just come up may have no round trip yet.
+    (r"\bdirect +- ", "direct  DURATION "),
     # Columns are as wide as their values.
     (r"(?<=\S) {2,}", "  "),
 ]]
