@@ -59,7 +59,16 @@ internal static class ResolveCommands
         Parameter("localId", invocation.Value(LocalId)));
 
     private static Task<int> ResolveAsync(Invocation invocation, string verb) => ChangeAsync(
-        invocation, $"{ReplicationPaths.Operations}/{Uri.EscapeDataString(invocation.Positionals[0])}/{verb}{SiteQuery(invocation)}", null);
+        invocation,
+        $"{ReplicationPaths.Operations}/{Uri.EscapeDataString(invocation.Positionals[0])}/{verb}{SiteQuery(invocation)}",
+        body => ResolvedText(invocation, body));
+
+    // A person gets each site's step. Scripts get the operation's JSON.
+    private static string ResolvedText(Invocation invocation, string body) => !Screen.IsUsedBy(invocation) ? body : Format(body, root =>
+        Has(root, "calledOff")
+            ? $"{Text(root, "path")} is at {string.Join(", ", SitesOf(root))}\n"
+            : $"{new Screen(invocation).Id(Text(root, "id"))} is now "
+                + $"{string.Join(", ", Members(root, "sites").Select(static site => $"{Text(site.Value, "step")} at {site.Name}"))}\n");
 
     private static Task<int> RunRetryAsync(Invocation invocation) => (invocation.Positionals, invocation.Has(AllWaiting)) switch
     {
@@ -97,7 +106,7 @@ internal static class ResolveCommands
         return await ChangeAsync(invocation, target, body => invocation.WantsJson ? body : Format(body, root =>
             Text(root, "gaveUp") is var run and not "-"
                 ? $"{invocation.Value(AtSite) ?? "this site"} no longer waits for {run}; it keeps the changes that waited, and goes on\n"
-                : text + body));
+                : text + ResolvedText(invocation, body)));
     }
 
     private static string LeftOutText(JsonElement operation, string? at)
