@@ -85,7 +85,7 @@ public sealed class DashboardTests(DashboardSites sites) : IClassFixture<Dashboa
         // Another reader gets no text of the service. This origin is no secure context, so it lacks navigator.clipboard.
         await using var other = await sites.OpenAsync("attention", $"http://{DashboardSites.OtherName}:7070/");
         await other.ShowsAsync("[aria-label=Operations]", "Failed at Site2", "shown only to root");
-        Assert.DoesNotContain("onerror", await other.Page.GetContentAsync(), StringComparison.Ordinal);
+        Assert.DoesNotContain("gnp.exe", await other.Page.GetContentAsync(), StringComparison.Ordinal);
         await other.HoldsAsync("!navigator.clipboard");
         var retry = await other.CopyAsync($"retry {id}");
         Assert.Equal($"cheops operations retry {id} --site Site2", retry);
@@ -94,6 +94,27 @@ public sealed class DashboardTests(DashboardSites sites) : IClassFixture<Dashboa
         Assert.Equal(6, sites.Of(2).PriceOf("coffee"));
         tab.AssertClean();
         other.AssertClean();
+    }
+
+    [Fact]
+    public async Task AnOperationInDoubtIsShownAlthoughOthersWaitBehindIt()
+    {
+        sites.Of(2).FailsPatches = true;
+        var patched = await Client.SendAsync(HttpMethod.Patch, sites.Mesh[1].Of("items"), "/v1/items/tea", null, """{"price":8}""");
+        var api = new Uri(sites.Mesh[1].ApiUrl);
+        async Task<string> ListAsync(string query) => (await Client.GetAsync(api, $"/_cheops/v1/operations?look=0&limit=1{query}")).Body;
+        await Wait.UntilAsync("it is in doubt", async () => (await ListAsync("")).Contains("in-doubt", StringComparison.Ordinal));
+        sites.Of(2).FailsPatches = false;
+        await sites.PutAsync(1, "tea", 9);
+        Assert.DoesNotContain("in-doubt", await ListAsync(""), StringComparison.Ordinal);
+        Assert.Contains("in-doubt", await ListAsync("&unresolved=1"), StringComparison.Ordinal);
+
+        await using var tab = await sites.OpenAsync("resource?service=items&path=/v1/items/tea");
+        await tab.ShowsAsync("#view", "Site2 operation in doubt", "In doubt at Site2 PATCH /v1/items/tea", "Site2: pending");
+        await sites.RunAsync(await tab.CopyAsync($"skip {patched.Fields["Cheops-Operation"]}"));
+        await tab.ShowsAsync("main", "All is well", "Site2 ready");
+        Assert.Equal(9, sites.Of(2).PriceOf("tea"));
+        tab.AssertClean();
     }
 
     [Fact]

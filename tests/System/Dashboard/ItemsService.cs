@@ -20,9 +20,19 @@ internal sealed class ItemsService : IAsyncDisposable
     /// <summary>The body of the 400 with which it refuses changes; null while it executes them.</summary>
     public string? Refusal { get; set; }
 
+    /// <summary>Whether it responds to a PATCH with 500, which leaves open whether it has executed it.</summary>
+    public bool FailsPatches { get; set; }
+
     public int? PriceOf(string name) => _items.TryGetValue($"/v1/items/{name}", out var item) ? (int?)JsonNode.Parse(item)!["price"] : null;
 
     public ValueTask DisposeAsync() => _rest.DisposeAsync();
+
+    private static string Merged(string item, string patch)
+    {
+        var merged = JsonNode.Parse(item)!;
+        foreach (var (name, value) in JsonNode.Parse(patch)!.AsObject()) merged[name] = value?.DeepClone();
+        return merged.ToJsonString();
+    }
 
     private async Task AnswerAsync(RestCall call)
     {
@@ -34,6 +44,8 @@ internal sealed class ItemsService : IAsyncDisposable
             "GET" when path == "/v1/items" => (200, $"[{string.Join(',', _items.Values)}]"),
             "GET" => exists ? (200, item!) : (404, "{}"),
             _ when Refusal is { } refusal => (400, refusal),
+            "PATCH" when FailsPatches => (500, "{}"),
+            "PATCH" when exists => (200, _items[path] = Merged(item!, body)),
             "PUT" => (exists ? 200 : 201, _items[path] = body),
             "DELETE" => (_items.TryRemove(path, out _) ? 200 : 404, "{}"),
             _ => (405, "{}"),
