@@ -67,6 +67,7 @@ internal static class JoinCommand
         SitesCommand.Print(invocation, links.Body);
         var unlinked = $"It has no link with {string.Join(", ", links.Unlinked)} yet: the table or the agent's log says why";
         var next = links.Unlinked.Count > 0 ? unlinked
+            : Screen.IsUsedBy(invocation) ? $"Requests can name other sites now, such as by the header 'Scope: {line.Inviter}'."
             : $"Requests may name the sites now, such as with the field Scope: SERVICE: {line.Inviter}";
         await invocation.Out.WriteLineAsync(isOffline || document.RootElement.GetProperty("new").GetBoolean()
             ? $"{line.Site} has joined. {next}"

@@ -18,7 +18,7 @@ internal static class StatusCommand
             Exit code 0: no alert holds. 1: one of the alerts of prometheus-alerts.yml holds. 3: no agent responds.
             """,
         Options = [CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
-        Examples = ["cheops status", "watch cheops status", "cheops status -o json | jq '.alerts[].summary'"],
+        Examples = ["cheops status", "cheops status -o wide", "cheops status -o json | jq '.alerts[].summary'"],
         Run = RunAsync,
     };
 
@@ -32,22 +32,12 @@ internal static class StatusCommand
         if (reply.Status == 404)
             return invocation.Fail(ExitCode.Unreachable, "no agent of 0.2.0 or later responds; after an upgrade, restart the agent");
         if (sites.Status != 200) return invocation.Fail(ExitCode.Unreachable, sites.Reason());
-        try
+        Screen.Print(invocation, reply.Body, null, (screen, status) =>
         {
-            using var status = JsonDocument.Parse(reply.Body);
             using var known = JsonDocument.Parse(sites.Body);
-            var isWell = status.RootElement.GetProperty("ok").GetBoolean();
-            var terminal = invocation.Context.OutTerminal;
-            if (invocation.WantsJson) invocation.Out.Write(reply.Body);
-            else if (terminal is null) invocation.Out.Write(Screen(int.MaxValue).ToString());
-            else terminal.Write(Screen(terminal.Width));
-            return isWell ? ExitCode.Ok : ExitCode.Failed;
-
-            StyledText Screen(int width) => StatusScreen.Of(status.RootElement, known.RootElement, width);
-        }
-        catch (Exception e) when (e is JsonException or KeyNotFoundException or InvalidOperationException)
-        {
-            throw new ApiUnreachableException("what responds is no agent: it has no status", e);
-        }
+            new StatusScreen(screen, isWhole: invocation.Value(CommonOptions.Output) == "wide").Draw(status, known.RootElement);
+        });
+        var alerts = ApiJson.Format(reply.Body, static status => status.GetProperty("alerts").EnumerateArray().ToList());
+        return alerts.Count == 0 ? ExitCode.Ok : ExitCode.Failed;
     }
 }

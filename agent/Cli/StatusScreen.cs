@@ -6,7 +6,9 @@ using static Cheops.Agent.Cli.Core.ApiJson;
 namespace Cheops.Agent.Cli;
 
 /// <summary>Lays out <c>cheops status</c>. Each part is cut, so that a mesh of any size fits one screen.</summary>
-internal static class StatusScreen
+/// <param name="screen">Where it is drawn.</param>
+/// <param name="isWhole">Whether nothing is cut.</param>
+internal sealed class StatusScreen(Screen screen, bool isWhole)
 {
     private const int SitesMax = 6;
     private const int WaitingMax = 3;
@@ -15,31 +17,32 @@ internal static class StatusScreen
     // With more kinds of alerts, each gets only its first command.
     private const int ExplainedMax = 2;
 
-    public static StyledText Of(JsonElement status, JsonElement sites, int width)
+    private readonly StyledText _text = screen.Text;
+
+    public void Draw(JsonElement status, JsonElement sites)
     {
         var alerts = Items(status, "alerts").Select(static alert => new Element(alert)).ToList();
         var style = alerts.Count == 0 ? Style.Good : alerts.Exists(static alert => alert.IsCritical) ? Style.Error : Style.Warning;
-        var text = new StyledText().Line(Text(status, "summary"), style).Line();
-        AppendSites(text, [.. Items(sites, "sites").Select(static site => new Element(site))], alerts, width);
-        AppendWaiting(text, [.. Items(status, "waiting").Select(static one => new Element(one))]);
-        AppendAlerts(text, alerts, width);
-        return text;
+        _text.Line(Text(status, "summary"), style).Line();
+        AppendSites([.. Items(sites, "sites").Select(static site => new Element(site))], alerts);
+        AppendWaiting([.. Items(status, "waiting").Select(static one => new Element(one))]);
+        AppendAlerts(alerts);
     }
 
-    private static void AppendSites(StyledText text, List<Element> sites, List<Element> alerts, int width)
+    private void AppendSites(List<Element> sites, List<Element> alerts)
     {
         var troubled = alerts.Select(static alert => alert["peer"]).ToHashSet();
         var table = new TerminalTable("SITE", "STATE", "LINK", "SERVICES") { CutColumn = 3 };
         var shown = sites.OrderBy(
             site => (site.IsSelf ? "a " : troubled.Contains(site["name"]) ? "b " : "c ") + site["name"], NaturalOrder.Instance);
-        foreach (var site in shown.Take(SitesMax))
+        foreach (var site in shown.Take(Most(SitesMax)))
         {
             var state = new Styled(site["state"], site["state"] is "up" or "idle" ? Style.Plain : Style.Error);
             table.Add(site["name"], state, LinkOf(site), ServicesOf(site));
         }
 
-        text.Append(table.Render(width));
-        if (sites.Count > SitesMax) text.Line($"and {sites.Count - SitesMax} more: cheops sites", Style.Quiet);
+        _text.Append(table.Render(screen.Width));
+        AppendMore("", sites.Count, SitesMax);
     }
 
     private static string LinkOf(Element site)
@@ -67,56 +70,65 @@ internal static class StatusScreen
         return names;
     }
 
-    private static void AppendWaiting(StyledText text, List<Element> waiting)
+    private void AppendWaiting(List<Element> waiting)
     {
         if (waiting.Count == 0) return;
-        text.Line().Line("Waiting:", Style.Strong);
+        _text.Line().Line("Waiting:", Style.Strong);
         waiting.Sort(static (one, other) => Nullable.Compare(other.Number("oldestSeconds"), one.Number("oldestSeconds")));
-        foreach (var one in waiting.Take(WaitingMax))
+        foreach (var one in waiting.Take(Most(WaitingMax)))
         {
             var (count, age) = (Number(one.Json, "operations"), Age.OfSeconds(one.Number("oldestSeconds") ?? 0));
-            text.Line(count == "1"
+            _text.Line(count == "1"
                 ? $"  1 operation at {one["site"]}, for {age}"
                 : $"  {count} operations at {one["site"]}, the oldest for {age}");
         }
 
-        if (waiting.Count > WaitingMax) text.Line($"  and operations at {waiting.Count - WaitingMax} more", Style.Quiet);
-        text.Line($"    {waiting[0]["command"]}", Style.Strong);
+        AppendMore("  ", waiting.Count, WaitingMax);
+        AppendCommand(waiting[0]["command"]);
     }
 
-    private static void AppendAlerts(StyledText text, List<Element> alerts, int width)
+    private void AppendAlerts(List<Element> alerts)
     {
         if (alerts.Count == 0) return;
-        text.Line().Line("Needs attention:", Style.Strong);
+        _text.Line().Line("Needs attention:", Style.Strong);
         var kinds = alerts.Select(static alert => alert["name"]).Distinct().ToList();
         foreach (var kind in kinds)
         {
             var alike = alerts.FindAll(alert => alert["name"] == kind);
-            var (isExplained, most) = (kinds.Count <= ExplainedMax, kinds.Count <= 2 * ExplainedMax ? AlikeMax : 1);
-            foreach (var alert in alike.Take(most))
-                text.Append($"  {alert["severity"]}: ", alert.IsCritical ? Style.Error : Style.Warning).Line(alert["summary"]);
-            if (alike.Count > most) text.Line($"  and {alike.Count - most} more like that: cheops status -o json", Style.Quiet);
-            if (isExplained) AppendWrapped(text, alike[0]["advice"], width);
+            var (isExplained, most) = (kinds.Count <= Most(ExplainedMax), kinds.Count <= 2 * ExplainedMax ? AlikeMax : 1);
+            foreach (var alert in alike.Take(Most(most)))
+                _text.Append($"  {alert["severity"]}: ", alert.IsCritical ? Style.Error : Style.Warning).Line(alert["summary"]);
+            AppendMore("  ", alike.Count, most);
+            if (isExplained) AppendWrapped(alike[0]["advice"]);
             var commands = Texts(alike[0].Json, "commands");
-            foreach (var command in commands.Take(isExplained ? commands.Length : 1)) text.Line($"    {command}", Style.Strong);
+            foreach (var command in commands.Take(isExplained ? commands.Length : 1)) AppendCommand(command);
         }
     }
 
-    private static void AppendWrapped(StyledText text, string sentence, int width)
+    private int Most(int bound) => isWhole ? int.MaxValue : bound;
+
+    private void AppendMore(string indent, int count, int bound)
+    {
+        if (count > Most(bound)) _text.Line($"{indent}and {count - bound} more, which -o wide shows", Style.Quiet);
+    }
+
+    private void AppendCommand(string command) => _text.Line($"    {screen.Addressed(command)}", Style.Strong);
+
+    private void AppendWrapped(string sentence)
     {
         var line = "   ";
         foreach (var word in sentence.Split(' '))
         {
-            if (line.Length + 1 + word.Length > width && line.Length > 3)
+            if (line.Length + 1 + word.Length > screen.Width && line.Length > 3)
             {
-                text.Line(line, Style.Quiet);
+                _text.Line(line, Style.Quiet);
                 line = "   ";
             }
 
             line += " " + word;
         }
 
-        text.Line(line, Style.Quiet);
+        _text.Line(line, Style.Quiet);
     }
 
     private sealed class Element(JsonElement json)

@@ -65,12 +65,13 @@ internal sealed class Screen(Invocation invocation)
         where T : class => IsWide ? all : all[..narrow];
 
     /// <summary>A command to copy, quoted for the shell. It reaches the agent that this command has reached.</summary>
-    public string Command(string command, params string[] words)
-    {
-        if (invocation.Value(CommonOptions.Api) is { } api) words = [.. words, CommonOptions.Api.Name, api];
-        else if (invocation.Value(CommonOptions.EnvFile) is { } file) words = [.. words, CommonOptions.EnvFile.Name, file];
-        return Shell.Command($"cheops {command}", words);
-    }
+    public string Command(string command, params string[] words) => Addressed(Shell.Command($"cheops {command}", words));
+
+    /// <summary>A quoted command line, with the option by which this command has found its agent.</summary>
+    public string Addressed(string line) => !line.StartsWith("cheops ", StringComparison.Ordinal) ? line
+        : invocation.Value(CommonOptions.Api) is { } api ? Shell.Command(line, CommonOptions.Api.Name, api)
+        : invocation.Value(CommonOptions.EnvFile) is { } file ? Shell.Command(line, CommonOptions.EnvFile.Name, file)
+        : line;
 
     /// <summary>Adds a table, or a sentence if it has no rows.</summary>
     public void Add(TerminalTable table, string ifEmpty)

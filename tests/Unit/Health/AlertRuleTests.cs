@@ -1,7 +1,9 @@
+using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Api;
 using Cheops.Agent.Cli;
+using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Health;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Mesh.Protocol;
@@ -16,6 +18,8 @@ namespace Cheops.Tests.Unit.Health;
 public sealed class AlertRuleTests
 {
     private static readonly DateTimeOffset Now = new(2026, 3, 1, 12, 0, 0, TimeSpan.Zero);
+
+    private static readonly ImmutableDictionary<string, string> None = [];
 
     // Just on the good side of every threshold.
     private static readonly Vitals Well = new("Site1", Now, TimeSpan.FromSeconds(4))
@@ -157,8 +161,10 @@ public sealed class AlertRuleTests
         var vitals = Well with { Sites = [Well.Sites[0], .. others] };
         var agent = new Formats.RecordedSites.FixedStatus("Site1", vitals.Sites);
         var sites = new AgentApi(agent, new FakeTimeProvider(Now), vitals.SilentAfter).Answer(HttpMethod.Get, "/_cheops/v1/sites"u8);
-        var screen = StatusScreen.Of(
-            JsonDocument.Parse((await StatusOf(vitals)).ToJsonString()).RootElement, JsonDocument.Parse(sites.Body).RootElement, 80);
+        var context = new CliContext { Out = TextWriter.Null, Error = TextWriter.Null, Environment = None, Time = TimeProvider.System };
+        var screen = new Screen(new(StatusCommand.Command, context) { Options = None.Add("--api", "127.0.1.1:7070") });
+        new StatusScreen(screen, isWhole: false)
+            .Draw(JsonDocument.Parse((await StatusOf(vitals)).ToJsonString()).RootElement, JsonDocument.Parse(sites.Body).RootElement);
         Assert.Equal(
             """
             Attention is needed at Site1: 500 warnings.
@@ -170,22 +176,22 @@ public sealed class AlertRuleTests
             Site503   down    heard 0s ago   -
             Site504   down    heard 0s ago   -
             Site505   down    heard 0s ago   -
-            and 994 more: cheops sites
+            and 994 more, which -o wide shows
 
             Waiting:
               1 operation at Site2, for 5m
-                cheops operations
+                cheops operations --api 127.0.1.1:7070
 
             Needs attention:
               warning: Site501 is unreachable
               warning: Site502 is unreachable
               warning: Site503 is unreachable
-              and 497 more like that: cheops status -o json
+              and 497 more, which -o wide shows
                 Check its agent and the network: ping names the step that fails.
-                cheops ping Site501
+                cheops ping Site501 --api 127.0.1.1:7070
 
             """,
-            screen.ToString());
+            screen.Text.ToString());
     }
 
     [Fact]
@@ -215,7 +221,7 @@ public sealed class AlertRuleTests
         Name = name,
         State = SiteState.Up,
         HeardAt = Now,
-        Services = System.Collections.Immutable.ImmutableDictionary<string, string>.Empty.Add("shop", ""),
+        Services = None.Add("shop", ""),
     };
 
     private static long Ago(int seconds) => Now.AddSeconds(-seconds).ToUnixTimeMilliseconds();
