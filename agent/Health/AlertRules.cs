@@ -83,10 +83,10 @@ internal static class AlertRules
         {
             ForMinutes = 2,
             Describe = static one => new(
-                $"{Count(one, "replica is", "replicas are")} missing or different at {one.Site}",
-                "Run repair at a site whose replica is right: the other sites get its content.",
+                $"{Count(one, "replica", "replicas")} at {one.Site} {(one.Value > 1 ? "are" : "is")} missing or unlike another site's",
+                "Either side may be the wrong one. Find the site that is right, and run repair there: it overwrites the others.",
                 "cheops replicants check",
-                Shell.Command("cheops replicants repair", one.Detail)),
+                Shell.Command("cheops replicants", one.Detail)),
         },
         new("CheopsMemberLagging", "operations", Gauges.LagSeconds, Breach.Above, Bounds.LagAlertSeconds)
         {

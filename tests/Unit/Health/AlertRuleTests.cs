@@ -53,7 +53,8 @@ public sealed class AlertRuleTests
         ["CheopsOperationFailed"] = (With(Member(one => one.Failed.Add(new(7), Ago(1)))), "1 operation has failed at Site2"),
         ["CheopsMemberLagging"] = (With(Member(one => one.Pending.Add(new(7), Ago(301)))), "Site2 is 5 minutes behind"),
         ["CheopsReplicaDiffers"] = (
-            With(Member(one => (one.Differing, one.DifferingPath) = (2, "/v1/a;b"))), "2 replicas are missing or different at Site2"),
+            With(Member(one => (one.Differing, one.DifferingPath) = (2, "/v1/a;b"))),
+            "2 replicas at Site2 are missing or unlike another site's"),
         ["CheopsGroupUnavailable"] = (
             Well with { Replication = new() { Groups = [new("Site1 & Site2", null, "no majority")] } },
             "1 group accepts no changes here (Site1 & Site2: no majority)"),
@@ -128,7 +129,7 @@ public sealed class AlertRuleTests
             one.Failed.Add(new(7), Ago(9));
         });
         Assert.Equal($"cheops operations retry {new OperationId(7)} --site Site2", await LastCommandOf(With(failed)));
-        Assert.Equal("cheops replicants repair '/v1/a;b'", await LastCommandOf(Troubles["CheopsReplicaDiffers"].Vitals));
+        Assert.Equal("cheops replicants '/v1/a;b'", await LastCommandOf(Troubles["CheopsReplicaDiffers"].Vitals));
 
         static async Task<string> LastCommandOf(Vitals vitals) =>
             (string)(await StatusOf(vitals))["alerts"]![0]!["commands"]!.AsArray()[^1]!;
