@@ -24,6 +24,8 @@ internal sealed record Alert(AlertRule Rule, Reading Reading)
 {
     public AlertText Text => field ??= Rule.Describe(Reading);
 
+    public bool IsWorseThan(Alert other) => Rule.IsCritical && !other.Rule.IsCritical;
+
     /// <summary>The same for all alerts about one series of one gauge.</summary>
     public string Series => $"{Rule.Gauge.Name} {string.Join(' ', Array.ConvertAll(Reading.Labels, static label => label.Value))}";
 }

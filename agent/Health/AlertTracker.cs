@@ -27,10 +27,13 @@ internal sealed class AlertTracker(Action<Alert> fired, Action<Alert> resolved)
             if (one.Fired is null && (now - one.Since).TotalMinutes >= alert.Rule.ForMinutes) fired(one.Fired = alert);
         }
 
-        // An alert that gives way to another about the same series, as a low disk does to a full one, is not resolved.
-        foreach (var gone in before.Values)
+        // An alert that has given way to another about the same series, as a low disk does to a full one, ends with that one.
+        foreach (var (key, gone) in before)
         {
-            if (gone.Fired is { } alert && !alerts.Exists(other => other.Rule.Gauge == alert.Rule.Gauge && other.Series == alert.Series))
+            if (gone.Fired is not { } alert) continue;
+            if (alerts.Exists(other => other.Rule.Gauge == alert.Rule.Gauge && other.Series == alert.Series && other.IsWorseThan(alert)))
+                held[key] = gone;
+            else
                 resolved(alert);
         }
     }

@@ -36,7 +36,7 @@ internal static class OperationsScreen
                 one.Sites.Count > SitesNamedMax && !screen.IsWide ? $"{one.Sites.Count} sites" : string.Join(",", one.Sites),
                 one.Done,
                 screen.AgeOf(json, "at"),
-                Text(json, "request"),
+                screen.IsWide ? Text(json, "request") : Text(json, "request").Split('?')[0],
                 Text(json, "service"),
                 $"{Text(json, "decision")} ({Text(json, "decider")})"));
             if (Has(json, "problem")) row.Note(Text(json, "problem"), Style.Warning);

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Cheops.Agent.Api;
+using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Runs;
 using Cheops.Agent.Replication.Status;
@@ -78,7 +79,7 @@ internal sealed class OperationCommands(
                     + "what is not decided yet can be skipped");
             }
         }
-        else if (localId.Length > Bounds.LocalIdSizeMax || (how == Resolve.Done && operation.Key.MetaId.Length == 0 && localId.Length == 0))
+        else if (localId.Length > Bounds.LocalIdSizeMax || (how == Resolve.Done && localId.Length == 0 && LacksLocalId(operation, site)))
         {
             var advice = $"tell with localId (--local-id) which id the service at {site} gave it, of at most {Bounds.LocalIdSizeMax} bytes";
             return ApiAnswer.Failure(_site, 422, "local-id", "The id of what was created is needed", advice);
@@ -88,12 +89,17 @@ internal sealed class OperationCommands(
             await group.ResolveAsync(resolution, deadline.Token);
         }
 
-        if (how != Resolve.Retry) context.Events.Publish(new OperationWaived(operation.Key));
+        if (how != Resolve.Retry) context.Events.Publish(new ReplicaSuspected(operation.Key));
         return Show(group, group.Find(id) ?? operation, request);
     }
 
     /// <inheritdoc cref="RetryAllCommand.RunAsync"/>
     public Task<ApiAnswer> RetryAllAsync(ApiRequest request) => new RetryAllCommand(context, groups).RunAsync(request);
+
+    // Where each site's service chooses its own id, the meta-id would name nothing there, or another resource.
+    private bool LacksLocalId(OperationView operation, string site) => operation.Key.MetaId.Length == 0
+        || (operation is { Kind: OperationKind.Create, Method: "POST" } && operation.ResultAt(site) is not { LocalId.Length: > 0 }
+            && !AdoptedRecord.IsNamedByClients(context.ResourceOf(operation.Key, operation.Resource), operation.Key.MetaId));
 
     private async Task<ApiAnswer> CancelAsync(MoveView move, CancellationToken cancellation)
     {

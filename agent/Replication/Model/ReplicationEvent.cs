@@ -20,8 +20,8 @@ internal sealed record ReplicaDeleted(ReplicantRecord Replicant, Operation? Requ
 /// <summary>This site's terminating replica is gone, or has gone with its container.</summary>
 internal sealed record ReplicaGone(ReplicantRecord Replicant) : ReplicationEvent;
 
-/// <summary>A person has skipped an operation at a site, or taken it for done. That replica may differ from now on.</summary>
-internal sealed record OperationWaived(ReplicantKey Key) : ReplicationEvent;
+/// <summary>A command has left out an operation or seen a difference, so only a comparison can tell that replicas are equal.</summary>
+internal sealed record ReplicaSuspected(ReplicantKey Key) : ReplicationEvent;
 
 /// <summary>An event that a person should know of. Each kind has a line in the log, so none has a service's text.</summary>
 /// <remarks>The name of the type is the line's <c>event</c>, and public.</remarks>

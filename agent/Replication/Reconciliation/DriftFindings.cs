@@ -18,6 +18,8 @@ internal sealed class DriftFindings
 {
     private const string Round = "round";
 
+    private static readonly Backoff Pauses = new(2 * Bounds.FindingsRoundPauseMs, Bounds.SamplePauseMs);
+
     private readonly Lock _gate = new();
     private readonly ReplicationContext _context;
     private readonly GroupRegistry _groups;
@@ -34,6 +36,9 @@ internal sealed class DriftFindings
 
         public long CheckedAt { get; set; }
 
+        /// <summary>The pause until the next comparison. It begins short, since a resource that expires ends at one site first.</summary>
+        public int PauseMs { get; set; }
+
         /// <summary>Whether an operation on the replicant was decided since it was compared.</summary>
         public bool HasChanged { get; set; }
     }
@@ -47,7 +52,7 @@ internal sealed class DriftFindings
         {
             lock (_gate) _entries.GetValueOrDefault(decided.Operation.Key)?.HasChanged = true;
         });
-        context.Events.Subscribe<OperationWaived>(waived => Suspect(waived.Key));
+        context.Events.Subscribe<ReplicaSuspected>(suspected => Suspect(suspected.Key));
     }
 
     public void Tick() => _queue.Tick();
@@ -70,6 +75,8 @@ internal sealed class DriftFindings
     // A replica that could not be compared, or has operations left, keeps its finding. No checks at all mean that it is repaired.
     private void Note(ReplicantKey key, ReplicaCheck[] checks)
     {
+        // A resource that has ended at all sites, by expiry or with its owner, is alike everywhere.
+        if (Array.TrueForAll(checks, static check => check.IsGone)) checks = [];
         lock (_gate)
         {
             var entry = _entries.GetValueOrDefault(key);
@@ -82,6 +89,7 @@ internal sealed class DriftFindings
             if (sites.Length == 0 && !isChanging) _entries.Remove(key);
             if ((sites.Length == 0 && !isChanging) || (entry = EntryOf(key)) is null) return;
             (entry.Sites, entry.CheckedAt, entry.HasChanged) = (sites, _context.Time.GetTimestamp(), isChanging);
+            entry.PauseMs = Pauses.After(entry.PauseMs);
         }
 
         _queue.Add(Round, Bounds.FindingsRoundPauseMs);
@@ -113,7 +121,7 @@ internal sealed class DriftFindings
         var others = _context.Mesh.Sites.Where(site => !site.IsSelf && sites.Contains(site.Name)).ToList();
         if (others.Exists(site => site.IsIdle || (site.State != SiteState.Up && (entry.Sites is [] || entry.Sites.Contains(site.Name)))))
             return false;
-        var pauseMs = others.Exists(static site => site.IsMetered) ? Bounds.RestTalkMs : Bounds.SamplePauseMs;
+        var pauseMs = others.Exists(static site => site.IsMetered) ? Bounds.RestTalkMs : Pauses.After(entry.PauseMs / 2);
         return (entry.HasChanged && _groups.Find(record.Group)?.BacklogOf(record.Key).IsSettled == true)
             || _context.Time.GetElapsedTime(entry.CheckedAt).TotalMilliseconds >= pauseMs;
     }

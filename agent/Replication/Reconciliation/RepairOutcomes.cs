@@ -51,6 +51,12 @@ internal sealed class RepairOutcomes(ReplicationContext context, ResourceIndex i
             throw new CommandException(503, $"{request.Key} was not read from its service in time, {Advice}") { IsTransient = true };
         }
 
+        if (!result.Observations.IsDefault && request.Record is not null && request.User is null
+            && result.Observations.Any(static seen => seen.Condition is ReplicaCondition.Differs or ReplicaCondition.Missing))
+        {
+            context.Events.Publish(new ReplicaSuspected(request.Key));
+        }
+
         if (result.Problem is { } problem) throw new CommandException(problem.Status, problem.Detail);
         return result.Record is null && request.Record is not null
             ? throw new CommandException(404, $"{_site} has no {request.Key} any more: {advice}")

@@ -145,7 +145,8 @@ public sealed class AlertRuleTests
         [
             (0, down, ""), (59, down, ""), (65, Well, ""), (70, down, ""), (129, down, ""), (130, down, "+CheopsSiteDown"), (200, down, ""),
             (205, Troubles["CheopsDiskLow"].Vitals, "+CheopsDiskLow -CheopsSiteDown"),
-            (210, Troubles["CheopsDiskFull"].Vitals, "+CheopsDiskFull"), (215, Well, "-CheopsDiskFull"), (220, Well, ""),
+            (210, Troubles["CheopsDiskFull"].Vitals, "+CheopsDiskFull"), (215, Troubles["CheopsDiskLow"].Vitals, "-CheopsDiskFull"),
+            (220, Well, "-CheopsDiskLow"), (225, Well, ""),
         ];
         foreach (var (seconds, vitals, logged) in steps)
         {

@@ -52,6 +52,10 @@ public sealed class ReplicationVitalsTests : RecordedSites
         await Sites.PassAsync(60_000);
         Assert.Equal(1, Of("Site2").InDoubt.Count);
         Assert.Single(Sites["Site2"].Warnings, line => line.Contains(id, StringComparison.Ordinal) && line.Contains("in doubt at Site2"));
+
+        // Site2 has chosen an id of its own, which only the person knows.
+        Assert.Equal(422, (await ApiAsync("Site1", $"POST operations/{id}/done?site=Site2")).Status);
+        Assert.Equal(1, Of("Site2").InDoubt.Count);
     }
 
     [Theory]
@@ -78,6 +82,29 @@ public sealed class ReplicationVitalsTests : RecordedSites
         else await ApiAsync("Site1", Command(Web, "repair"));
         await Sites.PassAsync(withinMs + 500);
         Assert.Equal(0, Of("Site1", at: "Site2").Differing);
+    }
+
+    [Fact]
+    public async Task A_resource_that_expires_at_all_sites_is_no_difference()
+    {
+        await CreateAsync(Maps, Map("web"));
+        At("Site2").Objects.Remove(Web);
+        await ApiAsync("Site1", "POST replicants/check");
+        Assert.Equal(1, Of("Site2").Differing);
+
+        At("Site1").Objects.Remove(Web);
+        await Sites.PassAsync(10_000);
+        Assert.Equal((0, 0), (Of("Site1").Differing, Of("Site2").Differing));
+    }
+
+    [Fact]
+    public async Task A_difference_that_a_command_has_seen_and_left_counts()
+    {
+        await CreateAsync(Maps, Map("web"));
+        At("Site2").Objects[Web]["data"]!["of"] = "other";
+        Assert.Equal(409, (await ApiAsync("Site1", Command(Web, "sites?add=Site2"))).Status);
+        await Sites.PassAsync(5_000);
+        Assert.Equal(1, Of("Site2").Differing);
     }
 
     [Fact]
