@@ -21,6 +21,9 @@ context = context with
     ErrorTerminal = Terminal.Of(2, context.Error, context.Environment),
 };
 
+// At the first output, .NET switches a terminal of a known type to its keypad mode, and never back. The context has kept the type.
+Environment.SetEnvironmentVariable("TERM", null);
+
 // .NET looks for a certificate store in the home directory whenever it checks a certificate, and throws for a user who has none.
 if (context.Environment.GetValueOrDefault("HOME", "").Length == 0
     && Environment.GetFolderPath(Environment.SpecialFolder.UserProfile, Environment.SpecialFolderOption.DoNotVerify) is "" or "/")

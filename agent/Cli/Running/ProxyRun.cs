@@ -24,6 +24,7 @@ internal static class ProxyRun
         proxy.Start();
         var start = new ProcessStartInfo(invocation.Rest[0], invocation.Rest[1..]) { UseShellExecute = false };
         foreach (var name in ProxyVariables) start.Environment[name] = $"http://{proxy.Address}";
+        if (invocation.Context.Environment.TryGetValue("TERM", out var terminal)) start.Environment["TERM"] = terminal;
 
         // What is not to go through a proxy would go without the scope.
         start.Environment.Remove("no_proxy");

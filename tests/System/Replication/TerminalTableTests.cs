@@ -23,7 +23,7 @@ public sealed class TerminalTableTests
         // The width is the terminal's, and only a terminal gets color.
         Assert.Contains("\e[1;31mfailed\e[0m", await OnTerminalAsync(site, "NO_COLOR= cheops operations"), StringComparison.Ordinal);
         Assert.Contains("…", await OnTerminalAsync(site, "stty cols 60; cheops operations"), StringComparison.Ordinal);
-        Assert.Matches("OPERATION +AT +REQUEST +DECIDED", await OnTerminalAsync(site, "NO_COLOR= cheops operations | cat"));
+        Assert.Matches("^OPERATION +AT +REQUEST +DECIDED", await OnTerminalAsync(site, "NO_COLOR= cheops operations | cat"));
 
         var list = await OnTerminalAsync(site, "cheops replicants");
         Assert.Matches(" 1/2 .* Site2 failed", list);
