@@ -106,7 +106,9 @@ internal static class ResolveCommands
         return await ChangeAsync(invocation, target, body => invocation.WantsJson ? body : Format(body, root =>
             Text(root, "gaveUp") is var run and not "-"
                 ? $"{invocation.Value(AtSite) ?? "this site"} no longer waits for {run}; it keeps the changes that waited, and goes on\n"
-                : text + ResolvedText(invocation, body)));
+                : (IsTooLate(root) ? "the move had completed, and is not called off\n" : text) + ResolvedText(invocation, body)));
+
+        static bool IsTooLate(JsonElement root) => root.TryGetProperty("calledOff", out var isCalledOff) && !isCalledOff.GetBoolean();
     }
 
     private static string LeftOutText(JsonElement operation, string? at)
