@@ -1034,7 +1034,7 @@ public static class Bounds
     /// <summary>Most replicants in one such round.</summary>
     public const int FindingsPerRoundMax = 8;
 
-    /// <summary>A count of unfinished operations is reused for a millisecond per this many operations.</summary>
+    /// <summary>A count of operations or replicants is reused for a millisecond per this many of them.</summary>
     public const int VitalsOperationsPerMs = 10;
 
     /// <summary>Pause between two evaluations of the alerts for the log.</summary>

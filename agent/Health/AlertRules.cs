@@ -52,7 +52,7 @@ internal static class AlertRules
             ForMinutes = 1,
             Describe = static one => new(
                 $"{Count(one, "group accepts", "groups accept")} no changes here ({one.Detail})",
-                "A group needs a quorum of its sites. Bring an unreachable site back, or remove one that is lost for good.",
+                "A change needs a quorum of the group's sites: bring them back. A site that was removed must be added again.",
                 "cheops groups"),
         },
         new("CheopsServiceDown", "services", Gauges.ServiceUp, Breach.Equal, 0)

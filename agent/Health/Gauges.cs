@@ -97,7 +97,7 @@ internal static class Gauges
 
     public static readonly Gauge UnavailableGroups = new(
         "cheops_groups_unavailable",
-        "Groups that accept no changes at this site, for lack of a quorum or of storage.",
+        "Groups whose replicas here cannot be changed: no quorum, no storage, or this site was removed.",
         static now =>
         {
             var down = now.Replication.Groups.Where(static group => group.Outage.Length > 0).ToList();

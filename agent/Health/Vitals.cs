@@ -99,5 +99,5 @@ internal sealed class OperationTally
 /// <summary>One group.</summary>
 /// <param name="Name">Its sites, as a scope.</param>
 /// <param name="Leader">Null while it sleeps, and for a group that merges.</param>
-/// <param name="Outage">Why it accepts no changes at this site; empty when it does, or when an operator has decided so.</param>
+/// <param name="Outage">Why replicas of this site cannot be changed in it; empty when they can, or after a narrowing.</param>
 internal sealed record GroupVitals(string Name, string? Leader, string Outage);

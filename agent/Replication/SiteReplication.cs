@@ -167,7 +167,8 @@ internal sealed class SiteReplication : IAsyncDisposable
         var finder = new ReplicantFinder(context, search);
         var confirmation = new ReplicaConfirmation(context, groups, Index, instance);
         Status = new ReplicationStatus(parts.Site, parts.Mesh, groups, administration, Index, checks, conflicts, _locator);
-        Vitals = new VitalsReader(context, groups, administration, findings, conflicts, () => Merging.ConflictCount, () => AtRisk.Count);
+        Vitals = new VitalsReader(
+            context, groups, administration, Index, findings, conflicts, () => Merging.ConflictCount, () => AtRisk.Count);
         var (outcomes, gone) = (new RepairOutcomes(context, Index, reconciler), new GoneReplicants(groups, Index, checks));
         var siteCommands = new SiteCommands(context, groups, administration, finder, Index, checks, reconciler, outcomes);
         var needs = new NeedFinder(context, groups, Index, instance, probe, preflight, checks);

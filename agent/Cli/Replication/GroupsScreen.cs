@@ -54,8 +54,8 @@ internal static class GroupsScreen
     {
         var (parts, style) = (new List<string>(), Style.Warning);
         if (sites.TroubleOf(site) is { Length: > 0 } state) parts.Add(state);
-        if (!group.TryGetProperty("members", out var members) || !members.TryGetProperty(site, out var member))
-            return parts is [var only] ? new Styled(only, style) : "-";
+        if (!group.TryGetProperty("members", out var members)) return parts is [var only] ? new Styled(only, style) : "-";
+        if (!members.TryGetProperty(site, out var member)) return new Styled("removed", Style.Quiet);
 
         if (Whole(member, "failedOperations") is > 0 and var failed) parts.Add($"{failed} failed");
         if (Whole(member, "inDoubtOperations") is > 0 and var inDoubt) parts.Add($"{inDoubt} in doubt");

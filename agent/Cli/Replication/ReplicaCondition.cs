@@ -14,7 +14,8 @@ internal sealed class ReplicaCondition(string site, JsonElement replica, Styled 
 
     public Styled Word => word;
 
-    public bool IsReady => word.Style == Style.Plain;
+    /// <summary>Whether nothing is wrong with it. The replica of a site that was removed does not count.</summary>
+    public bool IsReady => word.Style is Style.Plain or Style.Quiet;
 
     public static List<ReplicaCondition> AllOf(JsonElement replicant, SiteStates sites)
     {
@@ -27,7 +28,7 @@ internal sealed class ReplicaCondition(string site, JsonElement replica, Styled 
 
     /// <summary>Such as <c>2/3</c>, in the style of the worst.</summary>
     public static Styled Ready(List<ReplicaCondition> all) => new(
-        $"{all.FindAll(static one => one.IsReady).Count}/{all.Count}",
+        $"{all.Count(static one => one.Word.Style == Style.Plain)}/{all.Count(static one => one.Word.Style != Style.Quiet)}",
         all.Exists(static one => one.Word.Style == Style.Error) ? Style.Error
         : all.TrueForAll(static one => one.IsReady) ? Style.Plain
         : Style.Warning);
@@ -35,6 +36,7 @@ internal sealed class ReplicaCondition(string site, JsonElement replica, Styled 
     // A state that this version does not know is shown, and is not ready.
     private static Styled WordFor(string site, string service, JsonElement replica, SiteStates sites) => Text(replica, "state") switch
     {
+        _ when Has(replica, "removed") && !Has(replica, "notAllowed") => new Styled("removed", Style.Quiet),
         _ when Has(replica, "failedOperations") => new Styled("failed", Style.Error),
         _ when Has(replica, "inDoubtOperations") => new Styled("in-doubt", Style.Error),
         ("missing" or "differs") and var state => new Styled(state, Style.Error),

@@ -54,7 +54,8 @@ function conditionOf({ state, notAllowed, pendingOperations }, service, site, un
  */
 function replicasOf(replicant, { operations, sites }) {
   const own = operations.filter(one => isOf(one, replicant));
-  return Object.entries(replicant.replicas).sort(([one], [other]) => byName(one, other)).map(([site, replica]) => {
+  const remaining = Object.entries(replicant.replicas).filter(([, replica]) => !replica.removed || replica.notAllowed);
+  return remaining.sort(([one], [other]) => byName(one, other)).map(([site, replica]) => {
     const unresolved = own.map(one => one.sites[site]).find(step => step && isUnresolved(step));
     return { ...replica, site, ...conditionOf(replica, replicant.service, sites.get(site), unresolved) };
   });

@@ -22,7 +22,7 @@ interface ShownSite extends Site { tone: string; word: string; brief: string; no
 
 interface Replica {
   localId: string | null; localPath?: string; pendingOperations: number; state: string;
-  notAllowed?: string; ownFields?: string[]; detail?: string; foundAt?: string;
+  removed?: boolean; notAllowed?: string; ownFields?: string[]; detail?: string; foundAt?: string;
 }
 
 interface Need { service: string; path: string; site?: string; away?: boolean }

@@ -91,7 +91,6 @@ internal sealed class RaftAdministration(string site, ReplicaGroups groups, Move
         var (open, diverged) = runner.Read(state => (state.OpenCount, state.Open.Count(operation => operation.IsDiverged)));
         string[] problems = [status.Problem, runner.Problem, groups.RiskOf(runner.Founding)];
         string[] all = [groups.WhyNotAllowed(runner), status.Dispute, problems.FirstOrDefault(problem => problem.Length > 0, "")];
-        var isRemoved = status.Removed.Contains(site);
         return new GroupView(runner.Founding.Id, runner.Founding.Sites)
         {
             Witness = runner.Group.Witness,
@@ -104,8 +103,8 @@ internal sealed class RaftAdministration(string site, ReplicaGroups groups, Move
             AppliedIndex = status.AppliedIndex,
             OpenOperations = open,
             DivergedOperations = diverged,
-            Outage = isRemoved || all[0].Length > 0 || status.IsElecting || !runner.Founding.Sites.Contains(site) ? "" : status.Problem,
-            IsRemoved = isRemoved,
+            Outage = all[0].Length > 0 || status.IsElecting ? "" : status.Problem,
+            IsRemoved = status.Removed.Contains(site),
             LagEntries = runner.Group.LagEntries,
             Problem = string.Join("; ", all.Where(problem => problem.Length > 0)),
         };

@@ -19,7 +19,7 @@ internal sealed class MergeAdministration(string self, MergeProtocol protocol, R
             Operator = Operation.Mergeable,
             OpenOperations = group.Open(static _ => true).Length,
             DivergedOperations = group.Diverged().Length,
-            Outage = group.Store.Problem?.Message ?? "",
+            Outage = group.Store.Problem?.Message ?? (group.Roster.IsOut(self) ? group.Roster.Problem! : ""),
             IsRemoved = group.Roster.IsOut(self),
             Problem = group.Store.Problem?.Message ?? group.Roster.Problem ?? group.Partners.DescribeCut()
                 ?? group.Peers.Select(static peer => peer.Problem).FirstOrDefault(static text => text.Length > 0, ""),

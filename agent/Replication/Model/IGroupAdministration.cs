@@ -32,7 +32,7 @@ internal sealed record GroupView(GroupId Id, ImmutableArray<string> Sites)
     /// <summary>What is wrong with the group or threatens it, for a person; empty for nothing.</summary>
     public string Problem { get; init; } = "";
 
-    /// <summary>Why the group accepts no changes here; empty when it does, and after a narrowing or a removal.</summary>
+    /// <summary>Why the group accepts no changes here; empty when it does, and after a narrowing.</summary>
     public string Outage { get; init; } = "";
 
     /// <summary>Whether this site was removed from the group.</summary>

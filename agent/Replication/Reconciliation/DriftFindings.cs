@@ -36,7 +36,7 @@ internal sealed class DriftFindings
 
         public long CheckedAt { get; set; }
 
-        /// <summary>The pause until the next comparison. It begins short, since a resource that expires ends at one site first.</summary>
+        /// <summary>The pause until the next comparison. It begins short, since a comparison may have crossed a change.</summary>
         public int PauseMs { get; set; }
 
         /// <summary>Whether an operation on the replicant was decided since it was compared.</summary>
@@ -75,8 +75,14 @@ internal sealed class DriftFindings
     // A replica that could not be compared, or has operations left, keeps its finding. No checks at all mean that it is repaired.
     private void Note(ReplicantKey key, ReplicaCheck[] checks)
     {
-        // A resource that has ended at all sites, by expiry or with its owner, is alike everywhere.
-        if (Array.TrueForAll(checks, static check => check.IsGone)) checks = [];
+        // A resource that has ended at all sites is alike everywhere. One that expires, such as a job, ends at each site in its own time.
+        if (Array.TrueForAll(checks, static check => check.IsGone)
+            || (Array.Exists(checks, static check => check.IsGone) && _index.Find(key) is { } record
+                && _context.ResourceOf(record) is { ExpiresIf.IsEmpty: false }))
+        {
+            checks = [];
+        }
+
         lock (_gate)
         {
             var entry = _entries.GetValueOrDefault(key);

@@ -57,6 +57,7 @@ internal sealed class ReplicationStatus(
             {
                 FailedOperations = backlog?.Failed.Count(operation => operation.StepAt(member) == SiteStep.Failed) ?? 0,
                 InDoubtOperations = backlog?.Queue.Count(operation => operation.StepAt(member) == SiteStep.InDoubt) ?? 0,
+                IsRemoved = member != site && group?.RemainingSites.Contains(member) == false,
                 OwnFields = index.Differences.NamesAt(record, member),
                 NotAllowed = member == site || !mesh.IsNarrowed() || !mesh.Sites.Any(known => known.Name == member)
                     ? null

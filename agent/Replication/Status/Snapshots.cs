@@ -22,6 +22,9 @@ internal sealed record ReplicaView(string Site, string? LocalId, int PendingOper
     /// <summary>The number of pending operations that are in doubt at the site.</summary>
     public int InDoubtOperations { get; init; }
 
+    /// <summary>Whether it is another site's, and that site was removed from the group.</summary>
+    public bool IsRemoved { get; init; }
+
     /// <summary>The names of the fields in which it differs on purpose.</summary>
     public string[] OwnFields { get; init; } = [];
 }

@@ -113,6 +113,7 @@ internal static class StatusJson
             if (replica.FailedOperations > 0) json.WriteNumber("failedOperations", replica.FailedOperations);
             if (replica.InDoubtOperations > 0) json.WriteNumber("inDoubtOperations", replica.InDoubtOperations);
             json.WriteString("state", WordFor(replica.State));
+            if (replica.IsRemoved) json.WriteBoolean("removed", true);
             json.WriteUnlessEmpty("notAllowed", replica.NotAllowed);
             if (replica.OwnFields.Length > 0)
                 json.WriteNames("ownFields", reader.MayChange ? [.. replica.OwnFields] : [Confidential.Hidden]);

@@ -13,6 +13,7 @@ internal sealed class VitalsReader(
     ReplicationContext context,
     GroupRegistry groups,
     SiteAdministration administration,
+    ResourceIndex index,
     DriftFindings findings,
     WriteConflictDetector writers,
     Func<int> countConflicts,
@@ -22,6 +23,10 @@ internal sealed class VitalsReader(
     private ReplicationVitals? _last;
     private long _readAt;
     private int _keptMs;
+    private Dictionary<string, HashSet<OperationId>> _failed = [];
+    private HashSet<GroupId> _inUse = [];
+    private long _scannedAt;
+    private int _scanKeptMs;
 
     /// <summary>The present state. Counting holds the groups' locks, so a result is reused the longer, the more it has counted.</summary>
     public ReplicationVitals Read()
@@ -30,13 +35,16 @@ internal sealed class VitalsReader(
         {
             if (_last is not null && context.Time.GetElapsedTime(_readAt).TotalMilliseconds < _keptMs) return _last;
             var (members, all, counted) = (new Dictionary<string, MemberVitals>(), new List<GroupVitals>(), 0);
+            var (failed, inUse) = (new Dictionary<string, HashSet<OperationId>>(), (HashSet<GroupId>?)null);
             foreach (var group in administration.DescribeGroups())
             {
                 counted += group.OpenOperations;
-                Tally(group, members);
-                all.Add(new(string.Join(group.Operator == Operation.Mergeable ? " &~ " : " & ", group.Sites), group.Leader, group.Outage));
+                Tally(group, members, failed);
+                var outage = group.Outage.Length > 0 && (inUse ??= GroupsInUse()).Contains(group.Id) ? group.Outage : "";
+                all.Add(new(string.Join(group.Operator == Operation.Mergeable ? " &~ " : " & ", group.Sites), group.Leader, outage));
             }
 
+            _failed = failed;
             foreach (var finding in findings.Current())
             {
                 var member = MemberOf(members, finding.Site);
@@ -59,11 +67,26 @@ internal sealed class VitalsReader(
     public List<MemberVitals> MembersOf(GroupView group)
     {
         var members = new Dictionary<string, MemberVitals>();
-        Tally(group, members);
+        lock (_gate) Tally(group, members, []);
         return Sorted(members);
     }
 
-    private void Tally(GroupView view, Dictionary<string, MemberVitals> members)
+    // A group outlives its replicants, and one without any here needs nobody. This scans the table, but only during an outage.
+    private HashSet<GroupId> GroupsInUse()
+    {
+        if (context.Time.GetElapsedTime(_scannedAt).TotalMilliseconds < _scanKeptMs) return _inUse;
+        var (inUse, count) = (new HashSet<GroupId>(), 0);
+        index.Visit(record =>
+        {
+            if (record.LocalIds.ContainsKey(context.Site)) inUse.Add(record.Group);
+            count++;
+            return true;
+        });
+        (_scannedAt, _scanKeptMs) = (context.Time.GetTimestamp(), count / Bounds.VitalsOperationsPerMs);
+        return _inUse = inUse;
+    }
+
+    private void Tally(GroupView view, Dictionary<string, MemberVitals> members, Dictionary<string, HashSet<OperationId>> failed)
     {
         var group = groups.Find(view.Id);
         foreach (var site in group?.RemainingSites ?? view.Sites) MemberOf(members, site);
@@ -80,11 +103,15 @@ internal sealed class VitalsReader(
         {
             for (var at = 0; at < operation.Sites.Length; at++)
             {
-                var tally = operation.Steps[at] switch
+                // A failed operation is pending during each automatic retry. It counts as failed until one succeeds.
+                var (site, step) = (operation.Sites[at], operation.Steps[at]);
+                if (step == SiteStep.Pending && _failed.GetValueOrDefault(site)?.Contains(operation.Id) == true) step = SiteStep.Failed;
+                if (step == SiteStep.Failed) (failed.GetValueOrDefault(site) ?? (failed[site] = [])).Add(operation.Id);
+                var tally = step switch
                 {
-                    SiteStep.Pending or SiteStep.Replaced => MemberOf(members, operation.Sites[at]).Pending,
-                    SiteStep.Failed => MemberOf(members, operation.Sites[at]).Failed,
-                    SiteStep.InDoubt => MemberOf(members, operation.Sites[at]).InDoubt,
+                    SiteStep.Pending or SiteStep.Replaced => MemberOf(members, site).Pending,
+                    SiteStep.Failed => MemberOf(members, site).Failed,
+                    SiteStep.InDoubt => MemberOf(members, site).InDoubt,
                     _ => null,
                 };
                 tally?.Add(operation.Id, operation.AtUnixMs);

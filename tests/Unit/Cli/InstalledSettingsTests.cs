@@ -68,8 +68,8 @@ public sealed class InstalledSettingsTests : IDisposable
     public async Task An_agent_does_not_start_as_the_installed_site_by_accident()
     {
         using var error = new StringWriter();
-        var context = InvocationOf(_agent.InstalledSettings!).Context
-            with { Error = error, Compose = _ => throw new NotSupportedException() };
+        var installed = InvocationOf(_agent.InstalledSettings!).Context;
+        var context = installed with { Error = error, Compose = _ => throw new NotSupportedException() };
         Assert.Equal(2, await CommandLine.RunAsync(["agent"], context));
         Assert.Contains("only with --env-file", error.ToString(), StringComparison.Ordinal);
     }

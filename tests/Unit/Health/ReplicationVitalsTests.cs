@@ -108,6 +108,34 @@ public sealed class ReplicationVitalsTests : RecordedSites
     }
 
     [Fact]
+    public async Task A_failed_operation_counts_as_failed_until_a_retry_succeeds()
+    {
+        await CreateAsync(Maps, Map("web"));
+        At("Site2").Refuse("PATCH", 422);
+        var id = (await SendAsync("Site1", $"PATCH {Web}", Map("web", "two"))).Field("Cheops-Operation");
+        await Sites.PassAsync(5_000);
+        Assert.Equal(1, Of("Site2").Failed.Count);
+
+        CutOff("Site2");
+        Assert.Equal(200, (await ApiAsync("Site1", $"POST operations/{id}/retry?site=Site2")).Status);
+        Assert.Equal((1, 0), (Of("Site2").Failed.Count, Of("Site2").Pending.Count));
+        At("Site2").Recover();
+        CutOff("Site2", isCut: false);
+        await Sites.PassAsync(10_000);
+        Assert.Equal((0, 0), (Of("Site2").Failed.Count, Of("Site2").Pending.Count));
+    }
+
+    [Fact]
+    public async Task A_group_without_replicants_has_no_outage()
+    {
+        await CreateAsync(Maps, Map("web"));
+        await SendAsync("Site1", $"DELETE {Web}");
+        await Sites.PassAsync(5_000);
+        CutOff("Site1");
+        Assert.Equal("", Assert.Single(VitalsAt("Site1").Groups).Outage);
+    }
+
+    [Fact]
     public async Task A_group_without_a_quorum_has_an_outage()
     {
         await CreateAsync(Maps, Map("web"));
