@@ -103,6 +103,8 @@ internal sealed class StatusScreen(Screen screen, bool isWhole)
             var commands = Texts(alike[0].Json, "commands");
             foreach (var command in commands.Take(isExplained ? commands.Length : 1)) AppendCommand(command);
         }
+
+        if (kinds.Count > Most(ExplainedMax)) _text.Line("  -o wide shows the advice and all commands of each alert", Style.Quiet);
     }
 
     private int Most(int bound) => isWhole ? int.MaxValue : bound;

@@ -101,7 +101,10 @@ internal static class Gauges
         static now =>
         {
             var down = now.Replication.Groups.Where(static group => group.Outage.Length > 0).ToList();
-            return [new(down.Count) { Detail = down is [var first, ..] ? $"{first.Name}: {first.Outage}" : "" }];
+            var detail = down is not [var first, ..] ? ""
+                : now.Sites.Length == 1 ? "this site has no other any more: restart its agent to serve alone"
+                : $"{first.Name}: {first.Outage}";
+            return [new(down.Count) { Detail = detail }];
         });
 
     public static readonly Gauge Differing = new(

@@ -48,6 +48,9 @@ internal sealed class ServiceWatch : IAsyncDisposable
 
         public long? AnsweredAt { get; set; }
 
+        /// <summary>Whether it has not answered the watch's last request. Clients that give up waiting do not end that.</summary>
+        public bool Hangs { get; set; }
+
         public bool HasWaiting => service.Counters.Active > 0;
 
         public long EndedNow => Enumerable.Range(1, 5).Sum(service.Counters.Answered);
@@ -79,19 +82,22 @@ internal sealed class ServiceWatch : IAsyncDisposable
     {
         var before = service.Ended;
         service.Ended = service.EndedNow;
-        if (service.Ended != before) return "";
+        if (service.Ended != before && !service.Hangs) return "";
         using var limit = new CancellationTokenSource(TimeSpan.FromMilliseconds(Bounds.ServiceLookTimeMaxMs), _time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, _ending.Token);
         try
         {
             await (await service.Connect(false, either.Token)).DisposeAsync();
-            if (!service.HasWaiting || (service.AnsweredAt is { } at && _time.GetElapsedTime(at) < AnsweredKept)) return "";
+            var isQuiet = !service.HasWaiting || (service.AnsweredAt is { } at && _time.GetElapsedTime(at) < AnsweredKept);
+            if (isQuiet && !service.Hangs) return "";
+            service.Hangs = true;
             await _client.CallAsync(new ServiceRequest(service.Name, "HEAD", "/"), either.Token).WaitAsync(either.Token);
-            service.AnsweredAt = _time.GetTimestamp();
+            (service.AnsweredAt, service.Hangs) = (_time.GetTimestamp(), false);
             return "";
         }
         catch (IOException e)
         {
+            service.Hangs = false;
             return e.Message;
         }
         catch (OperationCanceledException) when (!_ending.IsCancellationRequested)

@@ -71,6 +71,11 @@ public sealed class ServiceWatchTests : IServiceClient, IAsyncDisposable
         _service.Counters.RequestBegun(Proto.Http.HttpMethod.Get, isSecure: false);
         _watch.Start();
         Assert.Equal($"it says nothing for {Bounds.ServiceLookTimeMaxMs / 1000} s", await ToldAsync());
+
+        // The client gives up, and the service hangs on.
+        _service.Counters.RequestEnded(Proto.Http.HttpMethod.Get, isSecure: false, 504, isCut: false, TimeSpan.FromSeconds(9));
+        await SimulatedTime.PassAsync(_time, 30_000, 100);
+        Assert.False(_published.Reader.TryPeek(out _));
         _hangs = false;
         Assert.Equal("", await ToldAsync());
     }

@@ -117,7 +117,8 @@ internal sealed class RosterCalls(ReplicationContext context, Func<IEnumerable<R
         var removals = new List<GroupRemoval>();
         foreach (var roster in all().Where(roster => roster.Store.Sites.Contains(site)))
         {
-            var refusal = whyNot(roster.Store.Sites);
+            // Its word would count when it is taken back, against sites that have never gone.
+            var refusal = roster.IsOut(context.Site) ? $"{context.Site} was removed from it itself" : whyNot(roster.Store.Sites);
             if (refusal.Length == 0) roster.Set(site, isOut: true);
             await roster.Store.SyncAsync();
             removals.Add(new(roster.Store.Sites, roster.IsOut(site) ? "" : refusal));

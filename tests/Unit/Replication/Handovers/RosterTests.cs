@@ -69,6 +69,19 @@ public sealed class RosterTests : StockedSites
     }
 
     [Fact]
+    public async Task A_site_that_has_left_removes_no_other()
+    {
+        await CreateAsync("&~");
+        Assert.Equal("", await Sites.WithTimeAsync(Sites["Site3"].Replication!.Administration.LeaveAsync()));
+        Cut("Site3");
+        Assert.False(await RemoveSiteAsync("Site1", by: "Site3"));
+        Cut("Site3", isCut: false);
+        await Sites.PassAsync(15_000);
+        await SetPriceAsync("Site1", 2);
+        await BecomesAsync("price", "2 2 1");
+    }
+
+    [Fact]
     public async Task A_site_leaves_only_when_another_has_its_changes()
     {
         await CreateAsync("&~");
