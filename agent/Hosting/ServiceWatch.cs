@@ -46,6 +46,9 @@ internal sealed class ServiceWatch : IAsyncDisposable
 
         public long Ended { get; set; }
 
+        /// <summary>Of <see cref="Ended"/>, those without a server error, which may be the agent's own timeout.</summary>
+        public long Served { get; set; }
+
         public long? AnsweredAt { get; set; }
 
         /// <summary>Whether it has not answered the watch's last request. Clients that give up waiting do not end that.</summary>
@@ -53,7 +56,7 @@ internal sealed class ServiceWatch : IAsyncDisposable
 
         public bool HasWaiting => service.Counters.Active > 0;
 
-        public long EndedNow => Enumerable.Range(1, 5).Sum(service.Counters.Answered);
+        public long EndedUpTo(int statusClass) => Enumerable.Range(1, statusClass).Sum(service.Counters.Answered);
     }
 
     /// <summary>Begins to look.</summary>
@@ -80,9 +83,10 @@ internal sealed class ServiceWatch : IAsyncDisposable
     // Why a service does not answer; empty when it does.
     private async Task<string> LookAsync(Watched service)
     {
-        var before = service.Ended;
-        service.Ended = service.EndedNow;
-        if (service.Ended != before && !service.Hangs) return "";
+        var (ended, served) = (service.Ended, service.Served);
+        (service.Ended, service.Served) = (service.EndedUpTo(5), service.EndedUpTo(4));
+        if (service.Served != served) service.Hangs = false;
+        if (service.Ended != ended && !service.Hangs) return "";
         using var limit = new CancellationTokenSource(TimeSpan.FromMilliseconds(Bounds.ServiceLookTimeMaxMs), _time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, _ending.Token);
         try

@@ -33,7 +33,7 @@ def comparisons(results: Results) -> list[Comparison]:
 
     def proxy(what: str, member: str, form: str, is_headline: bool = False) -> Comparison:
         """Beside the better of HAProxy and nginx."""
-        best = min(('HAProxy', 'nginx'), key=lambda name: proxies[name.lower()][member] * (-1 if form.endswith('/s') else 1))
+        best = min(('HAProxy', 'nginx'), key=lambda name: float(proxies[name.lower()][member]) * (-1 if form.endswith('/s') else 1))
         return Comparison(what, best, proxies['cheops'][member], proxies[best.lower()][member], form, is_headline)
 
     def link(what: str, peer: str, ours: str, theirs: str, form: str) -> Comparison:
