@@ -1557,7 +1557,7 @@ public static class Bounds
     public const int TraceRetryAfterMaxMs = 300_000;
 
     /// <summary>How long an agent that ends tries to export its last spans.</summary>
-    public const int TraceFlushMaxMs = 2_000;
+    public const int TraceFlushMaxMs = 4_000;
 
     /// <summary>Attempts of one operation at one site that all have a span. Of later ones, every power of two has.</summary>
     public const int TraceAttemptsShown = 8;

@@ -178,8 +178,8 @@ public sealed class OperatingTests(TwoShops shops) : IClassFixture<TwoShops>
     }
 
     [Theory]
-    [InlineData("bash", "cheops s", "sites scope")]
-    [InlineData("bash", "cheops sites --output ", "table json")]
+    [InlineData("bash", "cheops s", "status sites scope")]
+    [InlineData("bash", "cheops sites --output ", "table wide json")]
     [InlineData("bash", "cheops redirect ", "install remove show")]
     [InlineData("bash", "cheops scope explain --s", "--service")]
     [InlineData("bash", "cheops operations --w", "--watch")]

@@ -89,7 +89,7 @@ internal sealed class OperationCommands(
             await group.ResolveAsync(resolution, deadline.Token);
         }
 
-        if (how != Resolve.Retry) context.Events.Publish(new ReplicaSuspected(operation.Key));
+        context.Events.Publish(new ReplicaSuspected(operation.Key));
         return Show(group, group.Find(id) ?? operation, request);
     }
 

@@ -20,7 +20,7 @@ internal sealed record ReplicaDeleted(ReplicantRecord Replicant, Operation? Requ
 /// <summary>This site's terminating replica is gone, or has gone with its container.</summary>
 internal sealed record ReplicaGone(ReplicantRecord Replicant) : ReplicationEvent;
 
-/// <summary>A command has left out an operation or seen a difference, so only a comparison can tell that replicas are equal.</summary>
+/// <summary>A command has resolved an operation or seen a difference, so only a comparison can tell that replicas are equal.</summary>
 internal sealed record ReplicaSuspected(ReplicantKey Key) : ReplicationEvent;
 
 /// <summary>An event that a person should know of. Each kind has a line in the log, so none has a service's text.</summary>

@@ -214,7 +214,27 @@ public sealed class TraceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_end_flushes_by_the_settings_of_a_file_and_a_signed_request_keeps_its_headers()
+    public async Task The_end_flushes_the_spans_that_wait()
+    {
+        await using var site = new Site("Site1", Places.NewAddress());
+        SetUp(site, traces: true);
+        await site.StartAsync();
+
+        // The first export takes long on a busy machine, since the test's own code is compiled for it.
+        await Client.GetAsync(site.Of("back"), "/first");
+        await Wait.UntilAsync("two spans arrive", () => _collector.Spans.Count == 2, more: () => site.Log);
+        await site.KillAsync();
+
+        site.Settings["OTEL_BSP_SCHEDULE_DELAY"] = "3600000";
+        await site.StartAsync();
+        await Client.GetAsync(site.Of("back"), "/last");
+        site.Agent.Signal(Daemon.SigTerm);
+        Assert.Equal(0, await site.Agent.WaitAsync());
+        await Wait.UntilAsync("the last two spans arrive", () => _collector.Spans.Count == 4, more: () => site.Log);
+    }
+
+    [Fact]
+    public async Task Settings_come_from_a_file_and_a_signed_request_keeps_its_headers()
     {
         await using var site = new Site("Site1", Places.NewAddress()) { Reloads = true };
         await MeshCertificates.IssueAsync(site.Directory, ("collector", "127.0.0.1"), ("agent", site.Address));
@@ -222,7 +242,7 @@ public sealed class TraceTests : IAsyncLifetime
         listener.Start();
         var presented = EndTlsAsync(listener, site.Directory);
         SetUp(site, traces: true);
-        site.Settings["OTEL_BSP_SCHEDULE_DELAY"] = "3600000";
+        (site.Settings["OTEL_BSP_SCHEDULE_DELAY"], site.Settings["OTEL_BSP_MAX_EXPORT_BATCH_SIZE"]) = ("3600000", "2");
         site.Settings["OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"] = $"https://{listener.LocalEndpoint}/in?key=secret";
         site.Settings["OTEL_EXPORTER_OTLP_COMPRESSION"] = "gzip";
         site.Settings["OTEL_EXPORTER_OTLP_CERTIFICATE"] = Path.Combine(site.Directory, "ca.crt");
@@ -239,9 +259,9 @@ public sealed class TraceTests : IAsyncLifetime
         var signature = ("Authorization", "AWS4-HMAC-SHA256 Credential=a/20260101/eu/s3/aws4_request, SignedHeaders=host;traceparent");
         var signed = await Client.GetAsync(site.Of("back"), "/bucket/key", null, Caller, ("tracestate", "vendor=1"), signature);
         Assert.Equal((Caller.Item2, "vendor=1"), (Text(signed.Json, "traceparent"), Text(signed.Json, "tracestate")));
+        await Wait.UntilAsync("two spans arrive", () => _collector.Spans.Count == 2, more: () => site.Log);
         site.Agent.Signal(Daemon.SigTerm);
         Assert.Equal(0, await site.Agent.WaitAsync());
-        Assert.True(_collector.Spans.Count == 2, site.Log);
         var head = Assert.Single(_collector.Heads);
         Assert.Equal(
             ("POST /in?key=secret HTTP/1.1", "application/json", "gzip"), (head.StartLine, head["Content-Type"], head["Content-Encoding"]));
