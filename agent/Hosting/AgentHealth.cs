@@ -40,18 +40,24 @@ internal sealed partial class AgentHealth(AgentContext context, IAgentStatus age
                 $"{alert.Text.Summary}; see '{alert.Text.Commands[0]}'"),
             alert => Resolved(_log, alert.Text.Summary, alert.Rule.Name));
         var pause = TimeSpan.FromMilliseconds(Bounds.AlertPauseMs);
-        _timer = context.Time.CreateTimer(
-            _ =>
-            {
-                lock (tracker) tracker.Observe(AlertRules.Holding(Read()), context.Time.GetElapsedTime(0));
-            },
-            null,
-            pause,
-            pause);
+        _timer = context.Time.CreateTimer(_ => Evaluate(tracker), null, pause, pause);
     }
 
     /// <inheritdoc/>
     public ValueTask DisposeAsync() => _timer?.DisposeAsync() ?? default;
+
+    // An exception in a timer's callback ends the process, and reading the table fails on a failing disk.
+    private void Evaluate(AlertTracker tracker)
+    {
+        try
+        {
+            lock (tracker) tracker.Observe(AlertRules.Holding(Read()), context.Time.GetElapsedTime(0));
+        }
+        catch (IOException e)
+        {
+            _log.Event(LogLevel.Error, "AlertsNotEvaluated", $"the alerts are not evaluated: {e.Message}");
+        }
+    }
 
     private static DiskSpace? DiskOf(string directory)
     {
