@@ -18,6 +18,9 @@ public interface IWatchFormat
     /// <summary>The version that a list request asks for, from its decoded query parameters.</summary>
     RequestedVersion VersionIn(IEnumerable<(string Name, string Value)> parameters);
 
+    /// <summary>Whether decoded query parameters select one name, as those of a client that waits for one resource do.</summary>
+    bool SelectsOneName(IEnumerable<(string Name, string Value)> parameters);
+
     /// <summary>The query parameters that ask a site for a list as of exactly one of its versions.</summary>
     string ExactQuery(string version);
 

@@ -35,6 +35,9 @@ internal interface IReplicants
     /// <summary>The replicant whose replica this site has deleted of late, as it was then; null for none.</summary>
     Replicant? FindDeleted(string service, ReadOnlySpan<byte> path) => null;
 
+    /// <summary>The other sites of such a replicant that had no replica. A resource of that name there outlives it.</summary>
+    string[] SitesOutliving(string service, ReadOnlySpan<byte> path) => [];
+
     /// <summary>Notes that a user was shown one site's representation as the whole: held by other sites, failed, or neither.</summary>
     void NoteShown(Replicant replicant, string user, ReadOnlyMemory<byte> own, bool isHeld, bool hasFailed)
     {

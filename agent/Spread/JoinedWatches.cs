@@ -96,7 +96,7 @@ internal sealed class JoinedWatches(string site, Places places, IMesh mesh, IRep
             writer);
 
         // What is shared is told with the own site's version: it decides when that is put back.
-        var shared = new SharedElements(replicants, request, Shown, others: sites.Shown);
+        var shared = new SharedElements(replicants, request, Shown, others: sites.Shown) { Reads = sites.Wholes };
         var whole = new WholeEvents(places, request, mesh, replicants, shared, questions, writer, merger, Shown)
         {
             AsksMembers = true,
@@ -131,6 +131,8 @@ internal sealed class JoinedWatches(string site, Places places, IMesh mesh, IRep
                 return await whole.SeeAsync(news) ?? new SeenNews(news, null);
             var listed = whole.Listed(news.Site, change);
             if (change.Kind == WatchEventKind.Deleted && await shared.IsElsewhereAsync(listed)) return new SeenNews(news, null);
+            if (news.Kind == NewsKind.Element && (await shared.SitesOutlivingAsync(listed)).Contains(news.Site))
+                return new SeenNews(news, null);
 
             // Of what is not seen here, this site may have a share.
             if (!await shared.IsSeenAsync(listed) && WholeReads.DivisionOf(await shared.FindAsync(listed))?.Sites.Contains(site) != true)

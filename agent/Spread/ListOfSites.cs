@@ -143,7 +143,7 @@ internal sealed class ListOfSites(string site, Places places, IReplicantIndex re
                 name == sites.Shown?.Here || Page.Done.Any(place => place.Site == name) || _have.Any(one => one.Site == name)
                 || (name == site && Page.Others.Any(place => place.Site == name))),
         ];
-        var shared = new SharedElements(replicants, request, () => ranked, [.. telling], sites.Shown);
+        var shared = new SharedElements(replicants, request, () => ranked, [.. telling], sites.Shown) { Reads = sites.Wholes };
         await using var whole = !mayShare ? null : WholeElements.For(places, request, sites.Known, replicants, shared, Asked, sites.Wholes);
         var held = new HeldLists(shared.PathOf);
         if (sites.Wholes is { WasQuiet: true } && replicants.Any) whole?.Held = held;

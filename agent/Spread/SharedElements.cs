@@ -22,6 +22,9 @@ internal sealed class SharedElements(
     private readonly ImmutableArray<string> _telling = telling.IsDefault ? [] : telling;
     private readonly byte[] _path = request.Exchange.Path.ToArray();
 
+    /// <summary>Null where replicas are shown as they are.</summary>
+    public WholeReads? Reads { get; init; }
+
     /// <summary>The sites of the element that comes next; null when it is left out, since another site shows it.</summary>
     public async ValueTask<string?> SitesOfAsync(IListed list) =>
         !await IsSeenAsync(list) ? null : await ReplicasOfAsync(list) is { } replicas ? SitesOf(list, replicas.Sites) : list.Site;
@@ -51,6 +54,14 @@ internal sealed class SharedElements(
     /// <summary>Whether another site of those that are shown has a replica of what is gone at its own.</summary>
     public async Task<bool> IsElsewhereAsync(IListed gone) =>
         await FindAsync(gone) is { } replicant && !replicant.Sites.Contains(gone.Site) && shown().Any(replicant.Sites.Contains);
+
+    /// <summary>
+    /// The sites whose elements of this name are left out. To a client that follows the name of a deleted replicant, another site's own
+    /// resource would look like a replica that never goes. A new replicant of the name ends that.
+    /// </summary>
+    public async Task<string[]> SitesOutlivingAsync(IListed list) =>
+        Reads is { FollowsName: true } && PathOf(list) is { } path && Reads.SitesOutliving(request.Service, path) is { Length: > 0 } sites
+        && await FindAsync(path) is null or { Record.IsTerminating: true } ? sites : [];
 
     private static string IdOf(string localId) => ReplicaAddress.Parse(localId).Id;
 

@@ -50,6 +50,13 @@ internal sealed class ShownOnce(
     private async ValueTask<string?> FindSitesAsync(IListed list)
     {
         if (!await shared.IsSeenAsync(list)) return null;
+        var outliving = await shared.SitesOutlivingAsync(list);
+        if (outliving.Contains(list.Site))
+        {
+            OfNamesakes = $"{list.Site} has a {list.Id()} of its own, which is not the deleted one: the scope {list.Site} reaches it";
+            return null;
+        }
+
         if (!mayShare) return list.Site;
 
         // An id means something only below its parent.
@@ -65,7 +72,7 @@ internal sealed class ShownOnce(
 
         foreach (var (at, site) in replicas.Sites.Index())
         {
-            if (site == list.Site) continue;
+            if (site == list.Site || outliving.Contains(site)) continue;
             if (_seen.Contains(Key("shown", site, replicas.Ids[at])) || _seen.Contains(Key("replicant", site, replicas.MetaId)))
                 return null;
             if (Array.IndexOf(ranked, site) is var rank && (rank < 0 || rank > Array.IndexOf(ranked, list.Site) || WasSeenWhole(site)))

@@ -87,7 +87,8 @@ internal sealed class SpreadRequests(
 
         var isList = kind is ReadKind.List or ReadKind.Unknown && exchange.Request.Method == HttpMethod.Get;
         var isWatch = false;
-        if (isList && new ListQuery(Encoding.UTF8.GetString(exchange.Target), request.Profile.Lists).IsWatch)
+        var query = isList ? new ListQuery(Encoding.UTF8.GetString(exchange.Target), request.Profile.Lists) : null;
+        if (query is { IsWatch: true })
         {
             if (request.Profile.Lists.Events is null || exchange.Request.IsUpgrade)
             {
@@ -114,7 +115,7 @@ internal sealed class SpreadRequests(
         for (var i = 0; i < alternatives.Length; i++)
         {
             var sites = new SitesAsked(Composition.SitesOf(alternatives[i]), known, trail, IsLast: i == alternatives.Length - 1);
-            if (isRead && request.ReadsWhole && sites.Names.Length > 1) sites = sites with { Wholes = WholesOf(request, sites, isList) };
+            if (isRead && request.ReadsWhole && sites.Names.Length > 1) sites = sites with { Wholes = WholesOf(request, sites, query) };
             var isAnswered = isDeletion ? await _deletions.TryAsync(request, sites, collections is null ? null : own => collections.RunAsync(own, new SitePlan(site, IsLocal: true)))
                 : isWatch ? await _watches.TryAsync(request, sites)
                 : isList && sites.Names.Length == 1 && !request.Profile.NamesSeveral(exchange.Target) ? await _searches.TryAsync(request, sites)
@@ -130,11 +131,15 @@ internal sealed class SpreadRequests(
         }
     }
 
-    private WholeReads WholesOf(in PlannedRequest request, SitesAsked sites, bool isList)
+    private WholeReads WholesOf(in PlannedRequest request, SitesAsked sites, ListQuery? list)
     {
         var (lifetime, time) = (TimeSpan.FromMilliseconds(Bounds.HeldWholesTimeMs), request.Exchange.Deadlines.Time);
         if (_held is null) Interlocked.CompareExchange(ref _held, new(Bounds.HeldWholesMax, lifetime, time), null);
-        return new WholeReads(site, replicants, sites.Names, _held) { WasQuiet = isList && replicants.IsQuiet };
+        return new WholeReads(site, replicants, sites.Names, _held)
+        {
+            WasQuiet = list is not null && replicants.IsQuiet,
+            FollowsName = list is { SelectsOneName: true } && request.Profile.Apply?.OnlyShows(request.Exchange.Request) != true,
+        };
     }
 
     // A service may show a resource only in a form that the agent has not asked for. So each site gets the deletion, until one has it.

@@ -39,6 +39,17 @@ internal sealed class KubernetesWatch : IWatchFormat
     }
 
     /// <inheritdoc/>
+    public bool SelectsOneName(IEnumerable<(string Name, string Value)> parameters)
+    {
+        foreach (var (name, value) in parameters)
+        {
+            if (name == "fieldSelector" && $",{value}".Contains(",metadata.name=", StringComparison.Ordinal)) return true;
+        }
+
+        return false;
+    }
+
+    /// <inheritdoc/>
     public string ExactQuery(string version) => $"{VersionParameter}={version}&{MatchParameter}={Exact}";
 
     /// <inheritdoc/>

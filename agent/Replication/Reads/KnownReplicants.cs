@@ -57,6 +57,12 @@ internal sealed class KnownReplicants(
     }
 
     /// <inheritdoc/>
+    public string[] SitesOutliving(string service, ReadOnlySpan<byte> path) => deletions.FindDeleted(service, path) is not { } record
+        ? []
+        : [.. groups.SitesOf(record.Group).Where(
+            site => HasItsOwn(record, site) || (site != context.Site && !record.LocalIds.ContainsKey(site)))];
+
+    /// <inheritdoc/>
     /// <remarks>Where the name was taken, the site has a resource of its own. An unconfirmed container is no part of the whole.</remarks>
     public string DescribeRefusals(Replicant replicant)
     {

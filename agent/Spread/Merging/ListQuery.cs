@@ -100,6 +100,7 @@ public sealed class ListQuery
 
         _others = others.DrainToImmutable();
         Version = lists.Events?.VersionIn(decoded) ?? RequestedVersion.None;
+        SelectsOneName = lists.Events?.SelectsOneName(decoded) == true;
         Sort = lists.Sort is null ? [] : KeysOf(lists.Sort, sorting);
         if (Position is null && lists.NamesPosition) PositionName = lists.Offset.Concat(lists.Page).First();
         IsByPage = lists.Page.Contains(PositionName);
@@ -192,6 +193,9 @@ public sealed class ListQuery
 
     /// <summary>The version that the list must have reached, or have exactly.</summary>
     public RequestedVersion Version { get; }
+
+    /// <summary>Whether the list has only the elements of one name.</summary>
+    public bool SelectsOneName { get; }
 
     /// <summary>By what the elements are sorted, the first key first; empty when that is not known.</summary>
     public ImmutableArray<SortKey> Sort { get; }

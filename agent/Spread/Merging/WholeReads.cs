@@ -22,6 +22,9 @@ internal sealed class WholeReads(
     /// <summary>Whether no change was under way when the request began. Each site's list then has its latest state.</summary>
     public bool WasQuiet { get; init; }
 
+    /// <summary>Whether the client selects one name and acts on what it finds, as one does that waits for a deletion.</summary>
+    public bool FollowsName { get; init; }
+
     /// <summary>Whether the scope names this site.</summary>
     public bool NamesHere => scope.Contains(site);
 
@@ -52,6 +55,9 @@ internal sealed class WholeReads(
 
     /// <summary>How far the sites of a replicant are, as <c>Cheops-Replicas</c> says it.</summary>
     public string Describe(Replicant replicant) => replicants.Describe(replicant) + replicants.DescribeRefusals(replicant);
+
+    /// <summary>The sites whose own resources are left out for a client that follows the name of a deleted replicant.</summary>
+    public string[] SitesOutliving(string service, byte[] path) => replicants.SitesOutliving(service, path);
 
     /// <summary>Notes that a list or a watch has shown a resource as held. The watch that goes on from there looks at it again.</summary>
     public void NoteHeld(string list, byte[] path)

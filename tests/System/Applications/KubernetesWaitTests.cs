@@ -46,6 +46,12 @@ public sealed partial class KubernetesReplicationTests
             if (confirms) (await sites.Mesh[2].CheopsAsync("replicants", "confirm", path)).Succeeded();
 
             (await sites.RunAsync(1, "admin", Both, "delete", "crd", Name, "--timeout=30s")).Succeeded();
+
+            // kubectl lists by name if its first read has still found the definition, and then waits while that list has an element.
+            var user = $"--cacert '{sites.Pki(1, "ca.crt")}' --cert '{sites.Pki(1, "admin.crt")}' --key '{sites.Pki(1, "admin.key")}'";
+            var byName = $"{sites.UrlOf(1)}{Both}{path[..path.LastIndexOf('/')]}?fieldSelector=metadata.name%3D{Name}";
+            var listed = (await Commands.ShellAsync($"curl --fail-with-body -sS -m 30 {user} '{byName}'")).Succeeded();
+            Assert.DoesNotContain(Name, listed.Output, StringComparison.Ordinal);
             await Poll.UntilAsync("the replicant ends", async () =>
                 !(await sites.Mesh[2].CheopsAsync("replicants")).Output.Contains(Name, StringComparison.Ordinal));
             Assert.Equal(confirms, (await sites.RunAsync(2, "admin", "direct", "get", "crd", Name)).ExitCode != 0);

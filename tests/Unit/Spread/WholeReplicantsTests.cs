@@ -165,6 +165,33 @@ public sealed class WholeReplicantsTests : IAsyncLifetime
     }
 
     [Theory]
+    [InlineData("?fieldSelector=metadata.name%3Dweb", "Kubectl-Command: kubectl delete\r\n", false)]
+    [InlineData("?fieldSelector=metadata.namespace%3Da,metadata.name%3D%3Dweb", "", false)]
+    [InlineData("?fieldSelector=metadata.name%3Dweb", "Kubectl-Command: kubectl get\r\n", true)]
+    [InlineData("?fieldSelector=metadata.name!%3Ddb", "", true)]
+    [InlineData("?limit=500", "", true)]
+    public async Task A_client_that_follows_a_deleted_name_is_not_held_by_another_sites_own_resource(
+        string query, string fields, bool isShown)
+    {
+        await DeleteBesideNamesakeAsync();
+        var list = await AskAsync("Site1", "GET", Deployments + query, Both + fields);
+        var watch = await AskAsync("Site1", "GET", $"{Deployments}{query}&watch=true&timeoutSeconds=2", Both + fields);
+        Assert.Equal(isShown, list.Content.Contains("uid-Site2", StringComparison.Ordinal));
+        Assert.Equal(isShown, watch.Content.Contains("uid-Site2", StringComparison.Ordinal));
+        Assert.Equal(!isShown, list.Head.Contains("Site2 has a web of its own", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_client_that_follows_a_deleted_name_is_held_by_a_replica_that_is_still_there()
+    {
+        _clusters["Site2"].HasFinalizer = true;
+        await AskAsync("Site1", "DELETE", Web, Both);
+        await SettleAsync();
+        var list = await AskAsync("Site1", "GET", $"{Deployments}?fieldSelector=metadata.name%3Dweb", Both);
+        Assert.Equal("uid-Site1", (string?)Assert.Single(JsonNode.Parse(list.Content)!["items"]!.AsArray())!["metadata"]!["uid"]);
+    }
+
+    [Theory]
     [InlineData("GET", "/api/v1/namespaces/a/pods/theirs", "", 200)]
     [InlineData("GET", "/api/v1/namespaces/a/pods/theirs/log", "", 200)]
     [InlineData("POST", "/api/v1/namespaces/a/pods/theirs/exec", "", 200)]
@@ -267,6 +294,17 @@ public sealed class WholeReplicantsTests : IAsyncLifetime
 
     private Task<Asked> ChangeAsync() =>
         AskAsync("Site1", "PATCH", Web, Both + "Content-Type: application/merge-patch+json\r\n", """{"metadata":{"labels":{"a":"b"}}}""");
+
+    // Site2 refuses the replicant's create, and has its own Deployment of the name.
+    private async Task DeleteBesideNamesakeAsync()
+    {
+        await AskAsync("Site1", "DELETE", Web, Both);
+        await SettleAsync();
+        _clusters["Site2"].ChangeStatus = 422;
+        await AskAsync("Site1", "POST", Deployments, Both + Json, """{"metadata":{"name":"web"},"spec":{"replicas":2}}""");
+        _clusters["Site2"].Run(2);
+        Assert.Contains(" 200 ", (await AskAsync("Site1", "DELETE", Web, Both)).FirstLine, StringComparison.Ordinal);
+    }
 
     private Task SettleAsync() => _sites.UntilAsync(
         "all is done", () => Names.All(site => _sites[site].Replication!.Groups.All(runner => runner.Read(state => state.OpenCount == 0))));
