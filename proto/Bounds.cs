@@ -1055,6 +1055,12 @@ public static class Bounds
     /// <summary>Two sites' clocks that differ by more raise an alert.</summary>
     public const int ClockAlertSeconds = 60;
 
+    /// <summary>More server errors of a service in a row raise an alert.</summary>
+    public const int ErrorStreakMax = 2;
+
+    /// <summary>For how long such errors count after the last one.</summary>
+    public const int ErrorStreakKeptMs = 5 * 60_000;
+
     /// <summary>By how much a site's clock must be set or drift before its heartbeats tell that.</summary>
     public const int ClockNewsMinMs = 2_000;
 

@@ -79,6 +79,14 @@ groups:
           summary: "{{ $labels.cheops_peer }} is unreachable from {{ $labels.instance }}"
           description: "Run 'cheops ping {{ $labels.cheops_peer }}': it names the step that fails."
 
+      - alert: CheopsServiceFailing
+        expr: cheops_service_consecutive_errors > 2
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The service {{ $labels.cheops_service }} at {{ $labels.cheops_member }} answers only with server errors"
+          description: "Read the service's own log."
+
       - alert: CheopsReplicaDiffers
         expr: cheops_replicas_differing > 0
         for: 2m

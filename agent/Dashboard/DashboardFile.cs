@@ -6,7 +6,7 @@ using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Agent.Dashboard;
 
-/// <summary>A file of the dashboard. <c>Dashboard.targets</c> embeds each in gzip format, and none is kept in memory.</summary>
+/// <summary>A file of the dashboard. <c>Compressed.targets</c> embeds each in gzip format, and none is kept in memory.</summary>
 internal sealed class DashboardFile
 {
     /// <summary>The start of each file's resource name, and of its path after the first slash.</summary>

@@ -79,6 +79,14 @@ internal static class AlertRules
                 "Check its agent and the network: ping names the step that fails.",
                 $"cheops ping {one.Site}"),
         },
+        new("CheopsServiceFailing", "services", Gauges.ServiceErrors, Breach.Above, Bounds.ErrorStreakMax)
+        {
+            ForMinutes = 1,
+            Describe = static one => new(
+                $"the service {one[Gauges.Service]} at {one.Site} has answered its last {Count(one, "request", "requests")} with errors",
+                "Read the service's own log. The alert ends with its next response below 500, or five minutes after the last error.",
+                "cheops sites"),
+        },
         new("CheopsReplicaDiffers", "replicas", Gauges.Differing, Breach.Above, 0)
         {
             ForMinutes = 2,

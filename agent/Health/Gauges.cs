@@ -51,6 +51,12 @@ internal static class Gauges
         "Whether a service responds to its own site's agent. None for the services of a site that is not up.",
         static now => now.Sites.Where(site => site.IsSelf || now.StateOf(site) == "up").SelectMany(ServicesOf));
 
+    public static readonly Gauge ServiceErrors = new(
+        "cheops_service_consecutive_errors",
+        "Server errors with which a service here has responded to clients since its last other response; 0 five minutes after the last.",
+        static now => now.Services.Select(service =>
+            new Reading(service.ErrorsInARow, new MetricLabel(Member, now.Site), new MetricLabel(Service, service.Name))));
+
     public static readonly Gauge Duplicated = new(
         "cheops_site_duplicated",
         "1 for a site whose name two machines use; none otherwise.",
@@ -145,8 +151,8 @@ internal static class Gauges
 
     private static readonly Gauge[] All =
     [
-        Ready, LinkUp, ServiceUp, Duplicated, ClockOffset, Operations, OldestOperation, LagSeconds, LagEntries, Leaders, Groups,
-        UnavailableGroups, Differing, Conflicts, Contested, AtRisk, DiskFree, DiskSize, CertificateExpiry,
+        Ready, LinkUp, ServiceUp, ServiceErrors, Duplicated, ClockOffset, Operations, OldestOperation, LagSeconds, LagEntries, Leaders,
+        Groups, UnavailableGroups, Differing, Conflicts, Contested, AtRisk, DiskFree, DiskSize, CertificateExpiry,
     ];
 
     public static void Write(MetricsWriter metrics, Vitals now)

@@ -19,6 +19,9 @@ internal sealed record Vitals(string Site, DateTimeOffset At, TimeSpan SilentAft
     /// <summary>All sites, this one included.</summary>
     public ImmutableArray<SiteStatus> Sites { get; init; } = [];
 
+    /// <summary>This site's services, in ordinal order.</summary>
+    public IReadOnlyList<ServiceVitals> Services { get; init; } = [];
+
     /// <summary>The file system of the data directory; null when it reports no size.</summary>
     public DiskSpace? Disk { get; init; }
 
@@ -27,6 +30,14 @@ internal sealed record Vitals(string Site, DateTimeOffset At, TimeSpan SilentAft
     public ReplicationVitals Replication { get; init; } = new();
 
     public string StateOf(SiteStatus site) => AgentApi.StateOf(site, At, SilentAfter);
+}
+
+/// <summary>One of this site's services, with the length of its <see cref="ErrorStreak"/>.</summary>
+internal sealed class ServiceVitals(string name, long errorsInARow)
+{
+    public string Name => name;
+
+    public long ErrorsInARow => errorsInARow;
 }
 
 internal sealed record DiskSpace(long FreeBytes, long SizeBytes);

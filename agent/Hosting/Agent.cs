@@ -133,7 +133,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
             Tracer = _tracing?.Tracer,
         };
         _members.LeaveGroups = () => _replication.Opened?.Administration.LeaveAsync() ?? Task.FromResult("");
-        _health = new AgentHealth(context, this, _members, _replication);
+        _health = new AgentHealth(context, this, _members, _replication, _services.Values);
         _health.Load(_settings);
     }
 

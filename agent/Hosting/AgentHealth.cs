@@ -1,4 +1,5 @@
 using Cheops.Agent.Api;
+using Cheops.Agent.Calls;
 using Cheops.Agent.Health;
 using Cheops.Agent.Logging;
 using Cheops.Agent.Membership;
@@ -9,13 +10,16 @@ using Microsoft.Extensions.Logging;
 namespace Cheops.Agent.Hosting;
 
 /// <summary>Gathers the agent's <see cref="Vitals"/>, and logs the alerts that fire and end, whether or not anybody asks.</summary>
-internal sealed partial class AgentHealth(AgentContext context, IAgentStatus agent, Members members, AgentReplication replication)
+internal sealed partial class AgentHealth(
+    AgentContext context, IAgentStatus agent, Members members, AgentReplication replication, IEnumerable<LocalService> services)
     : IAsyncDisposable
 {
     /// <summary>A site that was not heard for longer is never shown as up.</summary>
     public static readonly TimeSpan SilentAfter = TimeSpan.FromMilliseconds(Bounds.HeartbeatMs * (Bounds.HeartbeatsMissedMax + 1));
 
     private readonly ILogger _log = context.Log.CreateLogger("alerts");
+    private readonly LocalService[] _services = [.. services.OrderBy(static service => service.Name, StringComparer.Ordinal)];
+    private readonly Dictionary<string, ErrorStreak> _streaks = [];
     private volatile List<CertificateEnd> _configured = [];
     private ITimer? _timer;
 
@@ -23,6 +27,7 @@ internal sealed partial class AgentHealth(AgentContext context, IAgentStatus age
     {
         Readiness = agent.Readiness,
         Sites = agent.Sites,
+        Services = Array.ConvertAll(_services, VitalsOf),
         Disk = DiskOf(context.Data.Path),
         Certificates = [.. _configured, .. members.CertificateEnds()],
         Replication = replication.Opened?.Vitals.Read() ?? new(),
@@ -56,6 +61,22 @@ internal sealed partial class AgentHealth(AgentContext context, IAgentStatus age
         catch (IOException e)
         {
             _log.Event(LogLevel.Error, "AlertsNotEvaluated", $"the alerts are not evaluated: {e.Message}");
+        }
+    }
+
+    private ServiceVitals VitalsOf(LocalService service)
+    {
+        lock (_streaks)
+        {
+            var (errors, others) = (0L, 0L);
+            foreach (var series in service.Sent?.Durations.All ?? [])
+            {
+                if (ErrorStreak.IsError(series.Status)) errors += series.Count;
+                else if (series.Status is > 0 and < 500) others += series.Count;
+            }
+
+            var streak = _streaks.GetValueOrDefault(service.Name) ?? (_streaks[service.Name] = new());
+            return new(service.Name, streak.Observe(errors, others, context.Time.GetElapsedTime(0)));
         }
     }
 

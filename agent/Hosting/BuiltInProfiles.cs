@@ -1,5 +1,6 @@
 using System.Collections.Frozen;
 using System.Collections.Immutable;
+using System.IO.Compression;
 using Cheops.Agent.Profiles;
 
 namespace Cheops.Agent.Hosting;
@@ -30,9 +31,10 @@ public static class BuiltInProfiles
     {
         using var stream = typeof(BuiltInProfiles).Assembly.GetManifestResourceStream(Prefix + name + Suffix)
             ?? throw new ArgumentException($"No built-in profile '{name}'.", nameof(name));
-        var json = new byte[stream.Length];
-        stream.ReadExactly(json);
-        return json;
+        using var gzip = new GZipStream(stream, CompressionMode.Decompress);
+        using var json = new MemoryStream();
+        gzip.CopyTo(json);
+        return json.ToArray();
     }
 
     private static Profile Read(string name) => ProfileLoader.TryRead(Json(name), out var profile, out var mistakes)

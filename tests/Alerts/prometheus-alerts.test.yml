@@ -127,6 +127,22 @@ tests:
               description: "Start the service there, or correct its address in CHEOPS_SERVICES."
       - {alertname: CheopsServiceDown, eval_time: 10m}
 
+  - name: CheopsServiceFailing
+    interval: 1m
+    input_series:
+      - series: 'cheops_service_consecutive_errors{cheops_member="Site1",cheops_service="kube",instance="a:7070"}'
+        values: "2+0x1 3+1x7 0+0x2"
+    alert_rule_test:
+      - {alertname: CheopsServiceFailing, eval_time: 2m}
+      - alertname: CheopsServiceFailing
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: warning, cheops_member: Site1, cheops_service: kube, instance: "a:7070"}
+            exp_annotations:
+              summary: "The service kube at Site1 answers only with server errors"
+              description: "Read the service's own log."
+      - {alertname: CheopsServiceFailing, eval_time: 10m}
+
   - name: CheopsNotReady
     interval: 1m
     input_series:

@@ -34,6 +34,13 @@ public sealed class StatusTests
         await HoldAsync(site);
         await LogsAsync(site, "alert=CheopsOperationFailed");
 
+        sites.Of(1).Behaviour = (call, _) => call.AnswerAsync(500, "{}");
+        for (var i = 0; i < 3; i++) Assert.Equal(500, (await sites.PutAsync(1, "own", "own", "1")).Status);
+        await HoldAsync(site, "CheopsServiceFailing");
+        sites.Of(1).Behaviour = null;
+        Assert.Equal(200, (await sites.GetAsync(1, metaId)).Status);
+        await HoldAsync(site);
+
         await sites.LeadAsync(1);
         await sites.Mesh[3].KillAsync();
         Assert.Equal(200, (await sites.PutAsync(1, metaId, "thing", "2")).Status);

@@ -80,7 +80,7 @@ internal sealed class DriftFindings
             || (Array.Exists(checks, static check => check.IsGone) && _index.Find(key) is { } record
                 && _context.ResourceOf(record) is { ExpiresIf.IsEmpty: false }))
         {
-            checks = [];
+            checks = Array.FindAll(checks, static check => !check.IsGone);
         }
 
         lock (_gate)

@@ -24,7 +24,7 @@ internal sealed class VitalsReader(
     private long _readAt;
     private int _keptMs;
     private Dictionary<string, HashSet<OperationId>> _failed = [];
-    private HashSet<GroupId> _inUse = [];
+    private Dictionary<GroupId, ReplicantKey> _examples = [];
     private long _scannedAt;
     private int _scanKeptMs;
 
@@ -35,12 +35,14 @@ internal sealed class VitalsReader(
         {
             if (_last is not null && context.Time.GetElapsedTime(_readAt).TotalMilliseconds < _keptMs) return _last;
             var (members, all, counted) = (new Dictionary<string, MemberVitals>(), new List<GroupVitals>(), 0);
-            var (failed, inUse) = (new Dictionary<string, HashSet<OperationId>>(), (HashSet<GroupId>?)null);
-            foreach (var group in administration.DescribeGroups())
+            var failed = new Dictionary<string, HashSet<OperationId>>();
+            var views = administration.DescribeGroups().ToList();
+            FindExamples(views);
+            foreach (var group in views)
             {
                 counted += group.OpenOperations;
                 Tally(group, members, failed);
-                var outage = group.Outage.Length > 0 && (inUse ??= GroupsInUse()).Contains(group.Id) ? group.Outage : "";
+                var outage = _examples.ContainsKey(group.Id) ? group.Outage : "";
                 all.Add(new(string.Join(group.Operator == Operation.Mergeable ? " &~ " : " & ", group.Sites), group.Leader, outage));
             }
 
@@ -71,19 +73,29 @@ internal sealed class VitalsReader(
         return Sorted(members);
     }
 
-    // A group outlives its replicants, and one without any here needs nobody. This scans the table, but only during an outage.
-    private HashSet<GroupId> GroupsInUse()
+    // A group outlives its replicants, and one without any here needs nobody. So each group with an outage needs one replicant as its
+    // example. The scan ends when all have one, and an example serves for as long as it exists.
+    private void FindExamples(List<GroupView> views)
     {
-        if (context.Time.GetElapsedTime(_scannedAt).TotalMilliseconds < _scanKeptMs) return _inUse;
-        var (inUse, count) = (new HashSet<GroupId>(), 0);
+        var (examples, wanted) = (new Dictionary<GroupId, ReplicantKey>(), new HashSet<GroupId>());
+        foreach (var group in views.Where(static group => group.Outage.Length > 0))
+        {
+            if (_examples.TryGetValue(group.Id, out var key) && IsHere(index.Find(group.Id, key))) examples[group.Id] = key;
+            else wanted.Add(group.Id);
+        }
+
+        _examples = examples;
+        if (wanted.Count == 0 || context.Time.GetElapsedTime(_scannedAt).TotalMilliseconds < _scanKeptMs) return;
+        var count = 0;
         index.Visit(record =>
         {
-            if (record.LocalIds.ContainsKey(context.Site)) inUse.Add(record.Group);
+            if (IsHere(record) && wanted.Remove(record.Group)) examples[record.Group] = record.Key;
             count++;
-            return true;
+            return wanted.Count > 0;
         });
         (_scannedAt, _scanKeptMs) = (context.Time.GetTimestamp(), count / Bounds.VitalsOperationsPerMs);
-        return _inUse = inUse;
+
+        bool IsHere(ReplicantRecord? record) => record?.LocalIds.ContainsKey(context.Site) == true;
     }
 
     private void Tally(GroupView view, Dictionary<string, MemberVitals> members, Dictionary<string, HashSet<OperationId>> failed)

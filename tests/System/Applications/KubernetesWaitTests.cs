@@ -1,3 +1,5 @@
+using Cheops.Tests.System.Harness;
+
 namespace Cheops.Tests.System.Applications;
 
 /// <summary>A site waits for its own Job, and keeps the containers that it had.</summary>

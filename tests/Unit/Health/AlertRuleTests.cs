@@ -26,6 +26,7 @@ public sealed class AlertRuleTests
     {
         Readiness = new(true, ["shop"], false),
         Sites = [Up("Site1") with { IsSelf = true }, Up("Site2") with { ClockOffset = TimeSpan.FromSeconds(-60) }],
+        Services = [new("shop", 2)],
         Disk = new(256 << 20, 1L << 30),
         Certificates = [new("CHEOPS_TLS_CERT", "shop", Now.AddDays(14))],
         Replication = new() { Members = [Member(one => one.Pending.Add(new(7), Ago(300)))], Groups = [new("Site1 & Site2", "Site1", "")] },
@@ -48,6 +49,8 @@ public sealed class AlertRuleTests
         ["CheopsServiceDown"] = (
             With(Up("Site2") with { Troubles = Up("").Services.SetItem("shop", "refused") }),
             "the service shop does not respond at Site2 (refused)"),
+        ["CheopsServiceFailing"] = (
+            Well with { Services = [new("shop", 3)] }, "the service shop at Site1 has answered its last 3 requests with errors"),
         ["CheopsNotReady"] = (Well with { Readiness = new(true, ["shop"], true) }, "the agent accepts no requests (the agent is draining)"),
         ["CheopsOperationInDoubt"] = (With(Member(one => one.InDoubt.Add(new(7), Ago(1)))), "1 operation is in doubt at Site2"),
         ["CheopsOperationFailed"] = (With(Member(one => one.Failed.Add(new(7), Ago(1)))), "1 operation has failed at Site2"),

@@ -98,6 +98,17 @@ public sealed class ReplicationVitalsTests : RecordedSites
     }
 
     [Fact]
+    public async Task A_replica_that_has_expired_hides_no_difference_at_another_site()
+    {
+        const string Jobs = "/apis/batch/v1/namespaces/a/jobs";
+        await CreateAsync(Jobs, """{"metadata":{"name":"once"},"spec":{"parallelism":1}}""", "Site1 & Site2 & Site3");
+        At("Site2").Objects.Remove($"{Jobs}/once");
+        At("Site3").Objects[$"{Jobs}/once"]["spec"]!["parallelism"] = 2;
+        await ApiAsync("Site1", "POST replicants/check");
+        Assert.Equal((0, 1), (Of("Site2").Differing, Of("Site3").Differing));
+    }
+
+    [Fact]
     public async Task A_difference_that_a_command_has_seen_and_left_counts()
     {
         await CreateAsync(Maps, Map("web"));
@@ -143,6 +154,22 @@ public sealed class ReplicationVitalsTests : RecordedSites
         CutOff("Site1");
         Assert.Contains("no majority", Assert.Single(VitalsAt("Site1").Groups).Outage, StringComparison.Ordinal);
         Assert.Equal("", Assert.Single(VitalsAt("Site2").Groups).Outage);
+    }
+
+    [Fact]
+    public async Task An_outage_counts_while_any_replicant_of_the_group_is_left()
+    {
+        await CreateAsync(Maps, Map("web"));
+        await CreateAsync(Maps, Map("db"));
+        foreach (var (deleted, counts) in ((string, bool)[])[("", true), ("web", true), ("db", false)])
+        {
+            if (deleted.Length > 0) await SendAsync("Site1", $"DELETE {Maps}/{deleted}");
+            await Sites.PassAsync(5_000);
+            CutOff("Site1");
+            Assert.Equal(counts, Assert.Single(VitalsAt("Site1").Groups).Outage.Length > 0);
+            CutOff("Site1", isCut: false);
+            await Sites.PassAsync(10_000);
+        }
     }
 
     private ReplicationVitals VitalsAt(string site) => Sites[site].Replication!.Vitals.Read();
