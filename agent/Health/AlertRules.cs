@@ -166,7 +166,7 @@ internal static class AlertRules
     private static AlertText Disk(Reading free) => new(
         $"the disk of the data directory has {(long)free.Value >> 20} MiB free",
         "Free some space. On a full disk the agent refuses replicated changes.",
-        "df -h");
+        Shell.Command("df -h", free.Detail));
 
     private static AlertText Certificate(Reading left)
     {

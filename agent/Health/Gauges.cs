@@ -136,7 +136,7 @@ internal static class Gauges
     public static readonly Gauge DiskFree = new(
         "cheops_disk_free_bytes",
         "Free space on the file system of the data directory.",
-        static now => now.Disk is { } disk ? [new(disk.FreeBytes)] : []);
+        static now => now.Disk is { } disk ? [new(disk.FreeBytes) { Detail = disk.Directory }] : []);
 
     public static readonly Gauge DiskSize = new(
         "cheops_disk_size_bytes",

@@ -40,7 +40,7 @@ internal sealed class ServiceVitals(string name, long errorsInARow)
     public long ErrorsInARow => errorsInARow;
 }
 
-internal sealed record DiskSpace(long FreeBytes, long SizeBytes);
+internal sealed record DiskSpace(string Directory, long FreeBytes, long SizeBytes);
 
 /// <summary>The end of a certificate that the agent uses.</summary>
 /// <param name="Setting">The variable that names its file; <see cref="Invited"/> for one that the agents issue themselves.</param>

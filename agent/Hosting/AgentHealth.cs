@@ -84,7 +84,7 @@ internal sealed partial class AgentHealth(
     {
         try
         {
-            return new DriveInfo(directory) is { TotalSize: > 0 and var size } disk ? new(disk.AvailableFreeSpace, size) : null;
+            return new DriveInfo(directory) is { TotalSize: > 0 and var size } disk ? new(directory, disk.AvailableFreeSpace, size) : null;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

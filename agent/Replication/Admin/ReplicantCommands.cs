@@ -70,7 +70,8 @@ internal sealed class ReplicantCommands(
         var lacking = await outcomes.AwaitAsync(group, first, progress, deadline.Token);
         if (command.Recreates && first.Repair is { } repair && repair.Results.Any(result => result?.Status == ServiceResult.NoReplica))
             lacking = await outcomes.AwaitAsync(group, await outcomes.RunAsync(command, deadline.Token), progress, deadline.Token);
-        checks.Forget(key);
+        string[] sites = [.. lacking.Select(site => site.Site)];
+        checks.Forget(key, but: sites);
         if (lacking.Count == 0)
         {
             return ApiAnswer.Json(200, json =>
@@ -94,7 +95,6 @@ internal sealed class ReplicantCommands(
         if (!isFinal && progress.IsUnlimited)
         {
             // The client repeats its request, and each one reads all data again. That is of no use while a site is away.
-            string[] sites = [.. lacking.Select(site => site.Site)];
             await AwaitAsync(progress, sites, () => context.DescribeUnreachable(sites), deadline.Token);
         }
 

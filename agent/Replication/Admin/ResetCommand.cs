@@ -21,7 +21,7 @@ internal sealed class ResetCommand(
         await differences.ResetAsync(record, site, deadline.Token);
 
         // The site knows the common values only from the changes that have reached it.
-        checks.Forget(record.Key);
+        checks.Forget(record.Key, but: [.. sites.Remove(site)]);
         foreach (var check in await checks.CheckAsync([record]))
         {
             if (check.State != ReplicaState.Differs || (check.Site != site && site != context.Site)) continue;

@@ -145,6 +145,11 @@ internal sealed class BlobStore(string site, IContentStore store, IMesh mesh, De
             {
                 reasons.Add(e.Message);
             }
+            catch (ContentException e) when (e.Error is ContentError.Full or ContentError.Failed)
+            {
+                // The fault is this site's, so no other source would do better.
+                throw new IOException($"{site} cannot store the body {hash}: {e.Message}", e);
+            }
             catch (IOException e)
             {
                 isLost = false;

@@ -21,17 +21,21 @@ internal sealed class ReplicaChecks(ReplicationContext context, GroupRegistry gr
 
     private readonly ExpiringMap<ReplicantKey, ReplicaCheck[]> _last = new(Bounds.RecentChangesMax, TimeSpan.MaxValue, context.Time);
 
-    /// <summary>Told the result of each comparison, and an empty one for a replicant that a repair has changed.</summary>
+    /// <summary>Told the result of each comparison. After a command, it has only the sites that may be as they were.</summary>
     public Action<ReplicantKey, ReplicaCheck[]>? Checked { get; set; }
 
     /// <summary>The last check of a site's replica; null when none is remembered.</summary>
     public ReplicaCheck? LastAt(ReplicantKey key, string site) => _last.Find(key)?.FirstOrDefault(check => check.Site == site);
 
-    /// <summary>Drops the last check of a replicant that a repair has changed.</summary>
-    public void Forget(ReplicantKey key)
+    /// <summary>Drops the last checks of the replicas that a command has changed.</summary>
+    /// <param name="key">The replicant.</param>
+    /// <param name="but">The sites that the command may have left as they were. What is known of them stands until a comparison.</param>
+    public void Forget(ReplicantKey key, string[] but)
     {
-        _last.Remove(key);
-        Checked?.Invoke(key, []);
+        if (Array.FindAll(_last.Find(key) ?? [], check => but.Contains(check.Site)) is { Length: > 0 } kept) _last.Set(key, kept);
+        else _last.Remove(key);
+        Checked?.Invoke(key, Array.ConvertAll(but, static site => new ReplicaCheck(site, ReplicaState.Unknown)));
+        if (but.Length > 0) context.Events.Publish(new ReplicaSuspected(key));
     }
 
     /// <summary>Checks replicants that are about to be shown, the suspect and the stale ones first. It waits for a moment only.</summary>

@@ -27,15 +27,15 @@ public sealed class AlertRuleTests
         Readiness = new(true, ["shop"], false),
         Sites = [Up("Site1") with { IsSelf = true }, Up("Site2") with { ClockOffset = TimeSpan.FromSeconds(-60) }],
         Services = [new("shop", 2)],
-        Disk = new(256 << 20, 1L << 30),
+        Disk = new("/data", 256 << 20, 1L << 30),
         Certificates = [new("CHEOPS_TLS_CERT", "shop", Now.AddDays(14))],
         Replication = new() { Members = [Member(one => one.Pending.Add(new(7), Ago(300)))], Groups = [new("Site1 & Site2", "Site1", "")] },
     };
 
     private static readonly Dictionary<string, (Vitals Vitals, string Summary)> Troubles = new()
     {
-        ["CheopsDiskFull"] = (Well with { Disk = new(3 << 20, 1L << 30) }, "the disk of the data directory has 3 MiB free"),
-        ["CheopsDiskLow"] = (Well with { Disk = new((256 << 20) - 1, 1L << 30) }, "the disk of the data directory has 255 MiB free"),
+        ["CheopsDiskFull"] = (Well with { Disk = new("/data", 3 << 20, 1L << 30) }, "the disk of the data directory has 3 MiB free"),
+        ["CheopsDiskLow"] = (Well with { Disk = new("/data", (256 << 20) - 1, 1L << 30) }, "the disk of the data directory has 255 MiB free"),
         ["CheopsCertificateExpired"] = (
             Well with { Certificates = [new(CertificateEnd.Invited, "Site2", Now.AddDays(-3))] },
             "the certificate for the link to Site2 expired 3 days ago"),

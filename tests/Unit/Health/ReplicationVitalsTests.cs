@@ -84,6 +84,25 @@ public sealed class ReplicationVitalsTests : RecordedSites
         Assert.Equal(0, Of("Site1", at: "Site2").Differing);
     }
 
+    [Theory]
+    [InlineData("repair", 503)]
+    [InlineData("reset", 200)]
+    public async Task A_command_that_does_not_reach_a_site_leaves_its_difference(string command, int status)
+    {
+        await CreateAsync(Maps, Map("web"), "Site1 & Site2 & Site3");
+        At("Site2").Objects[Web]["data"]!["of"] = "other";
+        await ApiAsync("Site1", "POST replicants/check");
+        CutOff("Site2");
+        Assert.Equal(status, (await ApiAsync("Site1", Command(Web, command))).Status);
+        Assert.Equal(1, Of("Site2").Differing);
+
+        CutOff("Site2", isCut: false);
+        await Sites.PassAsync(10_000);
+        Assert.Equal(1, Of("Site2").Differing);
+        Assert.Equal(200, (await ApiAsync("Site1", Command(Web, "repair"))).Status);
+        Assert.Equal(0, Of("Site2").Differing);
+    }
+
     [Fact]
     public async Task A_resource_that_expires_at_all_sites_is_no_difference()
     {

@@ -57,6 +57,15 @@ public sealed class FetchTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    public async Task A_full_disk_here_is_blamed_on_no_other_site()
+    {
+        _here.Capacity = BrokenAt;
+        var error = await Assert.ThrowsAsync<IOException>(() => FetchAsync("Site2", "Site3"));
+        Assert.StartsWith("Site1 cannot store the body", error.Message, StringComparison.Ordinal);
+        Assert.Empty(_links["Site3"].Begun);
+    }
+
+    [Fact]
     public async Task What_broke_off_is_gone_on_with_from_there()
     {
         _links["Site2"].Reading = BreakAsync;
