@@ -22,7 +22,13 @@ internal struct AsyncTaskMethodBuilder<TResult>
     public static AsyncTaskMethodBuilder<TResult> Create() => default;
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public readonly void Start<TMachine>(ref TMachine machine) where TMachine : IAsyncStateMachine => MethodStart.Run(ref machine);
+    public readonly void Start<TMachine>(ref TMachine machine) where TMachine : IAsyncStateMachine
+    {
+        // The machine catches whatever the method throws.
+        var caller = CallerContext.Capture();
+        machine.MoveNext();
+        caller.Restore();
+    }
 
     public readonly void SetStateMachine(IAsyncStateMachine _) { }
 

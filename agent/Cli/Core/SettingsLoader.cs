@@ -91,12 +91,12 @@ internal static class SettingsLoader
     }
 
     // systemd's EnvironmentFile= and docker's --env-file hand a comment after a value on as a part of it.
-    private static IEnumerable<SettingMistake> CommentsIn(IReadOnlyDictionary<string, string> environment) =>
-        from variable in environment
-        where variable.Key.StartsWith(Settings.Variables.Prefix, StringComparison.Ordinal) && EnvironmentFile.CommentIn(variable.Value) >= 0
-        orderby variable.Key
-        select new SettingMistake(
-            variable.Key,
+    private static IEnumerable<SettingMistake> CommentsIn(IReadOnlyDictionary<string, string> environment) => environment.Keys
+        .Where(name => name.StartsWith(Settings.Variables.Prefix, StringComparison.Ordinal))
+        .Where(name => EnvironmentFile.CommentIn(environment[name]) >= 0)
+        .Order()
+        .Select(name => new SettingMistake(
+            name,
             "the value holds a comment (#), since whatever read the file of variables took it for a part of it; "
-            + "put the comment on a line of its own");
+            + "put the comment on a line of its own"));
 }

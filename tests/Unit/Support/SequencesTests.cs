@@ -11,8 +11,33 @@ public sealed class SequencesTests
             Assert.Equal(Enumerable.Take(numbers, count), Sequences.Take(numbers, count));
             Assert.Equal(Enumerable.Skip(numbers, count), Sequences.Skip(numbers, count));
             Assert.Equal(Enumerable.SelectMany(numbers, Repeated), Sequences.SelectMany(numbers, Repeated));
+            Assert.Equal(Enumerable.Concat(numbers, [count, 9]), Sequences.Concat(numbers, [count, 9]));
+            Assert.Equal(Enumerable.Append(numbers, count), Sequences.Append(numbers, count));
+            Assert.Equal(Enumerable.Prepend(numbers, count), Sequences.Prepend(numbers, count));
+            Assert.Equal(Enumerable.Distinct(numbers), Sequences.Distinct(numbers));
+            Assert.Equal(Enumerable.Union(numbers, [count, 1]), Sequences.Union(numbers, [count, 1]));
+            Assert.Equal(Enumerable.Reverse(numbers), Sequences.Reverse(numbers));
+            Assert.Equal(Enumerable.TakeLast(numbers, count), Sequences.TakeLast(numbers, count));
+            Assert.Equal(numbers, Sequences.ToArray(numbers));
+            Assert.Equal(numbers, Sequences.ToArray(Sequences.Skip(numbers, 0)));
+            var mixed = Array.ConvertAll(numbers, number => number switch { 0 => null, 1 => (object)number, _ => $"{number}" });
+            Assert.Equal(Enumerable.OfType<string>(mixed), Sequences.OfType<string>(mixed));
 
             static IEnumerable<int> Repeated(int number) => Enumerable.Repeat(number, number);
+        });
+
+    // Beyond 16 elements, the framework's sort of an array is no longer stable by itself.
+    [Fact]
+    public void They_sort_as_the_frameworks_operators_do_and_keep_the_order_of_equal_elements() =>
+        Gen.Int[0, 999].Array[0, 60].Sample(numbers =>
+        {
+            var byText = Comparer<int>.Create(static (one, other) => string.CompareOrdinal($"{one}", $"{other}"));
+            Assert.Equal(Enumerable.Order(numbers), Sequences.Order(numbers));
+            Assert.Equal(Enumerable.Order(numbers, byText), Sequences.Order(numbers, byText));
+            Assert.Equal(Enumerable.OrderByDescending(numbers, one => one % 3), Sequences.OrderByDescending(numbers, one => one % 3));
+            Assert.Equal(
+                Enumerable.OrderBy(numbers, one => one % 3).ThenByDescending(one => one % 2 == 0).ThenBy(one => one % 11, byText),
+                Sequences.OrderBy(numbers, one => one % 3).ThenByDescending(one => one % 2 == 0).ThenBy(one => one % 11, byText));
         });
 
     [Theory]

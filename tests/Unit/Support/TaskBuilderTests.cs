@@ -26,6 +26,35 @@ public sealed class TaskBuilderTests
         Assert.Equal("called", await call);
     }
 
+    [Fact]
+    public async Task A_method_keeps_its_context_to_itself_while_the_flow_is_suppressed()
+    {
+        _local.Value = "caller";
+        Task<string> call;
+        using (ExecutionContext.SuppressFlow())
+        {
+            call = CallAsync(waits: 0);
+            Assert.Equal(("caller", true), (_local.Value, ExecutionContext.IsFlowSuppressed()));
+        }
+
+        Assert.Equal(("caller", "called"), (_local.Value, await call));
+    }
+
+    [Fact]
+    public async Task A_method_keeps_its_synchronization_context_to_itself()
+    {
+        var before = SynchronizationContext.Current;
+        var call = ChangeAsync();
+        Assert.Same(before, SynchronizationContext.Current);
+        await call;
+
+        static async Task ChangeAsync()
+        {
+            SynchronizationContext.SetSynchronizationContext(new SynchronizationContext());
+            await Task.Yield();
+        }
+    }
+
     [Theory]
     [InlineData(0, TaskStatus.Faulted)]
     [InlineData(3, TaskStatus.Faulted)]
