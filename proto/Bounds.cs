@@ -1067,6 +1067,9 @@ public static class Bounds
     /// <summary>Pause between two comparisons of all replicants, in milliseconds.</summary>
     public const int ComparePauseMs = 3_600_000;
 
+    /// <summary>The same when a sample shows a new difference.</summary>
+    public const int CompareAgainPauseMs = 600_000;
+
     /// <summary>Most replicants that are compared because a sample differs.</summary>
     public const int ComparedMax = 2_000;
 

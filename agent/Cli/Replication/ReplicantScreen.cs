@@ -122,6 +122,11 @@ internal static class ReplicantScreen
             "unconfirmed" when isHere =>
                 ["If the resource at this site is the replica, confirm it:", screen.Command("replicants confirm", name)],
             "unconfirmed" => [$"If the resource at {site} is the replica, run there:", Shell.Command("cheops replicants confirm", name)],
+            "removed" =>
+            [
+                $"Once {site} has joined again, repair brings it a replica. To take it off this replicant for good:",
+                screen.Command("replicants remove-site", [name[0], site, .. name[1..]]),
+            ],
             "not allowed" => [$"To see what {site} and this site allow each other:", screen.Command("sites")],
             "service down" => [$"To see why the service at {site} does not respond:", screen.Command("sites")],
             _ => [$"To see why {site} is unreachable:", screen.Command("ping", site)],

@@ -49,4 +49,8 @@ internal static class LinkDelays
         ", ",
         context.Mesh.Sites.Where(site => site is { IsSelf: false, IsIdle: false, State: not SiteState.Up } && sites.Contains(site.Name))
             .Select(static site => $"{site.Name} is unreachable"));
+
+    /// <summary>Whether a site is this one, or has a link that is up.</summary>
+    public static bool IsUp(this ReplicationContext context, string site) =>
+        context.Mesh.Sites.Named(site) is { } known && Nearness.IsThere(known);
 }

@@ -41,6 +41,9 @@ internal sealed class DriftFindings
 
         /// <summary>Whether an operation on the replicant was decided since it was compared.</summary>
         public bool HasChanged { get; set; }
+
+        /// <summary>Whether a command may have left a difference. That stands until all sites could be compared.</summary>
+        public bool IsSuspected { get; set; }
     }
 
     public DriftFindings(ReplicationContext context, GroupRegistry groups, ResourceIndex index, ReplicaChecks checks)
@@ -65,12 +68,17 @@ internal sealed class DriftFindings
 
     private void Suspect(ReplicantKey key)
     {
-        lock (_gate) EntryOf(key)?.HasChanged = true;
+        lock (_gate)
+        {
+            // What can never be compared must leave room for findings.
+            if (EntryOf(key, Bounds.FindingsMax / 2) is { } entry) (entry.HasChanged, entry.IsSuspected) = (true, true);
+        }
+
         _queue.Add(Round, Bounds.FindingsRoundPauseMs);
     }
 
-    private Entry? EntryOf(ReplicantKey key) =>
-        _entries.GetValueOrDefault(key) ?? (_entries.Count < Bounds.FindingsMax ? _entries[key] = new(key) : null);
+    private Entry? EntryOf(ReplicantKey key, int countMax = Bounds.FindingsMax) =>
+        _entries.GetValueOrDefault(key) ?? (_entries.Count < countMax ? _entries[key] = new(key) : null);
 
     // A replica that could not be compared, or has operations left, keeps its finding. No checks at all mean that it is repaired.
     private void Note(ReplicantKey key, ReplicaCheck[] checks)
@@ -83,6 +91,8 @@ internal sealed class DriftFindings
             checks = Array.FindAll(checks, static check => !check.IsGone);
         }
 
+        var isPartial = Array.Exists(checks, check => check.State is ReplicaState.Unknown or ReplicaState.Behind
+            && _context.Mesh.Sites.Named(check.Site) is not null);
         lock (_gate)
         {
             var entry = _entries.GetValueOrDefault(key);
@@ -92,9 +102,16 @@ internal sealed class DriftFindings
                     .Select(static check => check.Site),
             ];
             var isChanging = entry is { HasChanged: true } && checks.Any(static one => one.State is ReplicaState.Behind);
-            if (sites.Length == 0 && !isChanging) _entries.Remove(key);
-            if ((sites.Length == 0 && !isChanging) || (entry = EntryOf(key)) is null) return;
-            (entry.Sites, entry.CheckedAt, entry.HasChanged) = (sites, _context.Time.GetTimestamp(), isChanging);
+            var isSuspected = entry is { IsSuspected: true } && isPartial;
+            if (sites.Length == 0 && !isChanging && !isSuspected)
+            {
+                _entries.Remove(key);
+                return;
+            }
+
+            if ((entry = EntryOf(key)) is null) return;
+            (entry.Sites, entry.CheckedAt) = (sites, _context.Time.GetTimestamp());
+            (entry.HasChanged, entry.IsSuspected) = (isChanging, isSuspected);
             entry.PauseMs = Pauses.After(entry.PauseMs);
         }
 
@@ -106,7 +123,7 @@ internal sealed class DriftFindings
         var due = new List<ReplicantRecord>();
         foreach (var entry in Entries())
         {
-            if (_index.Find(entry.Key) is not { } record || (!entry.HasChanged && !SitesOf(entry).Any()))
+            if (_index.Find(entry.Key) is not { } record || (!entry.HasChanged && !entry.IsSuspected && !SitesOf(entry).Any()))
             {
                 lock (_gate) _entries.Remove(entry.Key);
             }
@@ -145,9 +162,10 @@ internal sealed class DriftFindings
         return entries;
     }
 
+    // A site that was removed counts again once it is back in the mesh: only a command brings it its replicas.
     private IEnumerable<string> SitesOf(Entry entry) =>
-        _index.Find(entry.Key) is { IsTerminating: false } record && _groups.Find(record.Group)?.RemainingSites is { } remaining
-        && remaining.Contains(_context.Site)
-            ? entry.Sites.Where(remaining.Contains)
+        _index.Find(entry.Key) is { IsTerminating: false } record && _groups.Find(record.Group) is { } group
+        && group.RemainingSites.Contains(_context.Site)
+            ? entry.Sites.Where(site => group.RemainingSites.Contains(site) || (group.Sites.Contains(site) && _context.IsUp(site)))
             : [];
 }

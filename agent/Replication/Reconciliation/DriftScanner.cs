@@ -10,7 +10,8 @@ namespace Cheops.Agent.Replication.Reconciliation;
 
 /// <summary>
 /// Notices that a site has lost changes that it had executed, as when its application is restored from a backup. Such a loss takes the
-/// latest changes, so each minute the replicants that changed last are compared. If one differs, all are, at most once an hour.
+/// latest changes, so each minute the replicants that changed last are compared. If one differs, all are: soon for a new difference,
+/// and once an hour for one that stays.
 /// </summary>
 /// <remarks>
 /// Each site reads its own samples, and announces their digest. Contents cross a link only when some site's digest has changed, and once
@@ -27,7 +28,13 @@ internal sealed class DriftScanner
     private readonly RecentChanges _recent;
     private readonly ReplicaChecks _checks;
     private readonly WorkQueue<string> _queue;
+    private List<ReplicantKey>? _createdLast;
     private long? _scannedAt;
+    private long? _scannedAllAt;
+    private int _wrongSamples;
+
+    // It outlasts the repair of the samples, which says nothing of the other replicants.
+    private bool _isScanOwed;
     private long _sampledAllAt;
     private long? _triedDigest;
     private long? _settledDigest;
@@ -36,16 +43,27 @@ internal sealed class DriftScanner
     public DriftScanner(ReplicationContext context, GroupRegistry groups, ResourceIndex index, RecentChanges recent, ReplicaChecks checks)
     {
         (_context, _groups, _index, _recent, _checks) = (context, groups, index, recent, checks);
-        _queue = context.NewQueue<string>(_ => SampleAsync(), Backoff.Constant(Bounds.SamplePauseMs));
+        _queue = context.NewQueue<string>(_ => RunAsync(), Backoff.Constant(Bounds.SamplePauseMs));
         _queue.Add(Sample, Bounds.SamplePauseMs);
         _sampledAllAt = context.Time.GetTimestamp();
     }
 
     public void Tick() => _queue.Tick();
 
-    private async Task<WorkResult> SampleAsync()
+    private async Task<WorkResult> RunAsync()
     {
-        var newest = _recent.Newest(Bounds.SamplesMax).Select(key => _index.Find(key)).OfType<ReplicantRecord>().ToArray();
+        await SampleAsync();
+        var isHourly = HasPassed(_scannedAllAt, Bounds.ComparePauseMs);
+        if (isHourly ? _isScanOwed || _wrongSamples > 0 : _isScanOwed && HasPassed(_scannedAt, Bounds.CompareAgainPauseMs))
+            await ScanAsync(isHourly);
+        return WorkResult.Retry;
+
+        bool HasPassed(long? since, int ms) => since is not { } at || _context.Time.GetElapsedTime(at).TotalMilliseconds >= ms;
+    }
+
+    private async Task SampleAsync()
+    {
+        var newest = Samples();
         var own = 0L;
         foreach (var record in Array.FindAll(newest, record => record.LocalIds.ContainsKey(_context.Site)))
             own ^= await _checks.DigestAsync(record);
@@ -53,19 +71,17 @@ internal sealed class DriftScanner
 
         var isHourly = _context.Time.GetElapsedTime(_sampledAllAt).TotalMilliseconds >= Bounds.RestTalkMs;
         if (isHourly) _sampledAllAt = _context.Time.GetTimestamp();
-        var due = Array.FindAll(newest, record => IsResponsible(record) && (isHourly || !OthersOf(record).Any(site => site.IsMetered)));
+        var due = Array.FindAll(newest, record => IsDue(record, isHourly));
         var digest = JointDigest(own, due);
-        if (!isHourly && digest is not null && digest == _settledDigest) return WorkResult.Retry;
+        if (!isHourly && digest is not null && digest == _settledDigest) return;
 
         var checks = (await _checks.CheckAsync(due)).ToArray();
-        var hasDrift = checks.Any(check => check.IsWrong);
+        var wrong = checks.Count(check => check.IsWrong && _context.IsUp(check.Site));
+        (_isScanOwed, _wrongSamples) = (_isScanOwed || wrong > _wrongSamples, wrong);
 
         // What could not be compared gets a second try.
-        _settledDigest = !hasDrift && (digest == _triedDigest || checks.All(check => check.State == ReplicaState.Same)) ? digest : null;
+        _settledDigest = wrong == 0 && (digest == _triedDigest || checks.All(check => check.State == ReplicaState.Same)) ? digest : null;
         _triedDigest = digest;
-        if (hasDrift && (_scannedAt is not { } last || _context.Time.GetElapsedTime(last).TotalMilliseconds >= Bounds.ComparePauseMs))
-            await ScanAsync();
-        return WorkResult.Retry;
     }
 
     // Null when a site announces none.
@@ -80,16 +96,40 @@ internal sealed class DriftScanner
         return digest;
     }
 
-    private IEnumerable<SiteStatus> OthersOf(ReplicantRecord record) =>
-        _context.Mesh.Sites.Where(site => !site.IsSelf && record.LocalIds.ContainsKey(site.Name));
-
-    private async Task ScanAsync()
+    private IEnumerable<SiteStatus> OthersOf(ReplicantRecord record)
     {
-        _scannedAt = _context.Time.GetTimestamp();
+        var sites = _groups.SitesOf(record.Group);
+        return _context.Mesh.Sites.Where(site => !site.IsSelf && sites.Contains(site.Name));
+    }
+
+    // What changed before the start is not known. The replicants that were created last stand in for it, and take one scan of the table.
+    private ReplicantRecord[] Samples()
+    {
+        var keys = _recent.Newest(Bounds.SamplesMax);
+        if (keys.Length < Bounds.SamplesMax && _createdLast is null)
+        {
+            var last = new List<ReplicantRecord>();
+            _index.Visit(record =>
+            {
+                if (record.IsTerminating || !record.LocalIds.ContainsKey(_context.Site)) return true;
+                last.Insert(last.FindLastIndex(other => other.CreatedUnixMs > record.CreatedUnixMs) + 1, record);
+                if (last.Count > Bounds.SamplesMax) last.RemoveAt(Bounds.SamplesMax);
+                return true;
+            });
+            _createdLast = last.ConvertAll(static record => record.Key);
+        }
+
+        return keys.Union(_createdLast ?? []).Select(key => _index.Find(key)).OfType<ReplicantRecord>().Take(Bounds.SamplesMax).ToArray();
+    }
+
+    private async Task ScanAsync(bool isHourly)
+    {
+        (_scannedAt, _isScanOwed) = (_context.Time.GetTimestamp(), false);
+        if (isHourly) _scannedAllAt = _scannedAt;
         var records = new List<ReplicantRecord>();
         _index.Visit(record =>
         {
-            if (IsResponsible(record)) records.Add(record);
+            if (IsDue(record, isHourly)) records.Add(record);
             return records.Count < Bounds.ComparedMax;
         });
 
@@ -107,6 +147,9 @@ internal sealed class DriftScanner
         if (!sites.IsEmpty && !sites.SequenceEqual(_reported)) _context.Events.Publish(new DriftDetected(records.Count, sites));
         _reported = sites;
     }
+
+    private bool IsDue(ReplicantRecord record, bool isHourly) =>
+        IsResponsible(record) && (isHourly || !OthersOf(record).Any(site => site.IsMetered));
 
     private bool IsResponsible(ReplicantRecord record)
     {

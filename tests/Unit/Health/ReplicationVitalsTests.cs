@@ -45,6 +45,25 @@ public sealed class ReplicationVitalsTests : RecordedSites
     }
 
     [Fact]
+    public async Task A_change_that_is_skipped_while_its_service_fails_is_compared_when_the_service_is_back()
+    {
+        await CreateAsync(Maps, Map("web"));
+        At("Site2").Refuse("P", 422);
+        var id = (await SendAsync("Site1", $"PATCH {Web}", Map("web", "two"))).Field("Cheops-Operation");
+        await Sites.PassAsync(5_000);
+        At("Site2").Refuse("", 500);
+        Assert.Equal(200, (await ApiAsync("Site1", $"POST operations/{id}/skip?site=Site2")).Status);
+        await Sites.PassAsync(20_000);
+        Assert.Equal(0, Of("Site2").Differing);
+
+        // Later changes take its place among the samples.
+        At("Site2").Recover();
+        for (var i = 0; i < Bounds.SamplesMax; i++) await CreateAsync(Maps, Map($"later{i}"));
+        await Sites.PassAsync(Bounds.SamplePauseMs + 5_000);
+        Assert.Equal(1, Of("Site2").Differing);
+    }
+
+    [Fact]
     public async Task An_operation_in_doubt_counts_and_has_a_line_in_the_log()
     {
         At("Site2").Instead = asked => asked.FirstLine.StartsWith("POST", StringComparison.Ordinal) ? Task.FromResult<string?>(null) : null;
@@ -101,6 +120,55 @@ public sealed class ReplicationVitalsTests : RecordedSites
         Assert.Equal(1, Of("Site2").Differing);
         Assert.Equal(200, (await ApiAsync("Site1", Command(Web, "repair"))).Status);
         Assert.Equal(0, Of("Site2").Differing);
+    }
+
+    [Fact]
+    public async Task A_loss_soon_after_another_difference_is_found_whole_although_the_samples_are_repaired()
+    {
+        var names = Enumerable.Range(0, 12).Select(number => $"m{number}").ToArray();
+        foreach (var name in names) await CreateAsync(Maps, Map(name));
+        foreach (var lost in (string[][])[names[^Bounds.SamplesMax..], names])
+        {
+            foreach (var name in lost) At("Site2").Objects[$"{Maps}/{name}"]["data"]!["of"] = "other";
+            await Sites.PassAsync(2 * Bounds.SamplePauseMs);
+            foreach (var name in names[^Bounds.SamplesMax..])
+                Assert.Equal(200, (await ApiAsync("Site1", Command($"{Maps}/{name}", "repair"))).Status);
+            await Sites.PassAsync(2 * Bounds.SamplePauseMs);
+        }
+
+        await Sites.PassAsync(Bounds.CompareAgainPauseMs);
+        Assert.Equal(names.Length - Bounds.SamplesMax, Of("Site2").Differing + Of("Site1", at: "Site2").Differing);
+    }
+
+    [Theory]
+    [InlineData("&")]
+    [InlineData("&~")]
+    public async Task What_a_removed_site_lacks_counts_once_it_is_back(string how)
+    {
+        string[] names = ["a", "b", "c", "d", "e"];
+        foreach (var name in names) await CreateAsync(Maps, Map(name), $"Site1 {how} Site2 {how} Site3");
+        CutOff("Site3");
+        await Sites.PassAsync(10_000);
+        Assert.Equal(200, (await ApiAsync("Site1", "POST removed-sites/Site3")).Status);
+        At("Site3").Objects.Clear();
+        await Sites.PassAsync(2 * Bounds.SamplePauseMs);
+        Assert.DoesNotContain(VitalsAt("Site1").Members, member => member.Differing > 0);
+
+        CutOff("Site3", isCut: false);
+        await Sites.PassAsync(2 * Bounds.SamplePauseMs);
+        Assert.Equal(names.Length, Of("Site3").Differing);
+    }
+
+    // Equal resources are adopted without an operation. So the agents know of no change, as after a restart.
+    [Fact]
+    public async Task A_loss_is_found_although_no_change_is_known()
+    {
+        foreach (var site in Names) At(site).Put(Maps, Map("web"));
+        Assert.Equal(200, (await ApiAsync("Site1", Command(Web, "sites?add=Site2&service=kube"))).Status);
+        await Sites.PassAsync(3 * Bounds.SamplePauseMs);
+        At("Site2").Objects.Clear();
+        await Sites.PassAsync(2 * Bounds.SamplePauseMs);
+        Assert.Equal(1, Of("Site2").Differing);
     }
 
     [Fact]
