@@ -35,7 +35,8 @@ public sealed class AlertRuleTests
     private static readonly Dictionary<string, (Vitals Vitals, string Summary)> Troubles = new()
     {
         ["CheopsDiskFull"] = (Well with { Disk = new("/data", 3 << 20, 1L << 30) }, "the disk of the data directory has 3 MiB free"),
-        ["CheopsDiskLow"] = (Well with { Disk = new("/data", (256 << 20) - 1, 1L << 30) }, "the disk of the data directory has 255 MiB free"),
+        ["CheopsDiskLow"] = (
+            Well with { Disk = new("/data", (256 << 20) - 1, 1L << 30) }, "the disk of the data directory has 255 MiB free"),
         ["CheopsCertificateExpired"] = (
             Well with { Certificates = [new(CertificateEnd.Invited, "Site2", Now.AddDays(-3))] },
             "the certificate for the link to Site2 expired 3 days ago"),
