@@ -84,12 +84,12 @@ internal sealed class DriftScanner
         _triedDigest = digest;
     }
 
-    // Null when a site announces none.
+    // Null when a site that could be compared announces none.
     private long? JointDigest(long digest, ReplicantRecord[] records)
     {
         foreach (var site in records.SelectMany(OthersOf))
         {
-            if (site.Digests.Samples == 0) return null;
+            if (site is { Digests.Samples: 0, State: SiteState.Up }) return null;
             digest = unchecked((digest * 31) + site.Digests.Samples + (long)site.State);
         }
 
