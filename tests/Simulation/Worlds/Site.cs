@@ -13,6 +13,7 @@ using Cheops.Agent.Replication;
 using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Consensus;
 using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Transport;
 using Cheops.Agent.Workflows;
 using Cheops.Proto.Operations;
@@ -312,10 +313,15 @@ internal sealed partial class Site
 
         private Task ServeLinkAsync(InboundStream inbound)
         {
-            _world.Stores?.OnWork($"{_site.Name} is called for {inbound.Opening.Service}");
+            if (_world.Stores is { } stores && !ComparesAgain(inbound))
+                stores.OnWork($"{_site.Name} is called for {inbound.Opening.Service}");
             var origin = new ExchangeOrigin { Service = inbound.Opening.Service, Scheme = inbound.Opening.Scheme, ClientAddress = inbound.Opening.ClientAddress, Link = inbound };
             return new ServerConnection(inbound.Channel, origin, _context!).RunAsync();
         }
+
+        // An agent that reports a difference compares it each minute for as long as it lasts.
+        private bool ComparesAgain(InboundStream inbound) => inbound.Opening.Service == ReplicaProbe.LinkService
+            && _world.SiteNamed(inbound.FromSite).Replication?.Vitals.Read().Members.Any(static member => member.Differing > 0) == true;
 
         // The system closes the sockets of a process that is gone.
         public void End()
