@@ -11,6 +11,13 @@ internal sealed class Stores
     /// <summary>The field that the last site of an item refuses.</summary>
     public const string Unwanted = "unwanted";
 
+    /// <summary>Longer than any pause between an agent's attempts.</summary>
+    public const int SilenceMs = 35_000;
+
+    private const int RoundMaxMs = 5_000;
+
+    private readonly Dictionary<string, (long BeganMs, long LastMs)> _rounds = [];
+
     /// <summary>The field that controllers write.</summary>
     public const string Tuned = "tuned";
 
@@ -70,6 +77,14 @@ internal sealed class Stores
         document is JsonObject ? (string?)(document["metadata"] ?? document)["name"] : null;
 
     public void OnWork(string what) => LastWork = (NowMs, what);
+
+    /// <summary>Each agent compares samples in its own minute. So a short round is no work if that agent was silent before.</summary>
+    public void OnComparison(string by, string what)
+    {
+        var began = _rounds.TryGetValue(by, out var round) && NowMs - round.LastMs < SilenceMs ? round.BeganMs : NowMs;
+        _rounds[by] = (began, NowMs);
+        if (NowMs - began > RoundMaxMs) OnWork(what);
+    }
 
     public void OnWrite(ItemWrite write)
     {

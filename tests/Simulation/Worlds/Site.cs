@@ -313,15 +313,16 @@ internal sealed partial class Site
 
         private Task ServeLinkAsync(InboundStream inbound)
         {
-            if (_world.Stores is { } stores && !ComparesAgain(inbound))
-                stores.OnWork($"{_site.Name} is called for {inbound.Opening.Service}");
+            var what = $"{_site.Name} is called for {inbound.Opening.Service}";
+            if (inbound.Opening.Service != ReplicaProbe.LinkService) _world.Stores?.OnWork(what);
+            else if (_world.Stores is { } stores && !ReportsDifference(inbound.FromSite)) stores.OnComparison(inbound.FromSite, what);
             var origin = new ExchangeOrigin { Service = inbound.Opening.Service, Scheme = inbound.Opening.Scheme, ClientAddress = inbound.Opening.ClientAddress, Link = inbound };
             return new ServerConnection(inbound.Channel, origin, _context!).RunAsync();
         }
 
         // An agent that reports a difference compares it each minute for as long as it lasts.
-        private bool ComparesAgain(InboundStream inbound) => inbound.Opening.Service == ReplicaProbe.LinkService
-            && _world.SiteNamed(inbound.FromSite).Replication?.Vitals.Read().Members.Any(static member => member.Differing > 0) == true;
+        private bool ReportsDifference(string site) =>
+            _world.SiteNamed(site).Replication?.Vitals.Read().Members.Any(static member => member.Differing > 0) == true;
 
         // The system closes the sockets of a process that is gone.
         public void End()

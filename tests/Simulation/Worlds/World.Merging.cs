@@ -11,8 +11,7 @@ internal sealed partial class World
 
     private sealed class MergeRun
     {
-        // Longer than any pause between an agent's attempts.
-        private const int SilenceMs = 35_000;
+        private const int SilenceMs = Stores.SilenceMs;
         private const int LookMs = 2_500;
 
         private readonly World _world;
