@@ -11,15 +11,13 @@ internal sealed class Stores
     /// <summary>The field that the last site of an item refuses.</summary>
     public const string Unwanted = "unwanted";
 
+    /// <summary>The field that controllers write.</summary>
+    public const string Tuned = "tuned";
+
     /// <summary>Longer than any pause between an agent's attempts.</summary>
     public const int SilenceMs = 35_000;
 
     private const int RoundMaxMs = 5_000;
-
-    private readonly Dictionary<string, (long BeganMs, long LastMs)> _rounds = [];
-
-    /// <summary>The field that controllers write.</summary>
-    public const string Tuned = "tuned";
 
     private const string Operations = """
         "operations": {
@@ -45,6 +43,7 @@ internal sealed class Stores
             "collection": "/v1/items", "id": "id", "naturalKey": "name", "siteSpecific": ["version", "created_at"], {{Operations}} } } } } }
         """;
 
+    private readonly Dictionary<string, (long BeganMs, long LastMs)> _rounds = [];
     private readonly World _world;
     private readonly Dictionary<string, Store> _stores;
     private readonly Dictionary<string, HashSet<string>> _mayKnow;
