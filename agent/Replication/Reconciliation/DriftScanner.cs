@@ -54,8 +54,12 @@ internal sealed class DriftScanner
     {
         await SampleAsync();
         var isHourly = HasPassed(_scannedAllAt, Bounds.ComparePauseMs);
-        if (isHourly ? _isScanOwed || _wrongSamples > 0 : _isScanOwed && HasPassed(_scannedAt, Bounds.CompareAgainPauseMs))
-            await ScanAsync(isHourly);
+
+        // A scan within the hour leaves out what is behind metered links, so a whole one follows it.
+        var isDue = isHourly
+            ? _isScanOwed || _wrongSamples > 0 || _scannedAt != _scannedAllAt
+            : _isScanOwed && HasPassed(_scannedAt, Bounds.CompareAgainPauseMs);
+        if (isDue) await ScanAsync(isHourly);
         return WorkResult.Retry;
 
         bool HasPassed(long? since, int ms) => since is not { } at || _context.Time.GetElapsedTime(at).TotalMilliseconds >= ms;

@@ -138,6 +138,14 @@ public sealed class ReplicationVitalsTests : RecordedSites
 
         await Sites.PassAsync(Bounds.CompareAgainPauseMs);
         Assert.Equal(names.Length - Bounds.SamplesMax, Of("Site2").Differing + Of("Site1", at: "Site2").Differing);
+
+        // That scan came within the hour, so a whole one follows although no sample differs.
+        foreach (var name in names[..^Bounds.SamplesMax]) At("Site2").Objects[$"{Maps}/{name}"]["data"]!["of"] = "one";
+        await Sites.PassAsync(2 * Bounds.SamplePauseMs);
+        Assert.Equal(0, Of("Site2").Differing);
+        At("Site2").Objects[$"{Maps}/{names[0]}"]["data"]!["of"] = "other";
+        await Sites.PassAsync(Bounds.ComparePauseMs);
+        Assert.Equal(1, Of("Site2").Differing);
     }
 
     [Theory]
