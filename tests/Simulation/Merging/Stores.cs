@@ -19,6 +19,9 @@ internal sealed class Stores
 
     private const int RoundMaxMs = 5_000;
 
+    // An agent that reports a difference has a second round each minute, which may fall halfway between those of its samples.
+    private const int PauseOfTwoRoundsMs = 30_000 - RoundMaxMs;
+
     private const string Operations = """
         "operations": {
           "merge": { "method": "PATCH", "idempotent": true, "contentType": "application/merge-patch+json" },
@@ -78,9 +81,10 @@ internal sealed class Stores
     public void OnWork(string what) => LastWork = (NowMs, what);
 
     /// <summary>Each agent compares samples in its own minute. So a short round is no work if that agent was silent before.</summary>
-    public void OnComparison(string by, string what)
+    public void OnComparison(string by, bool reportsDifference, string what)
     {
-        var began = _rounds.TryGetValue(by, out var round) && NowMs - round.LastMs < SilenceMs ? round.BeganMs : NowMs;
+        var pauseMs = reportsDifference ? PauseOfTwoRoundsMs : SilenceMs;
+        var began = _rounds.TryGetValue(by, out var round) && NowMs - round.LastMs < pauseMs ? round.BeganMs : NowMs;
         _rounds[by] = (began, NowMs);
         if (NowMs - began > RoundMaxMs) OnWork(what);
     }

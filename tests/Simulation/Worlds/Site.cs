@@ -315,12 +315,11 @@ internal sealed partial class Site
         {
             var what = $"{_site.Name} is called for {inbound.Opening.Service}";
             if (inbound.Opening.Service != ReplicaProbe.LinkService) _world.Stores?.OnWork(what);
-            else if (_world.Stores is { } stores && !ReportsDifference(inbound.FromSite)) stores.OnComparison(inbound.FromSite, what);
+            else _world.Stores?.OnComparison(inbound.FromSite, ReportsDifference(inbound.FromSite), what);
             var origin = new ExchangeOrigin { Service = inbound.Opening.Service, Scheme = inbound.Opening.Scheme, ClientAddress = inbound.Opening.ClientAddress, Link = inbound };
             return new ServerConnection(inbound.Channel, origin, _context!).RunAsync();
         }
 
-        // An agent that reports a difference compares it each minute for as long as it lasts.
         private bool ReportsDifference(string site) =>
             _world.SiteNamed(site).Replication?.Vitals.Read().Members.Any(static member => member.Differing > 0) == true;
 
