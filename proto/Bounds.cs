@@ -1013,6 +1013,9 @@ public static class Bounds
     /// <summary>How long a list of replicants shows the result of a probe without probing again.</summary>
     public const int ListProbeAgeMs = 30_000;
 
+    /// <summary>The same for a probe that could not compare every site's replica.</summary>
+    public const int ListProbeRetryMs = 1_000;
+
     /// <summary>How long a list of replicants waits for its probes.</summary>
     public const int ListProbeWaitMs = 1_000;
 

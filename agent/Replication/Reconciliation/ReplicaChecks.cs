@@ -19,21 +19,46 @@ internal sealed class ReplicaChecks(ReplicationContext context, GroupRegistry gr
 {
     private static readonly byte[] NoFields = "{}"u8.ToArray();
 
-    private readonly ExpiringMap<ReplicantKey, ReplicaCheck[]> _last = new(Bounds.RecentChangesMax, TimeSpan.MaxValue, context.Time);
+    private readonly Lock _gate = new();
+    private readonly ExpiringMap<ReplicantKey, LastCheck> _last = new(Bounds.RecentChangesMax, TimeSpan.MaxValue, context.Time);
+    private readonly Dictionary<ReplicantKey, Task> _refreshes = [];
+
+    /// <param name="sites">What is known of each site. That is older than the check for a site that it could not ask.</param>
+    /// <param name="at">When the check began.</param>
+    /// <param name="isConclusive">Whether it has compared every site's replica.</param>
+    private sealed class LastCheck(ReplicaCheck[] sites, DateTimeOffset at, bool isConclusive)
+    {
+        public ReplicaCheck[] Sites => sites;
+
+        public DateTimeOffset At => at;
+
+        public bool IsDue(DateTimeOffset now) => IsOlder(now, isConclusive ? Bounds.ListProbeAgeMs : Bounds.ListProbeRetryMs);
+
+        public bool HasStaleFinding(DateTimeOffset now) =>
+            IsOlder(now, Bounds.ListProbeAgeMs) && Array.Exists(sites, static check => check.IsWrong);
+
+        private bool IsOlder(DateTimeOffset now, int ms) => (now - at).TotalMilliseconds > ms;
+    }
 
     /// <summary>Told the result of each comparison. After a command, it has only the sites that may be as they were.</summary>
     public Action<ReplicantKey, ReplicaCheck[]>? Checked { get; set; }
 
     /// <summary>The last check of a site's replica; null when none is remembered.</summary>
-    public ReplicaCheck? LastAt(ReplicantKey key, string site) => _last.Find(key)?.FirstOrDefault(check => check.Site == site);
+    public ReplicaCheck? LastAt(ReplicantKey key, string site) => _last.Find(key)?.Sites.FirstOrDefault(check => check.Site == site);
 
     /// <summary>Drops the last checks of the replicas that a command has changed.</summary>
     /// <param name="key">The replicant.</param>
     /// <param name="but">The sites that the command may have left as they were. What is known of them stands until a comparison.</param>
     public void Forget(ReplicantKey key, string[] but)
     {
-        if (Array.FindAll(_last.Find(key) ?? [], check => but.Contains(check.Site)) is { Length: > 0 } kept) _last.Set(key, kept);
-        else _last.Remove(key);
+        lock (_gate)
+        {
+            if (_last.Find(key) is { } last && Array.FindAll(last.Sites, check => but.Contains(check.Site)) is { Length: > 0 } kept)
+                _last.Set(key, new(kept, last.At, isConclusive: false));
+            else
+                _last.Remove(key);
+        }
+
         Checked?.Invoke(key, Array.ConvertAll(but, static site => new ReplicaCheck(site, ReplicaState.Unknown)));
         if (but.Length > 0) context.Events.Publish(new ReplicaSuspected(key));
     }
@@ -46,16 +71,15 @@ internal sealed class ReplicaChecks(ReplicationContext context, GroupRegistry gr
         [
             .. from record in shown
                let last = _last.Find(record.Key)
-               where record.LocalIds.ContainsKey(context.Site)
-               where last is null || last.Any(check => (now - check.At).TotalMilliseconds > Bounds.ListProbeAgeMs)
-               orderby last?.Any(check => check.IsWrong) != true, last?.Min(check => check.At)
+               where record.LocalIds.ContainsKey(context.Site) && last?.IsDue(now) != false
+               orderby last?.HasStaleFinding(now) != true, last?.At
                select record,
         ];
         if (due.Length == 0) return;
         using var deadline = context.DeadlineIn(Math.Min(context.TimeoutMs(Bounds.ListProbeWaitMs, 2), Bounds.ApiTimeMaxMs - 1_000));
         try
         {
-            await CheckAsync(due.Take(Bounds.ListProbesMax)).OrCancelled(deadline.Token);
+            await ForEachAsync(due.Take(Bounds.ListProbesMax), record => StartOrJoinAsync(record, now)).OrCancelled(deadline.Token);
         }
         catch (OperationCanceledException)
         {
@@ -72,24 +96,18 @@ internal sealed class ReplicaChecks(ReplicationContext context, GroupRegistry gr
     public async Task<(ImmutableArray<(ReplicantRecord Record, ImmutableArray<ReplicaCheck> Sites)> Results, bool IsComplete)> CheckAsync(
         IEnumerable<ReplicantRecord> records, CancellationToken cancellation, bool withData = false, CommandProgress? progress = null)
     {
-        var left = new ConcurrentQueue<ReplicantRecord>(records);
         var results = new ConcurrentQueue<(ReplicantRecord, ImmutableArray<ReplicaCheck>)>();
         try
         {
-            // Parallel.ForEachAsync would leave the caller's context, which the simulation cannot follow.
-            await Task.WhenAll(Enumerable.Range(0, Math.Min(left.Count, Bounds.ConcurrentChecksMax)).Select(async _ =>
+            await ForEachAsync(records, async record =>
             {
-                await Scheduling.Yield();
-                while (left.TryDequeue(out var record))
-                {
-                    cancellation.ThrowIfCancellationRequested();
-                    if (progress is { IsAbandoned: true }) throw new OperationCanceledException();
-                    progress?.Watch(record.Key.ToString());
-                    results.Enqueue((record, await CheckAndRememberAsync(record, withData, progress?.IsUnlimited == true, cancellation)));
-                    progress?.Unwatch(record.Key.ToString());
-                    progress?.Advance();
-                }
-            }));
+                cancellation.ThrowIfCancellationRequested();
+                if (progress is { IsAbandoned: true }) throw new OperationCanceledException();
+                progress?.Watch(record.Key.ToString());
+                results.Enqueue((record, await CheckAndRememberAsync(record, withData, progress?.IsUnlimited == true, cancellation)));
+                progress?.Unwatch(record.Key.ToString());
+                progress?.Advance();
+            });
             return ([.. results], true);
         }
         catch (OperationCanceledException) when (!context.Closing.IsCancellationRequested)
@@ -106,14 +124,54 @@ internal sealed class ReplicaChecks(ReplicationContext context, GroupRegistry gr
         return Digests.Of(writer.Written.Span);
     }
 
-    // The previous result holds for a site that cannot be asked now.
+    // Parallel.ForEachAsync would leave the caller's context, which the simulation cannot follow.
+    private static Task ForEachAsync(IEnumerable<ReplicantRecord> records, Func<ReplicantRecord, Task> check)
+    {
+        var left = new ConcurrentQueue<ReplicantRecord>(records);
+        return Task.WhenAll(Enumerable.Range(0, Math.Min(left.Count, Bounds.ConcurrentChecksMax)).Select(async _ =>
+        {
+            await Scheduling.Yield();
+            while (left.TryDequeue(out var record)) await check(record);
+        }));
+    }
+
+    // A check may outlast many listings, and their number must not multiply the load on a slow link or service.
+    private Task StartOrJoinAsync(ReplicantRecord record, DateTimeOffset listedAt)
+    {
+        lock (_gate)
+        {
+            if (_refreshes.TryGetValue(record.Key, out var running)) return running;
+            return _last.Find(record.Key)?.IsDue(listedAt) == false ? Task.CompletedTask : _refreshes[record.Key] = RunAsync();
+        }
+
+        async Task RunAsync()
+        {
+            await Scheduling.Yield();
+            try
+            {
+                context.Closing.ThrowIfCancellationRequested();
+                await CheckAndRememberAsync(record, withData: false, isUnlimited: false, context.Closing);
+            }
+            finally
+            {
+                lock (_gate) _refreshes.Remove(record.Key);
+            }
+        }
+    }
+
+    // The previous result holds for a site that cannot be asked now, also one that has come in during this check.
     private async Task<ImmutableArray<ReplicaCheck>> CheckAndRememberAsync(
         ReplicantRecord record, bool withData, bool isUnlimited, CancellationToken cancellation)
     {
-        var (previous, now) = (_last.Find(record.Key) ?? [], context.Time.GetUtcNow());
+        var now = context.Time.GetUtcNow();
         var checks = await CompareAsync(record, withData, isUnlimited, cancellation);
-        _last.Set(record.Key, [.. checks.Select(check =>
-            previous.FirstOrDefault(old => check.State == ReplicaState.Unknown && old.Site == check.Site) ?? check with { At = now })]);
+        lock (_gate)
+        {
+            var known = checks.Select(check =>
+                (check.State == ReplicaState.Unknown ? LastAt(record.Key, check.Site) : null) ?? check with { At = now });
+            _last.Set(record.Key, new([.. known], now, checks.All(static check => check.State == ReplicaState.Same || check.IsWrong)));
+        }
+
         Checked?.Invoke(record.Key, [.. checks]);
         return checks;
     }

@@ -1,7 +1,9 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Api;
 using Cheops.Proto;
+using Cheops.Tests.Unit.Collaboration;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Tests.Unit.Replication;
@@ -61,6 +63,102 @@ public sealed class DriftTests : TwoClusters
         Clusters["Site2"].Remove("web");
         LaterThanLastLook();
         Assert.Equal("Site1 known; Site2 missing it is gone", await ListedAsync());
+    }
+
+    [Theory]
+    [InlineData("the link")]
+    [InlineData("its service")]
+    [InlineData("this site's service")]
+    public async Task Are_listed_as_soon_as_they_can_be_compared(string failing)
+    {
+        await StatusAsync("Site1", "POST", Maps, Both + Json, MapCluster.Object("web", "both"));
+        await QuietAsync();
+        Clusters["Site2"].Change("web", "drifted");
+        Fail(true);
+        Assert.Equal("Site1 known; Site2 known", await ListedAsync());
+        Fail(false);
+        await Sites.PassAsync(2 * Bounds.ListProbeRetryMs);
+        Assert.Equal("Site1 known; Site2 differs data.of", await ListedAsync());
+
+        void Fail(bool fails)
+        {
+            if (failing == "the link") Sites.Hears = (_, _) => !fails;
+            else Clusters[failing == "its service" ? "Site2" : "Site1"].IsBlind = fails;
+        }
+    }
+
+    [Fact]
+    public async Task Are_listed_as_soon_as_their_site_has_caught_up()
+    {
+        await StatusAsync("Site1", "POST", Maps, Both + Json, MapCluster.Object("web", "both"));
+        await QuietAsync();
+        Clusters["Site2"].Change("web", "drifted");
+        Clusters["Site2"].IsFailing = true;
+        await StatusAsync("Site1", "PATCH", Web, Merge, """{"data":{"more":"later"}}""");
+        Assert.Equal("Site1 known; Site2 known", await ListedAsync());
+        Clusters["Site2"].IsFailing = false;
+        await QuietAsync();
+        await Sites.PassAsync(2 * Bounds.ListProbeRetryMs);
+        Assert.Equal("Site1 known; Site2 differs data.of", await ListedAsync());
+    }
+
+    [Fact]
+    public async Task Are_compared_once_for_all_who_list_them_meanwhile()
+    {
+        await StatusAsync("Site1", "POST", Maps, Both + Json, MapCluster.Object("web", "both"));
+        await QuietAsync();
+        Clusters["Site2"].Change("web", "drifted");
+        var slow = HoldReadsAtSite2();
+        for (var listing = 0; listing < 3; listing++) Assert.Equal("Site1 known; Site2 known", await ListedAsync());
+        Assert.Single(slow).SetResult(null);
+        Assert.Equal("Site1 known; Site2 differs data.of", await ListedAsync());
+    }
+
+    [Fact]
+    public async Task Are_described_while_a_list_waits_for_others()
+    {
+        for (var other = 0; other < Bounds.ConcurrentChecksMax; other++) await StatusAsync("Site1", "POST", Maps, Both + Json, MapCluster.Object($"slow{other}", "both"));
+        await StatusAsync("Site1", "POST", Maps, Both + Json, MapCluster.Object("web", "both"));
+        await QuietAsync();
+        Clusters["Site2"].Change("web", "drifted");
+        var slow = HoldReadsAtSite2();
+        await ListedAsync();
+        Assert.Equal(Bounds.ConcurrentChecksMax, slow.Count);
+        Sites["Site2"].Services["kube"] = Clusters["Site2"].AnswerAsync;
+        var describe = new ApiRequest(HttpMethod.Get, $"{ReplicationPaths.Replicants}/{Uri.EscapeDataString(Web)}", ImmutableDictionary<string, string>.Empty, MayChange: true);
+        var described = await Sites.WithTimeAsync(Sites["Site1"].Replication!.Api.AnswerAsync(describe).AsTask());
+        Assert.Equal("differs", (string?)JsonNode.Parse(described.Body.Span)!["replicas"]!["Site2"]!["state"]);
+        foreach (var read in slow) read.SetResult(null);
+    }
+
+    [Fact]
+    public async Task Stay_listed_when_an_earlier_comparison_fails_later()
+    {
+        await StatusAsync("Site1", "POST", Maps, Both + Json, MapCluster.Object("web", "both"));
+        await QuietAsync();
+        Clusters["Site2"].Change("web", "drifted");
+        var slow = HoldReadsAtSite2();
+        await ListedAsync();
+        Sites["Site2"].Services["kube"] = Clusters["Site2"].AnswerAsync;
+        var check = new ApiRequest(HttpMethod.Post, $"{ReplicationPaths.Replicants}/check", ImmutableDictionary<string, string>.Empty, MayChange: true);
+        await Sites.WithTimeAsync(Sites["Site1"].Replication!.Api.AnswerAsync(check).AsTask());
+        Clusters["Site2"].IsBlind = true;
+        Assert.Single(slow).SetResult(SimulatedSites.Answer(503, "{}", Json));
+        await Sites.PassAsync(100);
+        Assert.Equal("Site1 known; Site2 differs data.of", await ListedAsync());
+    }
+
+    // Each request waits for its response, or for null, which lets the cluster respond.
+    private ConcurrentQueue<TaskCompletionSource<string?>> HoldReadsAtSite2()
+    {
+        var held = new ConcurrentQueue<TaskCompletionSource<string?>>();
+        Sites["Site2"].Services["kube"] = async asked =>
+        {
+            var response = new TaskCompletionSource<string?>();
+            held.Enqueue(response);
+            return await response.Task ?? await Clusters["Site2"].AnswerAsync(asked);
+        };
+        return held;
     }
 
     [Fact]
