@@ -13,10 +13,15 @@ public sealed class DriftTests : TwoClusters
 {
     private async Task<string> ListedAsync()
     {
-        var api = Sites["Site1"].Replication!.Api;
-        var answer = await Sites.WithTimeAsync(api.AnswerAsync(new ApiRequest(HttpMethod.Get, ReplicationPaths.Replicants, ImmutableDictionary<string, string>.Empty, MayChange: true)).AsTask());
-        var replicas = JsonNode.Parse(answer.Body.Span)!["replicants"]![0]!["replicas"]!.AsObject();
+        var replicas = (await AskApiAsync(HttpMethod.Get, ""))["replicants"]![0]!["replicas"]!.AsObject();
         return string.Join("; ", replicas.Select(one => $"{one.Key} {one.Value!["state"]} {one.Value["detail"]}".TrimEnd()));
+    }
+
+    private async Task<JsonNode> AskApiAsync(HttpMethod method, string below)
+    {
+        var path = ReplicationPaths.Replicants + below;
+        var request = new ApiRequest(method, path, ImmutableDictionary<string, string>.Empty, MayChange: true);
+        return JsonNode.Parse((await Sites.WithTimeAsync(Sites["Site1"].Replication!.Api.AnswerAsync(request).AsTask())).Body.Span)!;
     }
 
     private void LaterThanLastLook() => Sites.Time.Advance(TimeSpan.FromMilliseconds(Bounds.ListProbeAgeMs + 1));
@@ -117,7 +122,8 @@ public sealed class DriftTests : TwoClusters
     [Fact]
     public async Task Are_described_while_a_list_waits_for_others()
     {
-        for (var other = 0; other < Bounds.ConcurrentChecksMax; other++) await StatusAsync("Site1", "POST", Maps, Both + Json, MapCluster.Object($"slow{other}", "both"));
+        for (var other = 0; other < Bounds.ConcurrentChecksMax; other++)
+            await StatusAsync("Site1", "POST", Maps, Both + Json, MapCluster.Object($"slow{other}", "both"));
         await StatusAsync("Site1", "POST", Maps, Both + Json, MapCluster.Object("web", "both"));
         await QuietAsync();
         Clusters["Site2"].Change("web", "drifted");
@@ -125,9 +131,8 @@ public sealed class DriftTests : TwoClusters
         await ListedAsync();
         Assert.Equal(Bounds.ConcurrentChecksMax, slow.Count);
         Sites["Site2"].Services["kube"] = Clusters["Site2"].AnswerAsync;
-        var describe = new ApiRequest(HttpMethod.Get, $"{ReplicationPaths.Replicants}/{Uri.EscapeDataString(Web)}", ImmutableDictionary<string, string>.Empty, MayChange: true);
-        var described = await Sites.WithTimeAsync(Sites["Site1"].Replication!.Api.AnswerAsync(describe).AsTask());
-        Assert.Equal("differs", (string?)JsonNode.Parse(described.Body.Span)!["replicas"]!["Site2"]!["state"]);
+        var described = await AskApiAsync(HttpMethod.Get, $"/{Uri.EscapeDataString(Web)}");
+        Assert.Equal("differs", (string?)described["replicas"]!["Site2"]!["state"]);
         foreach (var read in slow) read.SetResult(null);
     }
 
@@ -140,8 +145,7 @@ public sealed class DriftTests : TwoClusters
         var slow = HoldReadsAtSite2();
         await ListedAsync();
         Sites["Site2"].Services["kube"] = Clusters["Site2"].AnswerAsync;
-        var check = new ApiRequest(HttpMethod.Post, $"{ReplicationPaths.Replicants}/check", ImmutableDictionary<string, string>.Empty, MayChange: true);
-        await Sites.WithTimeAsync(Sites["Site1"].Replication!.Api.AnswerAsync(check).AsTask());
+        await AskApiAsync(HttpMethod.Post, "/check");
         Clusters["Site2"].IsBlind = true;
         Assert.Single(slow).SetResult(SimulatedSites.Answer(503, "{}", Json));
         await Sites.PassAsync(100);
