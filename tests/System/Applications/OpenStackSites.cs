@@ -17,6 +17,7 @@ public sealed class OpenStackSites : IAsyncLifetime
     private readonly Dictionary<int, Dictionary<string, string>> _clients = [];
     private Application _application = null!;
     private bool _stopped;
+    private bool _hasOtherData;
 
     internal Mesh Mesh { get; private set; } = null!;
 
@@ -99,9 +100,28 @@ public sealed class OpenStackSites : IAsyncLifetime
         _stopped = false;
     }
 
+    /// <summary>
+    /// Starts the agents with empty data, until <see cref="RestoreAsync"/>. What earlier tests have replicated is compared and repaired in
+    /// the background, which a test that counts calls between the sites cannot tell from its own.
+    /// </summary>
+    internal async Task StartWithoutReplicantsAsync()
+    {
+        _hasOtherData = true;
+        await Task.WhenAll(Mesh.Sites.Select(site => site.KillAsync()));
+        foreach (var site in Mesh.Sites) site.Settings["CHEOPS_DATA"] = Path.Combine(site.Directory, $"data-{Guid.NewGuid():N}");
+        await Application.RestoreAsync(Mesh);
+    }
+
     /// <summary>Starts what a test has ended, and waits for all links: however that test went, the next one finds whole sites.</summary>
     internal async Task RestoreAsync()
     {
+        if (_hasOtherData)
+        {
+            await Task.WhenAll(Mesh.Sites.Select(site => site.KillAsync()));
+            foreach (var site in Mesh.Sites) site.Settings.Remove("CHEOPS_DATA");
+            _hasOtherData = false;
+        }
+
         await Application.RestoreAsync(Mesh);
         if (_stopped) await StartAsync();
     }

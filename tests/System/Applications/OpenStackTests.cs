@@ -56,6 +56,7 @@ public sealed partial class OpenStackTests(OpenStackSites sites) : IAsyncLifetim
     [Fact]
     public async Task ALocalBootTouchesNoOtherSite()
     {
+        await sites.StartWithoutReplicantsAsync();
         await CreateImageAsync(1, "local", Noise(10_000));
         var before = await TouchedAsync();
         var server = await sites.TellAsync(1, null, "server", "create", "alone", "--image", "local", "--flavor", "m1.tiny", "--nic", "none", "-f", "value", "-c", "id");
