@@ -995,6 +995,9 @@ public static class Bounds
     /// <summary>Longest pause between two looks for a resource for want of which a change has failed.</summary>
     public const int NeedPauseMaxMs = 15_000;
 
+    /// <summary>How long lookups of needs do not wait long for a site's service, after such a wait has brought no result.</summary>
+    public const int LookupPatiencePauseMs = 300_000;
+
     /// <summary>How long a site may take for a preflight or a dry run.</summary>
     public const int PreflightTimeMaxMs = 1_000;
 
@@ -1079,7 +1082,10 @@ public static class Bounds
     /// <summary>Largest representation that is copied or compared with another site's.</summary>
     public const int ComparedSizeMax = 32 * 1024 * 1024;
 
-    /// <summary>How long another site may take to compare for an operator's command, or to compare what is larger than an entry.</summary>
+    /// <summary>
+    /// How long a site may take to compare for an operator's command, to compare what is larger than an entry, or to look up a need that
+    /// is required or to be copied.
+    /// </summary>
     public const int SlowProbeTimeMaxMs = 20_000;
 
     /// <summary>How often a repair sends a change again that has met a newer version of the replica.</summary>

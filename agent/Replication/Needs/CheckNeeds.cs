@@ -38,11 +38,10 @@ internal sealed class CheckNeeds(
     /// <summary>Brings the needs, or begins to look them up.</summary>
     public async ValueTask<WriteOutcome?> BeginAsync(WriteContext write)
     {
-        var isDeep = write.Request.Mode == ScopeMode.Deep;
         var sites = write.Sites.RemoveAll(site => context.Mesh.Sites.Named(site) is null);
-        var needs = await OfAsync(write, sites, isDeep);
+        if (write.Request.Mode == ScopeMode.Deep) return await BringAsync(write, sites);
+        var needs = await OfAsync(write, sites, isDeep: false);
         if (needs.Count == 0) return null;
-        if (isDeep) return await BringAsync(write, needs, sites);
 
         needs.RemoveAll(need => need.IsOptional || NeedFinder.IsNumbered(need));
         var required = needs.FindAll(static need => need.IsRequired);
@@ -75,7 +74,7 @@ internal sealed class CheckNeeds(
         if (!isDeep) needs.RemoveAll(need => finder.IsReplicatedAt(need, sites) || (need.Reference is null && write.Replicant is not null));
         if (hasReferences && !isNew && (needs.Count > 0 || isDeep || write.Replicant is null))
         {
-            foreach (var present in await finder.OfAsync(operation.Replicant, operation.Resource, UserOf(write)))
+            foreach (var present in await PresentAsync())
             {
                 var said = needs.FindIndex(need => need.Key == present.Key);
                 if (write.Replicant is not null && !isDeep && said >= 0) needs.RemoveAt(said);
@@ -85,6 +84,18 @@ internal sealed class CheckNeeds(
 
         needs.RemoveAll(need => IsBoundElsewhere(write, need.Key.Service));
         return needs;
+
+        async Task<List<Need>> PresentAsync()
+        {
+            try
+            {
+                return await finder.OfAsync(operation.Replicant, operation.Resource, UserOf(write));
+            }
+            catch (IOException) when (!isDeep)
+            {
+                return finder.In(operation.Replicant, operation.Resource, default);
+            }
+        }
     }
 
     // Each site's service asks where the scope says, and not its own site.
@@ -101,7 +112,20 @@ internal sealed class CheckNeeds(
     {
         var user = UserOf(write);
         var bounded = needs.GetRange(0, Math.Min(needs.Count, Bounds.NeedsMax));
-        return Task.WhenAll(bounded.ConvertAll(need => finder.LookAsync(need, user, sites)));
+        return Task.WhenAll(bounded.ConvertAll(TryAsync));
+
+        // A need that cannot be read here is left to each site's service, which reports its own refusal.
+        async Task<NeedFinding> TryAsync(Need need)
+        {
+            try
+            {
+                return await finder.LookAsync(need, user, sites, isPatient: need.IsRequired);
+            }
+            catch (IOException)
+            {
+                return new NeedFinding(need, null);
+            }
+        }
     }
 
     // What this site lacks too, its service refuses in its own words.
@@ -125,7 +149,7 @@ internal sealed class CheckNeeds(
         return lacks;
     }
 
-    private async Task<WriteOutcome?> BringAsync(WriteContext write, List<Need> needs, ImmutableArray<string> sites)
+    private async Task<WriteOutcome?> BringAsync(WriteContext write, ImmutableArray<string> sites)
     {
         var (request, operation) = (write.Request, write.Operation);
         var isDivided = operation.Operator == Operation.Divided;
@@ -137,7 +161,7 @@ internal sealed class CheckNeeds(
         using var deadline = context.DeadlineIn(Bounds.OperationWaitMaxMs, context.Closing);
         try
         {
-            await carrier.PlanAsync(plan, SubjectOf(write), needs, isDivided);
+            await carrier.PlanAsync(plan, SubjectOf(write), await OfAsync(write, sites, isDeep: true), isDivided);
             var isIdle = plan is { Refusal: null, Queue: [] };
             if (!isIdle && await dryRuns.FindRefusalAsync(operation, asSent: true) is { } refused) return new WriteOutcome.Relay(refused);
             if (plan.Refusal is null) await carrier.CarryAsync(plan, deadline.Token);

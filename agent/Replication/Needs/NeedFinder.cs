@@ -17,11 +17,16 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Needs;
 
 /// <summary>Finds out what a resource needs, and which sites have that. It changes nothing, and every read is the user's.</summary>
+/// <remarks>
+/// A read that this site's service fails says nothing about the resource, so each method that reads throws an <see cref="IOException"/>.
+/// </remarks>
 internal sealed class NeedFinder(
     ReplicationContext context, GroupRegistry groups, ResourceIndex index, LocalInstance instance, ReplicaProbe probe, Preflight preflight,
     ReplicaChecks checks)
 {
     private static readonly byte[] NoFields = "{}"u8.ToArray();
+
+    private readonly LookupPatience _patience = new(context);
 
     /// <summary>What a resource needs by its path and by a body in JSON.</summary>
     public List<Need> In(ReplicantKey key, string resource, ReadOnlyMemory<byte> body) =>
@@ -32,31 +37,37 @@ internal sealed class NeedFinder(
     public List<Need> InShown(ReplicantKey key, string resource, ReadOnlyMemory<byte> shown) =>
         In(key, resource, context.ResourceOf(key, resource)?.Rules.Resources.WithoutSiteWritten(shown) ?? shown);
 
-    /// <summary>What a resource of this site needs as it is now. Of one that the user cannot read, only its containers.</summary>
+    /// <summary>What a resource of this site needs as it is now. Of one that the user may not read, only its containers.</summary>
     public Task<List<Need>> OfAsync(Need resource, Principal user) => OfAsync(resource.Key, resource.Kind.RecordedName, user);
 
     /// <inheritdoc cref="OfAsync(Need, Principal)"/>
     public async Task<List<Need>> OfAsync(ReplicantKey key, string resource, Principal user) =>
         InShown(key, resource, await ReadAsync(key, resource, user) is { Status: 200 } read ? read.Body : default);
 
-    /// <inheritdoc cref="ReadAsync(Operation)"/>
+    /// <inheritdoc cref="ReadAsync(Operation, int)"/>
     public Task<BufferedResponse?> ReadAsync(ReplicantKey key, string resource, Principal user) =>
         ReadAsync(instance.Operations.Read(user, key, resource));
 
-    /// <summary>Reads a resource at this site, by its meta-id or its own; null when the service does not respond.</summary>
-    public async Task<BufferedResponse?> ReadAsync(Operation reader)
+    /// <summary>Reads a resource at this site, by its meta-id or its own; null when the site has no such service.</summary>
+    public async Task<BufferedResponse?> ReadAsync(Operation reader, int timeMaxMs = Bounds.SlowProbeTimeMaxMs)
     {
         var key = reader.Replicant;
+        if (context.Mesh.Sites.Named(context.Site)?.Services.ContainsKey(key.Service) != true) return null;
         var id = RecordOf(key)?.LocalIds.GetValueOrDefault(context.Site) ?? key.MetaId;
-        using var deadline = context.DeadlineIn(Bounds.ProbeTimeMaxMs, context.Closing);
+        using var deadline = context.DeadlineIn(timeMaxMs, context.Closing);
+        ServiceReply reply = default;
         try
         {
-            return (await instance.Reader.GetAsync(reader, key.ItemPath(id), OptionsFor(reader), deadline.Token)).Response;
+            reply = await instance.Reader.GetAsync(reader, key.ItemPath(id), OptionsFor(reader), deadline.Token);
         }
-        catch (Exception e) when (e is IOException or OperationCanceledException)
+        catch (OperationCanceledException) when (deadline.Token.IsCancellationRequested)
         {
-            return null;
+            // Reported below, like a connection that the deadline has aborted.
         }
+
+        if (reply.Response is { } response && !ServiceStatus.IsBusy(response.Status)) return response;
+        var reason = deadline.Token.IsCancellationRequested ? $"no response within {timeMaxMs / 1000} s" : reply.Describe();
+        throw new IOException($"{key.DisplayPath()} could not be read ({reason}). Repeat this when {key.Service} responds");
     }
 
     /// <summary>The replicant that a key names at this site; null for none.</summary>
@@ -73,14 +84,18 @@ internal sealed class NeedFinder(
     public static bool IsNumbered(Need need) => need.Kind.IdChosenBy == IdChooser.Service && IdShape.IsCounted(need.Key.MetaId);
 
     /// <summary>Looks for a need at this site, and at those of the others that are up and may lack it.</summary>
-    public async Task<NeedFinding> LookAsync(Need need, Principal user, ImmutableArray<string> sites)
+    /// <param name="need">The need.</param>
+    /// <param name="user">Who reads.</param>
+    /// <param name="sites">The sites.</param>
+    /// <param name="isPatient">Whether a slow service is waited for, because the result decides what is created or copied.</param>
+    public async Task<NeedFinding> LookAsync(Need need, Principal user, ImmutableArray<string> sites, bool isPatient = true)
     {
         var found = new NeedFinding(need, RecordOf(need.Key));
         var open = Open(need, found.Record, sites);
         if (open.IsEmpty) return found;
 
         var reader = instance.Operations.Read(user, found.Key, need.Kind.RecordedName);
-        var here = await ReadAsync(reader);
+        var here = await ReadAsync(reader, isPatient ? Bounds.SlowProbeTimeMaxMs : Bounds.ProbeTimeMaxMs);
         if (need.Kind.IsOfUser && found.Record is { } named && IsAnothers(named, need, here))
             (found, open) = (new NeedFinding(need, null) { IsNameTaken = true }, sites);
         found.Shown = here is { Status: 200 } ? here : null;
@@ -100,7 +115,7 @@ internal sealed class NeedFinder(
             (open, found.IsHidden) = (open.RemoveRange(found.Away), found.Away.Count > 0);
         }
 
-        foreach (var seen in await ObserveAsync(found, reader, open.Remove(context.Site))) found.Note(seen);
+        foreach (var seen in await ObserveAsync(found, reader, open.Remove(context.Site), isPatient)) found.Note(seen);
         return found;
     }
 
@@ -113,24 +128,35 @@ internal sealed class NeedFinder(
     private bool IsAnothers(ReplicantRecord record, Need need, BufferedResponse? read) => read is { Status: 404 }
         || (read is { Status: 200 } && record.IsOtherAt(context.Site, ResourceIdentity.Of(need.Kind, read.Body.Span)));
 
-    private async Task<ImmutableArray<ReplicaObservation>> ObserveAsync(NeedFinding found, Operation reader, ImmutableArray<string> sites)
+    private async Task<ImmutableArray<ReplicaObservation>> ObserveAsync(
+        NeedFinding found, Operation reader, ImmutableArray<string> sites, bool isPatient)
     {
         if (sites.IsEmpty) return [];
         if (IsNumbered(found.Need) && found.Record is null) return await CompareNumberAsync(found.Need, reader, sites);
 
-        // A comparison of contents would name the replicant's user.
-        if (found.IsNameTaken) return await probe.ObserveAsync(reader.WithBody(NoFields), Comparison.GivenFields, sites);
-
         // Where a kind's objects say who wrote what, sites differ on purpose.
         ResourceContent? content = null;
-        if (found is { Shown: not null, Need.Kind.Guard: null } && IsAlwaysAsked(found.Need)
+        if (found is { Shown: not null, IsNameTaken: false, Need.Kind.Guard: null } && IsAlwaysAsked(found.Need)
             && (found.Record is null || sites.Any(site => checks.LastAt(found.Key, site) is { IsWrong: true })))
         {
             var id = found.Record?.LocalIds.GetValueOrDefault(context.Site) ?? found.Key.MetaId;
             content = (await instance.Contents.ReadAsync(new(reader, id, OptionsFor(reader)), context.Closing)).Content;
         }
 
-        return await probe.ObserveAsync(new ContentProbe(reader.WithBody(NoFields), Comparison.GivenFields, content), sites);
+        var question = new ContentProbe(reader.WithBody(NoFields), Comparison.GivenFields, content);
+        return [.. await Task.WhenAll(sites.Select(AskAsync))];
+
+        async Task<ReplicaObservation> AskAsync(string site)
+        {
+            var (waits, begun) = (isPatient && _patience.MayWaitFor(site, found.Key.Service), context.Time.GetTimestamp());
+
+            // A comparison of contents would name the replicant's user.
+            var seen = await (found.IsNameTaken
+                ? probe.ObserveAsync(question.Described, Comparison.GivenFields, [site], waits)
+                : probe.ObserveAsync(question with { IsPatient = waits }, [site]));
+            _patience.Note(seen[0], found.Key.Service, waits ? begun : null);
+            return seen[0];
+        }
     }
 
     // A site has the resource if the number names the same there, as with seed data.

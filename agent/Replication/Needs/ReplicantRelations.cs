@@ -44,7 +44,7 @@ internal sealed class ReplicantRelations(
             var user = Principal.OperatorOf(record, context.ProfileOf(record.Key));
             return await finder.OfAsync(record.Key, record.Resource, user).WaitAsync(deadline.Token);
         }
-        catch (OperationCanceledException)
+        catch (Exception e) when (e is IOException or OperationCanceledException)
         {
             return [];
         }

@@ -64,11 +64,12 @@ internal sealed class ReplicaProbe(ReplicationContext context, ReplicaComparer c
     /// <param name="described">An operation whose body is the representation, with meta-ids, and whose user the sites read as.</param>
     /// <param name="comparison">What the representation says.</param>
     /// <param name="sites">The sites.</param>
+    /// <param name="isPatient">As <see cref="ContentProbe.IsPatient"/>.</param>
     public async Task<ImmutableArray<ReplicaObservation>> ObserveAsync(
-        Operation described, Comparison comparison, IEnumerable<string> sites) =>
+        Operation described, Comparison comparison, IEnumerable<string> sites, bool isPatient = false) =>
     [
         .. await Task.WhenAll(sites.Select(site =>
-            site == context.Site ? comparer.CompareAsync(described, comparison) : AskAsync(site, described, comparison))),
+            site == context.Site ? comparer.CompareAsync(described, comparison) : AskAsync(site, described, comparison, isPatient))),
     ];
 
     /// <summary>Whether each of the other sites has a replica that equals this site's whole representation.</summary>
@@ -114,16 +115,16 @@ internal sealed class ReplicaProbe(ReplicationContext context, ReplicaComparer c
     // Of what is too large for such an agent, it can say only whether it is there.
     private async Task<ReplicaObservation> AskOldAgentAsync(string site, ContentProbe probe)
     {
-        if (probe.Described.ExceededLimit() is null) return await AskAsync(site, probe.Described, probe.OfOldAgents);
-        var seen = await AskAsync(site, probe.Described.WithBody(NoFields), Comparison.GivenFields);
+        if (probe.Described.ExceededLimit() is null) return await AskAsync(site, probe.Described, probe.OfOldAgents, probe.IsPatient);
+        var seen = await AskAsync(site, probe.Described.WithBody(NoFields), Comparison.GivenFields, probe.IsPatient);
         return seen.Condition == ReplicaCondition.Same ? Unknown(site, $"it is too large for the agent of {site}: upgrade that") : seen;
     }
 
-    private async Task<ReplicaObservation> AskAsync(string site, Operation described, Comparison comparison) =>
+    private async Task<ReplicaObservation> AskAsync(string site, Operation described, Comparison comparison, bool isPatient) =>
         await AskAsync(
             site,
             described.Replicant.Service,
-            _client,
+            isPatient ? _patientClient : _client,
             comparison == Comparison.Whole ? WholePath : GivenFieldsPath,
             new ProposedEntry(described).Encode())
         ?? NotTold(site, 400);

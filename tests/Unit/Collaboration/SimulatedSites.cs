@@ -412,8 +412,12 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 EntryVersion = _all.Old.Contains(site) ? (byte)1 : _all.EntryVersion,
                 HoldsReplicants = _all._sites[site].Replication?.Index.Any == true,
                 Services = _pools.Keys.ToImmutableDictionary(service => service, _ => ""),
+                Troubles = _all._sites[site].Troubles,
             }),
         ];
+
+        /// <summary>The services that it reports as failing, with the reasons.</summary>
+        public ImmutableDictionary<string, string> Troubles { get; set; } = ImmutableDictionary<string, string>.Empty;
 
         public Digests Digests { get; private set; } = Digests.None;
 

@@ -1,0 +1,191 @@
+using System.Collections.Immutable;
+using System.Text.Json.Nodes;
+using Cheops.Agent.Api;
+using Cheops.Proto;
+using Cheops.Tests.Unit.Collaboration;
+using HttpMethod = Cheops.Proto.Http.HttpMethod;
+
+namespace Cheops.Tests.Unit.Replication.Needs;
+
+/// <summary>A service is slow, or fails, while a need is looked up. That says nothing about the need.</summary>
+public sealed class UnresponsiveNeedsTests : ThreeClusters
+{
+    private const string Both = "Site1 & Site2";
+    private const string Deep = $"deep({Both})";
+    private const string Settings = """ "volumes":[{"configMap":{"name":"settings"}}] """;
+    private const int SlowMs = 3 * Bounds.ProbeTimeMaxMs;
+
+    private static readonly string Pod = Named("one", """ "spec":{"serviceAccountName":"web"} """);
+
+    [Theory]
+    [InlineData("Site1")]
+    [InlineData("Site2")]
+    public async Task A_slow_service_is_waited_for_when_the_need_is_required(string site)
+    {
+        One.HasDryRuns = Two.HasDryRuns = false;
+        One.Add($"{Core}/serviceaccounts", Named("web"));
+        Delay(site, "/serviceaccounts/web");
+        Says("serviceaccounts/web, which Site2 lacks", await SendAsync(422, Both, "POST", $"{Core}/pods", Pod));
+        Assert.Equal(("serviceaccounts/web", ""), (One.Names, Two.Names));
+    }
+
+    [Theory]
+    [InlineData("Site1")]
+    [InlineData("Site2")]
+    public async Task A_slow_service_is_not_waited_for_when_only_a_warning_depends_on_it(string site)
+    {
+        One.Add($"{Core}/configmaps", Named("settings"));
+        Delay(site, "/configmaps/settings");
+        var begun = Sites.Time.GetTimestamp();
+        await CreateAsync(Both, Deployments, Deployment(Settings));
+        Assert.InRange(Sites.Time.GetElapsedTime(begun).TotalMilliseconds, 0, 2 * Bounds.ProbeTimeMaxMs);
+    }
+
+    [Fact]
+    public async Task A_service_that_its_site_reports_as_failing_is_not_waited_for()
+    {
+        One.HasDryRuns = Two.HasDryRuns = false;
+        foreach (var cluster in (KindsCluster[])[One, Two]) cluster.Add($"{Core}/serviceaccounts", Named("web"));
+        Delay("Site2", "/serviceaccounts/web");
+        Sites["Site2"].Troubles = Sites["Site2"].Troubles.Add("kube", "it does not respond");
+        Assert.InRange(await TimeOfCreateAsync("one"), 0, 2 * Bounds.ProbeTimeMaxMs);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_service_that_hangs_is_waited_for_once_and_again_after_a_response_or_a_pause(bool responds)
+    {
+        One.HasDryRuns = Two.HasDryRuns = false;
+        foreach (var cluster in (KindsCluster[])[One, Two]) cluster.Add($"{Core}/serviceaccounts", Named("web"));
+        Delay("Site2", "/serviceaccounts/web", times: 2, ms: 2 * Bounds.SlowProbeTimeMaxMs);
+        Assert.InRange(await TimeOfCreateAsync("first"), Bounds.SlowProbeTimeMaxMs, Bounds.SlowProbeTimeMaxMs + Bounds.ProbeTimeMaxMs);
+        Assert.InRange(await TimeOfCreateAsync("second"), 0, 2 * Bounds.ProbeTimeMaxMs);
+        await (responds ? TimeOfCreateAsync("third") : Sites.PassAsync(Bounds.LookupPatiencePauseMs));
+
+        One.Add($"{Core}/serviceaccounts", Named("other"));
+        Delay("Site2", "/serviceaccounts/other");
+        await SendAsync(422, Both, "POST", $"{Core}/pods", Pod.Replace("web", "other", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task Deep_brings_what_a_slow_service_has()
+    {
+        One.Add($"{Core}/configmaps", Named("settings"));
+        Delay("Site1", "/configmaps/settings", times: 1);
+        Says("configmaps/settings to Site2", await CreateAsync(Deep, Deployments, Deployment(Settings)));
+        Assert.Equal("configmaps/settings deployments/web", Two.Names);
+    }
+
+    [Fact]
+    public async Task Deep_leaves_what_a_slow_site_has_for_itself()
+    {
+        One.Add($"{Core}/configmaps", Named("settings", """ "data":{"of":"one"} """));
+        Two.Add($"{Core}/configmaps", Named("settings", """ "data":{"of":"two"} """));
+        Delay("Site2", "/configmaps/settings", times: 1);
+        Says("is not brought to Site2, where there is one already", await CreateAsync(Deep, Deployments, Deployment(Settings)));
+    }
+
+    [Theory]
+    [InlineData(503, "the service answered 503")]
+    [InlineData(429, "the service answered 429")]
+    [InlineData(0, "no response within 20 s")]
+    public async Task Deep_is_refused_when_a_need_cannot_be_read_and_succeeds_when_repeated(int status, string reason)
+    {
+        One.Add($"{Core}/configmaps", Named("settings"));
+        if (status > 0) Fail("Site1", "/configmaps/settings", status);
+        else Delay("Site1", "/configmaps/settings", times: 1, ms: 2 * Bounds.SlowProbeTimeMaxMs);
+        Says($"configmaps/settings could not be read ({reason})", await SendAsync(503, Deep, "POST", Deployments, Deployment(Settings)));
+        Assert.Equal(("configmaps/settings", ""), (One.Names, Two.Names));
+
+        await CreateAsync(Deep, Deployments, Deployment(Settings));
+        Assert.Equal("configmaps/settings deployments/web", Two.Names);
+    }
+
+    [Fact]
+    public async Task A_deep_change_is_refused_when_its_resource_cannot_be_read()
+    {
+        One.Add($"{Core}/configmaps", Named("settings"));
+        await CreateAsync(Both, Deployments, Deployment(Settings));
+        Fail("Site1", "/deployments/web", 500);
+        Says("deployments/web could not be read", await SendAsync(503, Deep, "PATCH", $"{Deployments}/web", """{"status":{}}"""));
+    }
+
+    [Theory]
+    [InlineData("/configmaps/settings")]
+    [InlineData("/deployments/web")]
+    public async Task A_change_without_deep_goes_on_when_a_lookup_fails(string failing)
+    {
+        await CreateAsync(Both, Deployments, Deployment(""));
+        Fail("Site1", failing, 500);
+        await SendAsync(200, "", "PATCH", $"{Deployments}/web", Deployment(Settings));
+        Assert.Contains("settings", Two[$"{Deployments}/web"]!.ToJsonString(), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("/configmaps/settings")]
+    [InlineData("/deployments/web")]
+    public async Task A_site_is_not_added_deeply_without_what_could_not_be_read(string failing)
+    {
+        One.Add($"{Core}/configmaps", Named("settings"));
+        await CreateAsync(Both, Deployments, Deployment(Settings));
+        Fail("Site1", failing, 500);
+        var query = ImmutableDictionary<string, string>.Empty.Add("add", "Site3").Add("deep", "1");
+        var route = $"{ReplicationPaths.Replicants}/{Uri.EscapeDataString($"{Deployments}/web")}/sites";
+        var request = new ApiRequest(HttpMethod.Post, route, query, MayChange: true);
+        var failed = await Sites.WithTimeAsync(Sites["Site1"].Replication!.Api.AnswerAsync(request).AsTask());
+        Assert.Equal((503, ""), (failed.Status, Three.Names));
+        Says($"{failing} could not be read", JsonNode.Parse(failed.Body.Span)!["detail"]!.ToString());
+
+        await AddSiteDeeplyAsync($"{Deployments}/web", "Site3");
+        Assert.Equal("configmaps/settings deployments/web", Three.Names);
+    }
+
+    [Fact]
+    public async Task A_failed_create_still_waits_for_its_need_after_the_service_has_failed()
+    {
+        foreach (var cluster in (KindsCluster[])[One, Two]) cluster.Add($"{Core}/serviceaccounts", Named("web"));
+        await CreateAsync($"{Both} & Site3", $"{Core}/secrets", Named("first"));
+        Sites.Down.Add("Site3");
+        await CreateAsync($"{Both} & Site3", $"{Core}/pods", Pod);
+        Sites.Down.Clear();
+        await Sites.PassAsync(60_000);
+        Fail("Site3", "/serviceaccounts/web", 503);
+        await Sites.PassAsync(120_000);
+        Assert.Equal("secrets/first", Three.Names);
+
+        Three.Add($"{Core}/serviceaccounts", Named("web"));
+        await Sites.PassAsync(2 * Bounds.NeedPauseMaxMs);
+        Assert.Equal("secrets/first serviceaccounts/web pods/one", Three.Names);
+    }
+
+    private static bool IsReadOf(Asked asked, string path) =>
+        asked.FirstLine.StartsWith("GET", StringComparison.Ordinal) && asked.FirstLine.Contains(path, StringComparison.Ordinal);
+
+    // In simulated milliseconds.
+    private async Task<double> TimeOfCreateAsync(string pod)
+    {
+        var begun = Sites.Time.GetTimestamp();
+        await CreateAsync(Both, $"{Core}/pods", Pod.Replace("one", pod, StringComparison.Ordinal));
+        return Sites.Time.GetElapsedTime(begun).TotalMilliseconds;
+    }
+
+    private void Delay(string site, string path, int times = int.MaxValue, int ms = SlowMs)
+    {
+        var service = Sites[site].Services["kube"];
+        Sites[site].Services["kube"] = async asked =>
+        {
+            if (IsReadOf(asked, path) && Interlocked.Decrement(ref times) >= 0) await Task.Delay(TimeSpan.FromMilliseconds(ms), Sites.Time);
+            return await service(asked);
+        };
+    }
+
+    // Only the next read fails.
+    private void Fail(string site, string path, int status)
+    {
+        var (service, reads) = (Sites[site].Services["kube"], 0);
+        Sites[site].Services["kube"] = asked => IsReadOf(asked, path) && Interlocked.Increment(ref reads) == 1
+            ? Task.FromResult<string?>(SimulatedSites.Answer(status, "{}"))
+            : service(asked);
+    }
+}
