@@ -47,8 +47,10 @@ public sealed partial class OpenStackTests
         await MakeAsync(demo, 1, null, "os-keypairs", KeyPair);
         var withKey = Server("none", image, flavor).Replace("\"networks\"", "\"key_name\": \"mine\", \"networks\"");
         await RefusedAsync(demo, Both, withKey, "repeat the request with the scope deep(Site1 & Site2)");
+        await WhileSite2PausesAsync(() => RefusedAsync(demo, Both, withKey, "repeat the request with the scope deep(Site1 & Site2)"));
         await MakeAsync(admin, 1, Both, "os-keypairs", KeyPair);
         await RefusedAsync(demo, Both, withKey, "another user's replicant has its name");
+        await WhileSite2PausesAsync(() => RefusedAsync(demo, Both, withKey, "another user's replicant has its name"));
         await DoAsync(demo, 1, HttpMethod.Delete, "/v2.1/os-keypairs/mine");
         Assert.Equal(422, (await AskAsync(demo, 1, HttpMethod.Post, "/v2.1/os-keypairs", KeyPair, Both)).Status);
 
@@ -123,6 +125,16 @@ public sealed partial class OpenStackTests
 
         Task<Answer> PatchAsync(string? scope, string step) =>
             AskGlanceAsync(admin, 2, HttpMethod.Patch, path, scope, $"[{step}]", GlancePatch);
+    }
+
+    // Its nova pauses for longer than the agent waits for a lookup on which only a warning depends.
+    private async Task WhileSite2PausesAsync(Func<Task> ask)
+    {
+        sites.Signal(2, "nova", Daemon.SigStop);
+        var asking = ask();
+        await Task.WhenAny(asking, Task.Delay(TimeSpan.FromSeconds(3.5)));
+        sites.Signal(2, "nova", Daemon.SigCont);
+        await asking;
     }
 
     private static string Server(string name, string image, string flavor) =>

@@ -150,11 +150,13 @@ public sealed partial class OpenStackTests(OpenStackSites sites) : IAsyncLifetim
 
         // Only a person ends it.
         using var open = JsonDocument.Parse(operations);
-        var id = open.RootElement.GetProperty("operations")[0].GetProperty("id").GetString()!;
+        var id = Text(open.RootElement.GetProperty("operations").EnumerateArray().Single(IsOfImage), "id");
         (await sites.Mesh[2].CheopsAsync("operations", "skip", id, "--site", "Site2")).Succeeded();
         await AnswersAsync(2, image, 404);
         Assert.DoesNotContain("secret", sites.Mesh.Logs(), StringComparison.Ordinal);
         Assert.DoesNotContain(token, sites.Mesh.Logs(), StringComparison.Ordinal);
+
+        bool IsOfImage(JsonElement operation) => Text(operation, "replicant") == $"/v2/images/{image}";
     }
 
     // What Site2 says of the operations that wait, once this is in it.
