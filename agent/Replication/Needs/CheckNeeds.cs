@@ -66,10 +66,7 @@ internal sealed class CheckNeeds(
 
         // The service tells in JSON what it would make of another encoding, of a JSON Patch, and of a large body.
         var needs = hasReferences && operation.HasBody && operation.Body.Span.TrimStart(" \t\r\n"u8) is not [(byte)'{', ..]
-            ? finder.InShown(
-                operation.Replicant,
-                operation.Resource,
-                await dryRuns.RunAsync(operation, asSent: true) is { Status: < 300 } tried ? tried.Body : default)
+            ? finder.InShown(operation.Replicant, operation.Resource, await DryRunAsync(operation, isDeep))
             : finder.In(operation.Replicant, operation.Resource, operation.Body);
         if (!isDeep) needs.RemoveAll(need => finder.IsReplicatedAt(need, sites) || (need.Reference is null && write.Replicant is not null));
         if (hasReferences && !isNew && (needs.Count > 0 || isDeep || write.Replicant is null))
@@ -96,6 +93,19 @@ internal sealed class CheckNeeds(
                 return finder.In(operation.Replicant, operation.Resource, default);
             }
         }
+    }
+
+    // Empty when the service has no dry run or refuses the request. A failure would make 'deep' copy nothing, so it ends the request.
+    private async Task<ReadOnlyMemory<byte>> DryRunAsync(Operation operation, bool isDeep)
+    {
+        var response = await dryRuns.RunAsync(operation, asSent: true, isDeep ? Bounds.SlowProbeTimeMaxMs : Bounds.PreflightTimeMaxMs);
+        if (isDeep && (response is null ? await dryRuns.IsOfferedAsync(operation) : ServiceStatus.IsBusy(response.Status)))
+        {
+            var reason = response is null ? "no complete response" : $"the service answered {response.Status}";
+            throw new IOException($"the dry run that shows the request's dependencies failed ({reason}). Repeat the request");
+        }
+
+        return response is { Status: < 300 } ? response.Body : default;
     }
 
     // Each site's service asks where the scope says, and not its own site.

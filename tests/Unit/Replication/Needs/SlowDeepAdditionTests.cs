@@ -1,7 +1,4 @@
-using System.Collections.Immutable;
 using System.Text.Json.Nodes;
-using Cheops.Agent.Api;
-using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Tests.Unit.Replication.Needs;
 
@@ -27,21 +24,14 @@ public sealed class SlowDeepAdditionTests : ThreeClusters
 
             return await Three.AnswerAsync(asked);
         };
-        Assert.Equal(202, (await AddAsync()).Status);
+        Assert.Equal(202, (await TryAddSiteDeeplyAsync(Shop, "Site3")).Status);
         var records = Sites["Site1"].Replication!.Status.Records("", 10).Items;
         Assert.Contains("Site3", records.Single(record => record.Key.MetaId == "settings").LocalIds.Keys);
 
-        var repeated = await AddAsync();
+        var repeated = await TryAddSiteDeeplyAsync(Shop, "Site3");
         Assert.Equal(202, repeated.Status);
         Says("configmaps/settings: Site3 has no whole copy yet", JsonNode.Parse(repeated.Body.Span)!["problems"]![0]!.ToString());
         held.SetResult();
         await AddSiteDeeplyAsync(Shop, "Site3");
-    }
-
-    private Task<ApiAnswer> AddAsync()
-    {
-        var query = ImmutableDictionary<string, string>.Empty.Add("add", "Site3").Add("deep", "1");
-        var request = new ApiRequest(HttpMethod.Post, $"{ReplicationPaths.Replicants}/{Uri.EscapeDataString(Shop)}/sites", query, true);
-        return Sites.WithTimeAsync(Sites["Site1"].Replication!.Api.AnswerAsync(request).AsTask());
     }
 }

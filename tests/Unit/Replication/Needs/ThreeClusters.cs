@@ -62,12 +62,17 @@ public abstract class ThreeClusters : IAsyncLifetime
 
     protected Task<string> CreateAsync(string scope, string collection, string body) => SendAsync(201, scope, "POST", collection, body);
 
-    protected async Task<JsonNode> AddSiteDeeplyAsync(string path, string site)
+    private protected Task<ApiAnswer> TryAddSiteDeeplyAsync(string path, string site)
     {
         var query = ImmutableDictionary<string, string>.Empty.Add("add", site).Add("deep", "1");
         var route = $"{ReplicationPaths.Replicants}/{Uri.EscapeDataString(path)}/sites";
         var asked = new ApiRequest(HttpMethod.Post, route, query, MayChange: true);
-        var answer = await Sites.WithTimeAsync(Sites["Site1"].Replication!.Api.AnswerAsync(asked).AsTask());
+        return Sites.WithTimeAsync(Sites["Site1"].Replication!.Api.AnswerAsync(asked).AsTask());
+    }
+
+    protected async Task<JsonNode> AddSiteDeeplyAsync(string path, string site)
+    {
+        var answer = await TryAddSiteDeeplyAsync(path, site);
         var told = JsonNode.Parse(answer.Body.Span)!;
         Assert.True(answer.Status == 200, told.ToJsonString());
         return told;

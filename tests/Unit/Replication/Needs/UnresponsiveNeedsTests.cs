@@ -1,9 +1,6 @@
-using System.Collections.Immutable;
 using System.Text.Json.Nodes;
-using Cheops.Agent.Api;
 using Cheops.Proto;
 using Cheops.Tests.Unit.Collaboration;
-using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Tests.Unit.Replication.Needs;
 
@@ -112,6 +109,41 @@ public sealed class UnresponsiveNeedsTests : ThreeClusters
     }
 
     [Theory]
+    [InlineData(0, 0, 200)]
+    [InlineData(SlowMs, 0, 200)]
+    [InlineData(2 * Bounds.SlowProbeTimeMaxMs, 0, 503)]
+    [InlineData(0, 500, 503)]
+    public async Task Deep_does_not_go_on_without_the_dry_run_that_shows_the_needs_of_a_json_patch(int delayMs, int failure, int status)
+    {
+        const string OpenApi = """
+            {"paths":{"/apis/{group}/{version}/namespaces/{namespace}/{kind}/{name}":{"parameters":[{"name":"dryRun"}],"patch":{}}}}
+            """;
+        var dryRuns = 0;
+        foreach (var (site, cluster) in ((string, KindsCluster)[])[("Site1", One), ("Site2", Two)])
+            Sites[site].Services["kube"] = asked => PatchAsync(cluster, asked);
+        One.Add($"{Core}/configmaps", Named("settings"));
+        await CreateAsync(Both, Deployments, Deployment(""));
+
+        var patch = $$"""[{"op":"add","path":"/spec","value":{{JsonNode.Parse(Deployment(Settings))!["spec"]!.ToJsonString()}}}]""";
+        await SendAsync(status, Deep, "PATCH", $"{Deployments}/web", patch, "application/json-patch+json");
+        Assert.Equal(status == 200 ? "deployments/web configmaps/settings" : "deployments/web", Two.Names);
+
+        async Task<string?> PatchAsync(KindsCluster cluster, Asked asked)
+        {
+            if (IsReadOf(asked, "/openapi/v2")) return SimulatedSites.Answer(200, OpenApi, "Content-Type: application/json\r\n");
+            if (!asked.Content.StartsWith('[')) return await cluster.AnswerAsync(asked);
+            if (asked.FirstLine.Contains("dryRun", StringComparison.Ordinal) && Interlocked.Increment(ref dryRuns) == 1)
+            {
+                await Task.Delay(TimeSpan.FromMilliseconds(delayMs), Sites.Time);
+                if (failure > 0) return SimulatedSites.Answer(failure, "{}");
+            }
+
+            var added = JsonNode.Parse(asked.Content)!.AsArray().Single(step => (string?)step!["path"] == "/spec")!["value"];
+            return await cluster.AnswerAsync(new(asked.FirstLine, $$"""{"spec":{{added}}}"""));
+        }
+    }
+
+    [Theory]
     [InlineData("/configmaps/settings")]
     [InlineData("/deployments/web")]
     public async Task A_change_without_deep_goes_on_when_a_lookup_fails(string failing)
@@ -130,10 +162,7 @@ public sealed class UnresponsiveNeedsTests : ThreeClusters
         One.Add($"{Core}/configmaps", Named("settings"));
         await CreateAsync(Both, Deployments, Deployment(Settings));
         Fail("Site1", failing, 500);
-        var query = ImmutableDictionary<string, string>.Empty.Add("add", "Site3").Add("deep", "1");
-        var route = $"{ReplicationPaths.Replicants}/{Uri.EscapeDataString($"{Deployments}/web")}/sites";
-        var request = new ApiRequest(HttpMethod.Post, route, query, MayChange: true);
-        var failed = await Sites.WithTimeAsync(Sites["Site1"].Replication!.Api.AnswerAsync(request).AsTask());
+        var failed = await TryAddSiteDeeplyAsync($"{Deployments}/web", "Site3");
         Assert.Equal((503, ""), (failed.Status, Three.Names));
         Says($"{failing} could not be read", JsonNode.Parse(failed.Body.Span)!["detail"]!.ToString());
 
