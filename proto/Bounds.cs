@@ -995,7 +995,7 @@ public static class Bounds
     /// <summary>Longest pause between two looks for a resource for want of which a change has failed.</summary>
     public const int NeedPauseMaxMs = 15_000;
 
-    /// <summary>How long lookups of needs do not wait long for a site's service, after such a wait has brought no result.</summary>
+    /// <summary>How long lookups of needs use the short timeout for a site's service, after the long one has expired.</summary>
     public const int LookupPatiencePauseMs = 300_000;
 
     /// <summary>How long a site may take for a preflight or a dry run.</summary>
