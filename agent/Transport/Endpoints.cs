@@ -50,6 +50,7 @@ internal static class TcpDialer
 internal sealed class TcpAcceptor : IDisposable
 {
     private readonly Socket _socket;
+    private volatile bool _isClosed;
 
     private TcpAcceptor(Socket socket, bool lacksIpv4)
     {
@@ -107,7 +108,7 @@ internal sealed class TcpAcceptor : IDisposable
         {
             return await _socket.AcceptAsync();
         }
-        catch (Exception e) when (e is ObjectDisposedException || e is SocketException { SocketErrorCode: SocketError.OperationAborted })
+        catch (Exception e) when (_isClosed && e is (ObjectDisposedException or SocketException))
         {
             return null;
         }
@@ -117,5 +118,20 @@ internal sealed class TcpAcceptor : IDisposable
         }
     }
 
-    public void Dispose() => _socket.Dispose();
+    /// <summary>Stops listening: from now on connections are refused, and the address can be bound again.</summary>
+    public void Dispose()
+    {
+        _isClosed = true;
+        try
+        {
+            // A child process holds a copy of every descriptor between fork and exec, and a close alone would leave that copy listening.
+            _socket.Shutdown(SocketShutdown.Both);
+        }
+        catch (Exception e) when (e is SocketException or ObjectDisposedException)
+        {
+            // The socket has stopped listening already.
+        }
+
+        _socket.Dispose();
+    }
 }
