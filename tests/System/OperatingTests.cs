@@ -250,8 +250,7 @@ public sealed class OperatingTests(TwoShops shops) : IClassFixture<TwoShops>
     {
         // A kubectl that only tells its line, and the server of its kubeconfig when it is asked for it.
         var kubectl = Path.Combine(_site.Directory, "kubectl");
-        await File.WriteAllTextAsync(kubectl, "#!/bin/sh\nif [ \"$1 $2\" = 'config view' ]; then echo \"https://h:6443/base/\"; echo \"$*\" > \"$0.asked\"; exit; fi\nprintf '%s\\n' \"$@\"\n");
-        File.SetUnixFileMode(kubectl, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        await Commands.WriteScriptAsync(kubectl, "#!/bin/sh\nif [ \"$1 $2\" = 'config view' ]; then echo \"https://h:6443/base/\"; echo \"$*\" > \"$0.asked\"; exit; fi\nprintf '%s\\n' \"$@\"\n");
         var ran = (await Commands.RunAsync([Places.Cheops, "run", "--scope", "kube: Site1 & Site2", kubectl, "--context", "c", "get", "pods"])).Succeeded();
         Assert.Equal("--context\nc\n--server=https://h:6443/base/@kube%3A%20Site1%20%26%20Site2\nget\npods\n", ran.Output);
         Assert.Contains("--context c", await File.ReadAllTextAsync(kubectl + ".asked"), StringComparison.Ordinal);
@@ -261,8 +260,7 @@ public sealed class OperatingTests(TwoShops shops) : IClassFixture<TwoShops>
     public async Task Run_gives_openstack_its_plugin_and_becomes_it()
     {
         var openstack = Path.Combine(_site.Directory, "openstack");
-        await File.WriteAllTextAsync(openstack, "#!/bin/sh\necho \"$PYTHONPATH\"\necho \"$OS_CHEOPS_SCOPE\"\necho \"$$\"\ntest -f \"${PYTHONPATH%%:*}/cheops_scope.py\" && exit 5\n");
-        File.SetUnixFileMode(openstack, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        await Commands.WriteScriptAsync(openstack, "#!/bin/sh\necho \"$PYTHONPATH\"\necho \"$OS_CHEOPS_SCOPE\"\necho \"$$\"\ntest -f \"${PYTHONPATH%%:*}/cheops_scope.py\" && exit 5\n");
         var home = new Dictionary<string, string> { ["XDG_CACHE_HOME"] = Path.Combine(_site.Directory, "cache"), ["PYTHONPATH"] = "/mine" };
         var ran = await Commands.RunAsync([Places.Cheops, "run", "--scope", "{glance: Site2}", openstack, "image", "list"], home);
         Assert.Equal(5, ran.ExitCode);
@@ -293,7 +291,7 @@ public sealed class OperatingTests(TwoShops shops) : IClassFixture<TwoShops>
                     return Answer()
             """);
         var openstack = Path.Combine(_site.Directory, "openstack");
-        await File.WriteAllTextAsync(openstack, """
+        await Commands.WriteScriptAsync(openstack, """
             #!/usr/bin/env python3
             import argparse, cheops_scope
             from keystoneauth1 import session
@@ -304,7 +302,6 @@ public sealed class OperatingTests(TwoShops shops) : IClassFixture<TwoShops>
                 except session.Refused:
                     print('raised')
             """);
-        File.SetUnixFileMode(openstack, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
         var home = new Dictionary<string, string> { ["XDG_CACHE_HOME"] = Path.Combine(_site.Directory, "cache"), ["PYTHONPATH"] = library.Parent!.FullName, ["PYTHONDONTWRITEBYTECODE"] = "1" };
         var ran = await Commands.RunAsync([Places.Cheops, "run", "--scope", "Site1 & Site2", openstack], home);
         Assert.Equal("Site1 & Site2\nSite1 & Site2\nraised\n", ran.Output);

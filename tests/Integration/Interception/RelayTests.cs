@@ -16,14 +16,8 @@ using Cheops.Tests.Integration.Support;
 
 namespace Cheops.Tests.Integration.Interception;
 
-/// <summary>Runs alone: it counts what the whole process allocates.</summary>
-[CollectionDefinition(Name, DisableParallelization = true)]
-public sealed class Alone
-{
-    public const string Name = "alone";
-}
-
 /// <summary>Requests through listener, handler and pool, over real sockets, to a service that may misbehave.</summary>
+/// <remarks>Runs alone: it counts what the whole process allocates.</remarks>
 [Collection(Alone.Name)]
 public sealed class RelayTests : IAsyncLifetime, IDisposable, IRequestLog, IMesh, IServiceClient
 {

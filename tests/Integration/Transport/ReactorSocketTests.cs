@@ -97,10 +97,10 @@ public sealed class ReactorSocketTests
     [Fact]
     public async Task Who_dials_where_nobody_listens_or_no_name_is_known_is_told_so()
     {
-        var nobody = new TcpListener(IPAddress.Loopback, 0);
-        nobody.Start();
-        var port = ((IPEndPoint)nobody.LocalEndpoint).Port;
-        nobody.Stop();
+        // Bound without listening, so that no other test is given the port.
+        using var nobody = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        nobody.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        var port = ((IPEndPoint)nobody.LocalEndPoint!).Port;
         var refused = await Assert.ThrowsAsync<IOException>(async () => await TcpDialer.ConnectAsync("127.0.0.1", port, CancellationToken.None));
         Assert.Contains("nothing listens there", refused.Message, StringComparison.Ordinal);
         refused = await Assert.ThrowsAsync<IOException>(async () => await TcpDialer.ConnectAsync("localhost", port, CancellationToken.None));

@@ -45,6 +45,13 @@ internal static class Commands
     public static Task<Ran> ShellAsync(string script, IReadOnlyDictionary<string, string>? environment = null, TimeSpan? most = null) =>
         RunAsync(["bash", "-euo", "pipefail", "-c", script], environment, most);
 
+    /// <summary>
+    /// Writes an executable script, by a process of its own. A file that this process has open is inherited by the children of other
+    /// tests until their exec, and cannot be executed meanwhile ("Text file busy").
+    /// </summary>
+    public static async Task WriteScriptAsync(string path, string script) =>
+        (await RunAsync(["sh", "-c", "cat > \"$0\" && chmod 700 \"$0\"", path], input: script)).Succeeded();
+
     internal static void SetEnvironment(ProcessStartInfo start, IReadOnlyDictionary<string, string> environment)
     {
         foreach (var name in start.Environment.Keys.Where(name => name.StartsWith("CHEOPS_", StringComparison.Ordinal)).ToArray())

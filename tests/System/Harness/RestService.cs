@@ -14,6 +14,7 @@ internal sealed class RestService : IAsyncDisposable
     private readonly Func<RestCall, Task> _handler;
     private readonly ConcurrentDictionary<Socket, Task> _connections = new();
     private readonly Task _accepting;
+    private bool _isStopped;
 
     /// <summary>Listens.</summary>
     /// <param name="handler">Answers each call.</param>
@@ -42,6 +43,8 @@ internal sealed class RestService : IAsyncDisposable
     /// <summary>Closes every connection and stops listening, as a service that crashed.</summary>
     public async ValueTask DisposeAsync()
     {
+        // A child process of another test holds a copy of the descriptor until its exec, and a close alone would leave that listening.
+        if (!Interlocked.Exchange(ref _isStopped, true)) _listener.Shutdown(SocketShutdown.Both);
         _listener.Dispose();
         await _accepting;
         foreach (var socket in _connections.Keys) socket.Close(0);
