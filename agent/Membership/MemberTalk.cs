@@ -148,7 +148,7 @@ internal sealed class MemberTalk(MembersParts parts, KeptMembership kept, Cancel
     }
 
     // Itself, else its neighbours: any other one would have to make a link for it. Among equals, another one each time.
-    private SortedSequence<SiteEntry> WaysTo(MemberState state, SiteEntry other, IEnumerable<SiteEntry> up)
+    private IOrderedEnumerable<SiteEntry> WaysTo(MemberState state, SiteEntry other, IEnumerable<SiteEntry> up)
     {
         var (neighbourhood, all) = (kept.NeighbourhoodOf(state), up.ToArray());
         Random.Shared.Shuffle(all);

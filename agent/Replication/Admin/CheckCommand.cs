@@ -114,7 +114,7 @@ internal sealed class CheckCommand(
             if (shortened == _withFindings) UnlistedWithFindings++;
         }
 
-        public SortedSequence<Result> Listed() =>
+        public IOrderedEnumerable<Result> Listed() =>
             _withFindings.Concat(_same).OrderBy(static result => $"{result.Record.Key} {result.Record.Group}", StringComparer.Ordinal);
     }
 }

@@ -168,7 +168,7 @@ public sealed class ArchitectureTests
         Assert.True(all.Length == 0, all);
     }
 
-    private static SortedSequence<string> CallersOf(string method) =>
+    private static IOrderedEnumerable<string> CallersOf(string method) =>
         Types.Where(type => type.Methods.Contains($"{Root}.{method}")).Select(PathOf).Order(StringComparer.Ordinal);
 
     private static bool IsIn(string name, string parent, char separator = '/') =>

@@ -71,7 +71,7 @@ public sealed class RequestReferencesTests
         ["/apis/apiextensions.k8s.io/v1/customresourcedefinitions/shelves.shop.example!"], NeedsOf("/apis/shop.example/v2/shelves", "{}"));
 
     // '!' marks what is required, and '?' what is optional.
-    private static SortedSequence<string> NeedsOf(string collection, string body) => Of("kubernetes", "kube", collection, body)
+    private static IOrderedEnumerable<string> NeedsOf(string collection, string body) => Of("kubernetes", "kube", collection, body)
         .Needs(ProfileSet.Combine([BuiltInProfiles.Find("kubernetes")!], BuiltInProfiles.Find("rest")!.Services["*"], out _))
         .Select(need => need.Key.ItemPath() + (need.IsRequired ? "!" : need.IsOptional ? "?" : ""))
         .Order(StringComparer.Ordinal);

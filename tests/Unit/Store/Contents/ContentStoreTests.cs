@@ -46,7 +46,7 @@ public sealed class FileContentStoreTests : ContentStoreContract, IDisposable
         Assert.Equal(["notes.txt", ContentHash.Of(Body(200)) + ".part"], Names());
     }
 
-    private SortedSequence<string> Names() => Directory.GetFiles(_directory).Select(f => Path.GetFileName(f)!).OrderByDescending(n => n == "notes.txt");
+    private IOrderedEnumerable<string> Names() => Directory.GetFiles(_directory).Select(f => Path.GetFileName(f)!).OrderByDescending(n => n == "notes.txt");
 
     [Fact]
     public async Task A_partial_body_that_was_changed_or_is_too_long_is_begun_anew()
