@@ -1159,6 +1159,21 @@ public static class Bounds
     /// <summary>How long a request waits after a start until it is known whether it names a replicant, in milliseconds.</summary>
     public const int RecoveryTimeMaxMs = 5_000;
 
+    /// <summary>How long after its start an agent without data holds requests while it waits for other sites' reports.</summary>
+    public const int StartHoldMaxMs = 5_000;
+
+    /// <summary>How often such an agent looks for new links, and at how far it has caught up.</summary>
+    public const int ReportPollMs = 50;
+
+    /// <summary>How long one attempt to get a site's report may take, and one to catch up with its groups.</summary>
+    public const int ReportTimeMaxMs = 5_000;
+
+    /// <summary>How long an agent that gives no report is allowed for telling of its groups.</summary>
+    public const int OlderReportTimeMs = 2 * HeartbeatMs;
+
+    /// <summary>The largest report.</summary>
+    public const int ReportSizeMax = 4 * 1024 * 1024;
+
     /// <summary>Most sites that are asked, nearest first, whether a path names a replicant of theirs.</summary>
     public const int RemoteSitesMax = 128;
 

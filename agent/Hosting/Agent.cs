@@ -192,13 +192,15 @@ public sealed partial class Agent : IAgent, IAgentStatus
     /// <inheritdoc/>
     public async Task StartAsync(CancellationToken cancellation)
     {
-        if (_members.HasOthers || MayReplicate(_settings)) await _replication.OpenAsync();
+        var hasOthers = _members.HasOthers || !_settings.Mesh.Peers.IsEmpty;
+        if (hasOthers || MayReplicate(_settings)) await _replication.OpenAsync(mayHaveReplicants: hasOthers);
         _handler.Current = MakeHandler();
         await _listeners.BindAsync(_settings.ApiListen is null ? null : MakeApi());
         WarnOfMeshWithoutTls(_settings);
         await _mesh.StartAsync();
         await _members.StartAsync();
         _listeners.Start();
+        _replication.Opened?.BeginServing();
         _versions.Start();
         _watch.Start();
         _bound = true;

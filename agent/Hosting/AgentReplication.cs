@@ -67,11 +67,14 @@ internal sealed class AgentReplication(
     public ImmutableArray<string> Paths => ReplicationPaths.All;
 
     /// <summary>Opens it.</summary>
+    /// <param name="mayHaveReplicants">Whether the agent starts with other sites, which may know more than its data.</param>
     /// <exception cref="IOException">What is kept cannot be read.</exception>
-    public async Task OpenAsync()
+    public async Task OpenAsync(bool mayHaveReplicants = false)
     {
+        var unreported = mayHaveReplicants ? new UnreportedMark(context.Data, warn) : null;
         _seal ??= CredentialSeal.Open(context.Data.PathOf("sealing.key"));
-        _stores ??= await ReplicationStores.OpenAsync(context.Data, context.Time, tell, warn, context.Recovering);
+        _stores ??= await ReplicationStores.OpenAsync(
+            context.Data, context.Time, tell, warn, context.Recovering, () => unreported?.Set());
         mesh.SetData(context.Data.Incarnation, _seal.PublicKey);
         var transport = new MeshGroupTransport(_site, context.Data.Incarnation, mesh, () => Members.Gone)
         {
@@ -110,6 +113,7 @@ internal sealed class AgentReplication(
                 parts with { AcceptCopy = isCopy ? MarkAsOriginal : null },
                 machines => _stores.OpenHost(transport, machines, context.Time, isCopy),
                 () => Members.Gone),
+            NoteReported = unreported is { IsSet: true } ? unreported.Clear : null,
             TakeOverAfter = context.Settings.TakeOverAfter,
             GoneSites = () => Members.Gone,
             RemoveFromMesh = Members.RemoveAsync,

@@ -37,8 +37,10 @@ internal sealed class ReplicationStores : IAsyncDisposable
     /// <param name="tell">Told what was recovered.</param>
     /// <param name="warn">Told what was found damaged.</param>
     /// <param name="step">Called again and again as long as it gets on.</param>
+    /// <param name="beforeLoss">Called before a log is begun anew, or loses a part.</param>
     /// <exception cref="IOException">Something cannot be opened; the message says what and what to do.</exception>
-    public static async ValueTask<ReplicationStores> OpenAsync(DataDirectory data, TimeProvider time, Action<string> tell, Action<string> warn, Action step)
+    public static async ValueTask<ReplicationStores> OpenAsync(
+        DataDirectory data, TimeProvider time, Action<string> tell, Action<string> warn, Action step, Action? beforeLoss = null)
     {
         var begun = time.GetTimestamp();
         var (log, groups, journal) = OpenLog();
@@ -77,6 +79,7 @@ internal sealed class ReplicationStores : IAsyncDisposable
         // before the log looks whole again: a crash in between finds the same.
         void Renew(LogDamage? lost)
         {
+            beforeLoss?.Invoke();
             if (lost is null && data.IsNew) return;
             var hadLog = lost is not null || Directory.Exists(data.PathOf("table"));
             data.Renew();

@@ -231,6 +231,14 @@ public sealed class Exchange : ITimed, IInputOwner
         lines.Clear();
     }
 
+    /// <summary>Begins the response's edits anew. A warning about the request holds whichever site responds.</summary>
+    internal void ClearEditsButWarnings()
+    {
+        var warnings = HeaderLines.Where(ResponseEdits.Added.Written, static name => name == "Warning");
+        ResponseEdits.Clear();
+        ResponseEdits.Added.AddEncoded(warnings);
+    }
+
     // Services answer OPTIONS for anybody, and may redirect a read to their login page.
     private void AdmitIfSuccess()
     {

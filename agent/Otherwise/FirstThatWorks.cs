@@ -141,10 +141,7 @@ internal sealed class FirstThatWorks(string site, Places places, IBodyStore bodi
 
     private static ValueTask AnswerAsync(Exchange exchange, Call? call, PlanTrail trail, Problem problem, string? warning = null)
     {
-        // A warning about the request holds whichever site has executed it.
-        var warnings = HeaderLines.Where(exchange.ResponseEdits.Added.Written, static name => name == "Warning");
-        exchange.ResponseEdits.Clear();
-        exchange.ResponseEdits.Added.AddEncoded(warnings);
+        exchange.ClearEditsButWarnings();
         exchange.ResponseEdits.Added.Add("Cheops-Plan"u8, trail.ToString());
         if (warning is not null) exchange.ResponseEdits.Added.Add("Warning"u8, warning);
         return call is { HasAnswer: true } ? call.AnswerClientAsync(otherwise: problem) : exchange.RespondAsync(problem);

@@ -41,7 +41,9 @@ internal sealed class SiteReplication : IAsyncDisposable
     private readonly CheckNeeds _needs;
     private readonly LoanBook _lent;
     private readonly Housekeeping _housekeeping;
+    private readonly ReportCollector? _reports;
     private Task _running = Task.CompletedTask;
+    private Task _collecting = Task.CompletedTask;
 
     private SiteReplication(SiteReplicationParts parts)
     {
@@ -154,10 +156,12 @@ internal sealed class SiteReplication : IAsyncDisposable
         (_lent, AtRisk) = (parts.Lent, new AtRisk(context, Index, parts.Loans));
         var loans = new LoanExchange(context, parts.Loans, parts.Lent);
         _locator = new RemoteReplicantLocator(context, groups, Index);
-        Replicants = new KnownReplicants(context, groups, Index, deletions);
+        _reports = parts.NoteReported is { } noteReported ? new ReportCollector(context, groups, noteReported) : null;
+        Replicants = new KnownReplicants(context, groups, Index, deletions) { Hold = _reports?.Hold };
         Services =
         [
             parts.Blobs, _locator, preflight, probe, waits, loans, driver.Calls, differenceCalls, .. Protocol.Services, .. Merging.Services,
+            new SiteReporter(context, groups, versions),
         ];
 
         // Status and commands.
@@ -255,6 +259,9 @@ internal sealed class SiteReplication : IAsyncDisposable
         return replication;
     }
 
+    /// <summary>The agent takes requests from now on. One without data begins to wait for other sites' reports.</summary>
+    public void BeginServing() => _collecting = _reports?.RunAsync() ?? Task.CompletedTask;
+
     /// <summary>The collaboration for plans that replicate.</summary>
     public ICollaboration ReplicatedRequests(ICollaboration oneSite, Places places, IBodyStore bodies) => new ReplicatedRequests(
         _writes,
@@ -295,6 +302,7 @@ internal sealed class SiteReplication : IAsyncDisposable
 
         _closing.Cancel();
         await _running;
+        await _collecting;
         await Merging.DisposeAsync();
         await Protocol.DisposeAsync();
         await _table.DisposeAsync();

@@ -69,6 +69,9 @@ internal sealed class SiteReplicationParts
     /// <summary>Null while tracing is off.</summary>
     public Tracer? Tracer { get; init; }
 
+    /// <summary>At an agent without data, records that other sites have reported what it lacks; null at any other.</summary>
+    public Action? NoteReported { get; init; }
+
     /// <summary>Makes the protocol that orders the operations.</summary>
     public required Func<ProtocolParts, IReplicationProtocol> Protocol { get; init; }
 

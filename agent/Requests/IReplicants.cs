@@ -20,6 +20,9 @@ internal interface IReplicants
     /// <summary>Whether all is known that was known before the start: asked first, since it costs nothing.</summary>
     bool AreKnown { get; }
 
+    /// <summary>What requests pass first at an agent that has started without data; null at any other.</summary>
+    StartHold? Hold => null;
+
     /// <summary>How far each replica is, for <c>Cheops-Replicas</c>; empty when that is not known.</summary>
     string Describe(Replicant replicant);
 

@@ -48,6 +48,9 @@ internal sealed class RequestSteps
 /// </summary>
 internal sealed class RequestHandler(RequestSteps steps) : IExchangeHandler
 {
+    // It becomes null once it is over, so that it costs a request one read.
+    private StartHold? _hold = steps.Replicants.Hold;
+
     /// <inheritdoc/>
     public ValueTask HandleAsync(Exchange exchange)
     {
@@ -64,10 +67,20 @@ internal sealed class RequestHandler(RequestSteps steps) : IExchangeHandler
         var found = steps.Scopes.Find(exchange, profile);
         if (found.Problem is { } problem) return exchange.RespondAsync(problem);
         if (found.Prefix is { } prefix) exchange.Links = new ResponseLinks(exchange, profile, prefix);
-        return profile.HasAbout && !AboutFinder.TryFind(exchange, profile)
+        return _hold is { } hold ? HoldAsync(hold, exchange, profile, found) : FindResourceAsync(exchange, profile, found);
+    }
+
+    private async ValueTask HoldAsync(StartHold hold, Exchange exchange, ServiceProfile profile, FoundScope found)
+    {
+        if (hold.IsOver) _hold = null;
+        else if (!await StartHold.IsExemptAsync(exchange, profile, found, steps.Users)) await hold.PassAsync(exchange);
+        await FindResourceAsync(exchange, profile, found);
+    }
+
+    private ValueTask FindResourceAsync(Exchange exchange, ServiceProfile profile, in FoundScope found) =>
+        profile.HasAbout && !AboutFinder.TryFind(exchange, profile)
             ? LookUpByBodyAsync(exchange, profile, found)
             : LookUpAsync(exchange, profile, found);
-    }
 
     private async ValueTask LookUpByBodyAsync(Exchange exchange, ServiceProfile profile, FoundScope found)
     {

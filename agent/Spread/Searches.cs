@@ -22,7 +22,7 @@ internal sealed class Searches(Places places)
         try
         {
             if (!sites.IsLast && (!site.Has || exchange.ClientGone)) return exchange.ClientGone;
-            exchange.ResponseEdits.Clear();
+            exchange.ClearEditsButWarnings();
             exchange.ResponseEdits.Added.Add("Cheops-Plan"u8, sites.Trail.ToString());
             if (sites.IsLast || !request.Profile.LooksUp(exchange.Target))
             {

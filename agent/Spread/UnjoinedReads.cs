@@ -87,7 +87,7 @@ internal sealed class UnjoinedReads(string site, Places places, IBodyStore bodie
             return exchange.ClientGone;
         }
 
-        exchange.ResponseEdits.Clear();
+        exchange.ClearEditsButWarnings();
         exchange.ResponseEdits.Added.Add("Cheops-Plan"u8, sites.Trail.ToString());
         var chosen = mayList || have.Count == 0 ? asked.Throttling : null;
         var isPart = chosen is null && mayList && have.Count > 0;

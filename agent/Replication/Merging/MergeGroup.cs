@@ -223,6 +223,10 @@ internal sealed class MergeGroup : ISiteGroup
 
     public Task BarrierAsync(CancellationToken cancellation) => Task.CompletedTask;
 
+    public Task<bool> HasAllOfAsync(string site, CancellationToken cancellation) => Task.FromResult(
+        Peers.FirstOrDefault(peer => peer.Site == site) is not { } known || Partners.WhyApart(site) is not null
+        || (Store.Read(() => known.WasCaughtUpWith) && !IsIndexBehind));
+
     public Task<ImmutableArray<(string Site, string Reason)>> ReadmitAsync(CancellationToken cancellation) => Roster.ReadmitAsync();
 
     public string[] MembersLacking(PeerFeature feature) =>

@@ -92,6 +92,13 @@ internal interface ISiteGroup : IOperationBacklog
     /// <summary>Completes when this site knows everything that the group had ordered at the time of the call.</summary>
     Task BarrierAsync(CancellationToken cancellation);
 
+    /// <summary>Whether the index has all replicants of the group that another site knew of when it linked.</summary>
+    async Task<bool> HasAllOfAsync(string site, CancellationToken cancellation)
+    {
+        await BarrierAsync(cancellation);
+        return true;
+    }
+
     /// <summary>Gives a read its place after the decided operations on a replicant, and waits until those are done here.</summary>
     Task<ReplicaHold> HoldAsync(ReplicantKey key, CancellationToken cancellation) => throw new NotSupportedException();
 

@@ -83,6 +83,9 @@ internal sealed record DriftDetected(int Compared, ImmutableArray<(string Site, 
 /// <summary>This site has started with a copy of its data directory.</summary>
 internal sealed record DataAreCopy : Notice;
 
+/// <summary>This site has started without data, and holds requests no longer although it has not learned its replicants.</summary>
+internal sealed record ReplicantsUnknown : Notice;
+
 /// <summary>A group's log shows that this site has executed operations which its data do not know.</summary>
 internal sealed record DataAreOlder(ImmutableArray<string> Sites) : Notice;
 

@@ -17,6 +17,9 @@ internal sealed class KnownReplicants(
     public IReplicantIndex Index => index;
 
     /// <inheritdoc/>
+    public StartHold? Hold { get; init; }
+
+    /// <inheritdoc/>
     public bool AreKnown => index.Expected.IsRecovered && deletions.IsEmpty;
 
     /// <inheritdoc/>

@@ -51,6 +51,8 @@ internal static class ReplicationLog
             + "and 'cheops replicants repair', at a site that is right, brings the others to what that has",
         DataAreCopy => $"the data directory of {site} is a copy, perhaps a backup: the site takes part in a group when the other members "
             + $"have told what it may lack. If it is the latest state, delete its file '{DataOrigin.FileName}' and restart the agent",
+        ReplicantsUnknown => $"{site} has started without data, and has not learned its replicants from other sites yet: until then it "
+            + "takes them for local resources, and its responses have a warning; 'cheops sites' and 'cheops groups' show what is missing",
         DataAreOlder e => $"the data of {site} are older than what it has done in the group of {Group(e.Sites)}: "
             + "it was put back to a backup, and compares the replicas that were changed since",
         ReplicaLapsed e => $"{e.Key}: {e.Reason}",

@@ -250,6 +250,9 @@ internal sealed class SimulatedSites : IAsyncDisposable
         /// <summary>The log of its mergeable replicants; null before it has one.</summary>
         public MemoryOperationLog? MergeLog { get; set; }
 
+        /// <summary>Makes its next start one without data; it is called when other sites have reported.</summary>
+        public Action? NoteReported { get; set; }
+
         /// <summary>The state machines of its groups.</summary>
         public Dictionary<GroupId, Cheops.Raft.IGroupMachine> Machines { get; } = [];
 
@@ -288,9 +291,11 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 RemoveFromMesh = (site, _) => Task.FromResult(RemoveFromMesh(site)),
                 GoneSites = () => _all.Gone(Name),
                 TakeOverAfter = _all.TakeOverAfter,
+                NoteReported = NoteReported,
                 Warn = (_, line) => Warnings.Enqueue(line),
             });
             ComposeHandler();
+            Replication.BeginServing();
         }
 
         /// <summary>Composes the handler of its requests from its replication as that is now.</summary>
@@ -440,8 +445,12 @@ internal sealed class SimulatedSites : IAsyncDisposable
         /// <summary>Stands between it and the other end of each stream that it opens.</summary>
         public Func<string, StreamOpening, Channel, Channel> Between { get; set; } = static (_, _, channel) => channel;
 
+        /// <summary>Gives the service of each stream that it opens another name, as if the other agent did not know the real one.</summary>
+        public Func<string, string> Renames { get; set; } = static service => service;
+
         public Channel OpenStream(string site, StreamOpening opening)
         {
+            opening = opening with { Service = Renames(opening.Service) };
             Opening?.Invoke(site, opening);
             if (_all.Down.Contains(site) || !_all.Hears(Name, site)) throw new LinkException(site, LinkError.SiteDown, $"{site} is down");
             var (ours, theirs) = MemoryTransport.Pair();

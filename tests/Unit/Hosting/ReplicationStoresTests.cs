@@ -52,6 +52,30 @@ public sealed class ReplicationStoresTests : IDisposable
         Assert.Empty(_warnings);
     }
 
+    [Theory]
+    [InlineData("log", true)]
+    [InlineData("table", false)]
+    public async Task Data_without_a_log_stay_marked_over_restarts_until_a_site_has_reported(string lost, bool isMarked)
+    {
+        Assert.True(await IsMarkedAsync(isReported: false));
+        Assert.True(await IsMarkedAsync(isReported: true));
+        Assert.False(await IsMarkedAsync(isReported: false));
+        Directory.Delete(Path.Combine(_parent.FullName, lost), recursive: true);
+        Assert.Equal(isMarked, await IsMarkedAsync(isReported: false));
+
+        async Task<bool> IsMarkedAsync(bool isReported)
+        {
+            using var data = DataDirectory.Open(_parent.FullName);
+            var mark = new UnreportedMark(data, _warnings.Add);
+            await using var stores =
+                await ReplicationStores.OpenAsync(data, TimeProvider.System, _told.Add, _warnings.Add, () => { }, mark.Set);
+            await stores.Table.DisposeAsync();
+            var wasSet = mark.IsSet;
+            if (isReported) mark.Clear();
+            return wasSet;
+        }
+    }
+
     [Fact]
     public async Task With_a_log_that_does_not_the_data_begin_anew()
     {

@@ -28,6 +28,9 @@ internal sealed class PeerSync(
     /// <summary>What the site has said that it has seen.</summary>
     public VersionVector Seen { get; private set; } = VersionVector.Empty;
 
+    /// <summary>Whether this site has had all that the other one had, at some time since this agent started.</summary>
+    public bool WasCaughtUpWith { get; private set; }
+
     /// <summary>Why the last transfer has failed; empty when it has not.</summary>
     public string Problem { get; private set; } = "";
 
@@ -36,6 +39,7 @@ internal sealed class PeerSync(
     {
         if (!seen.Covers(Seen)) _isAsked = false;
         Seen = Seen.With(seen);
+        WasCaughtUpWith |= store.Seen.Covers(seen);
         if (DataLoss.NoteHeard(store, site, seen)) onFirstHeard();
     }
 

@@ -1,0 +1,56 @@
+using Cheops.Agent.Calls;
+using Cheops.Agent.Interception;
+using Cheops.Agent.Planning;
+using Cheops.Agent.Profiles;
+using Cheops.Proto.Scopes;
+
+namespace Cheops.Agent.Requests;
+
+/// <summary>
+/// Holds the requests of an agent without data, which would take its former replicants for local resources. It holds first, may warn for a
+/// while after that, and is then over for good.
+/// </summary>
+/// <param name="site">This site.</param>
+internal sealed class StartHold(string site)
+{
+    private static readonly AllPlan Anywhere = new(ReplicationOperator.Eventual, []);
+
+    private readonly TaskCompletionSource _released = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly string _warning = WarningHeader.Of(
+        site,
+        $"{site} has started without data, and has not learned its replicants from other sites yet: it takes them for local resources");
+
+    private volatile bool _isOver;
+
+    /// <summary>Whether requests wait.</summary>
+    public bool IsHolding => !_released.Task.IsCompleted;
+
+    /// <summary>Whether the agent knows its replicants.</summary>
+    public bool IsOver => _isOver;
+
+    /// <summary>Lets requests go on, with a warning.</summary>
+    public void Release() => _released.TrySetResult();
+
+    /// <summary>Lets requests go on as at any agent.</summary>
+    public void End()
+    {
+        _isOver = true;
+        Release();
+    }
+
+    /// <summary>Completes when a request may go on.</summary>
+    public async ValueTask PassAsync(Exchange exchange)
+    {
+        await _released.Task;
+        if (!_isOver) exchange.ResponseEdits.Added.Add("Warning"u8, _warning);
+    }
+
+    /// <summary>Whether a client's request means this site's resource as it is: it says <c>here</c>, or is a controller's.</summary>
+    /// <remarks>A service's call within a workflow belongs to a request that has passed already.</remarks>
+    public static async ValueTask<bool> IsExemptAsync(Exchange exchange, ServiceProfile profile, FoundScope found, UserFinder users)
+    {
+        if (found.Workflow is not null) return true;
+        if (found.Scope?.LocationOf(exchange.Origin.Service) is { } location) return location is SiteLocation { MentionsHere: true };
+        return !profile.OfSite.IsEmpty && profile.IsOfSite((await users.FindAsync(exchange, profile, Anywhere)).User?.Name);
+    }
+}
