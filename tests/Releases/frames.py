@@ -6,8 +6,14 @@ import json
 from typing import Any
 
 Values = dict[str, Any]
-LINK_KINDS = {1: "Heartbeat", 2: "Open", 3: "Data", 4: "Credit", 5: "Reset", 6: "BulkAcknowledgement", 7: "Message"}
-APPEND, PROPOSE, FOUND, COMPARE, REMOVE_SITE, HAS_MET, REPLY = 3, 5, 11, 12, 15, 16, 64
+LINK_KINDS = {
+    1: "Heartbeat", 2: "Open", 3: "Data", 4: "Credit", 5: "Reset", 6: "BulkAcknowledgement", 7: "Message",
+    16: "ControlAcknowledgement", 17: "Part", 18: "Backlog",
+}
+END, ACKNOWLEDGE, LAST_PART = 1, 16, 32
+FLAGS = {END: "end", ACKNOWLEDGE: "acknowledge", LAST_PART: "last part"}
+BUNDLE, BRIEF_SIZE = 0xCB, 10
+APPEND, PROPOSE, FOUND, COMPARE, REMOVE_SITE, HAS_MET, REPORTED, REPLY = 3, 5, 11, 12, 15, 16, 20, 64
 
 
 class Reader:
@@ -58,10 +64,12 @@ def record(data: bytes) -> list[Any] | None:
     if not data:
         return None
     read = Reader(data[1:])
-    return [
+    fields = [
         read.number(1), read.key(), read.text(), Reader(read.blob()).id(), read.id(), read.number(8), read.number(4), read.text(),
         read.text(), read.texts(), [[read.text(), read.text()] for _ in range(read.number(4))],
     ]
+    # A record of && ends with the index of its last operation.
+    return fields + [Reader(data[-8:]).number(8)] if data[0] == 6 else fields
 
 
 def entry(data: bytes) -> Values:
@@ -75,8 +83,13 @@ def entry(data: bytes) -> Values:
     def answer() -> list[Any]:
         return [read.number(4), read.text(), read.text(), sameness()]
 
+    def copy() -> list[Any]:
+        if version >= 5 and read.number(1):
+            raise ValueError("a copy leaves its groups out: teach frames.py to take those before it")
+        return operation(Reader(read.blob()))
+
     def copies() -> list[Any]:
-        return [operation(Reader(read.blob())) for _ in range(read.number(4))]
+        return [copy() for _ in range(read.number(4))]
 
     fields: list[Any]
     match tag:
@@ -105,6 +118,8 @@ def entry(data: bytes) -> Values:
             fields = [record(read.blob()), copies()]
         case 16:
             fields = [read.text(), [[read.id(), read.number(4), read.text(), sameness()] for _ in range(read.number(4))]]
+        case 34:
+            fields = [read.id(), read.key(), read.texts()]
         case _:
             raise ValueError(f"entries with the tag {tag} are new: teach frames.py and ReleasedFrameTests to read them")
     return {"version": version, "tag": tag, "fields": fields}
@@ -115,7 +130,7 @@ def founding(read: Reader) -> list[Any]:
     return [marks, read.number(2), read.number(4), read.number(8), read.name(), [[read.name(), read.id()] for _ in range(count)]]
 
 
-def group_body(kind: int, question: int, read: Reader) -> list[Any]:
+def group_body(kind: int, question: int, first: int, read: Reader) -> list[Any]:
     body: list[Any] = []
     while read.rest:
         if kind == APPEND:
@@ -123,13 +138,13 @@ def group_body(kind: int, question: int, read: Reader) -> list[Any]:
             entry_kind, commit = logged.number(1), logged.number(8)
             data = entry(logged.rest) if entry_kind == 2 else founding(logged) if entry_kind == 3 else None
             body.append([term, entry_kind, commit, data])
-        elif kind == PROPOSE:
+        elif kind in (PROPOSE, REPORTED):
             body.append(entry(read.take(len(read.rest))))
         elif FOUND in (kind, question):
             body.append(founding(read))
         elif kind == COMPARE:
             body.append([read.id(), read.number(4), read.id(), read.number(8), read.number(8), read.number(8)])
-        elif kind == HAS_MET:
+        elif kind == HAS_MET and first == 0:
             body.append([read.name(), read.id()])
         elif question == REMOVE_SITE:
             body.append([[read.name() for _ in range(read.number(1))], read.take(read.number(2)).decode()])
@@ -145,17 +160,42 @@ def shape_of(body: Any) -> set[str]:
     return {shape for part in body for shape in shape_of(part)} if isinstance(body, list) else set()
 
 
+def unbundle(message: bytes) -> list[bytes]:
+    """The frames of a NATS message."""
+    if message[0] != BUNDLE:
+        return [message]
+    read, found = Reader(message[1:]), []
+    while read.rest:
+        found.append(read.blob())
+    return found
+
+
+def bundles(sent: list[tuple[str, str, bytes]], each: int = 2) -> list[Values]:
+    """The smallest few bundles of several frames, each with its frames."""
+    found = sorted((message for _, _, message in sent if len(unbundle(message)) > 1), key=len)[:each]
+    return [{"bytes": encode(message), "frames": [encode(frame) for frame in unbundle(message)]} for message in found]
+
+
+def encode(data: bytes) -> str:
+    return base64.b64encode(data).decode()
+
+
 def select(sent: list[tuple[str, str, bytes]], each: int = 2) -> list[Values]:
-    """Of the frames (sender, receiver, bytes), in the order in which they went, the first few of each shape with their values."""
+    """Of the messages (sender, receiver, bytes), in the order in which they went, the first few frames of each shape with their values."""
     questions: dict[tuple[str, str, int], int] = {}
     counts: dict[str, int] = {}
     kept: list[Values] = []
-    for sender, receiver, data in sent:
+    for sender, receiver, data in ((sender, receiver, frame) for sender, receiver, message in sent for frame in unbundle(message)):
         read = Reader(data[3:])
         kind, flags, _ = read.take(3)
         values: Values = {"header": [kind, flags, *(read.number(size) for size in (2, 4, 4, 4, 4, 8, 8, 8))]}
-        shape = [LINK_KINDS[kind]] + ["end"] * flags
-        if kind == 1:
+        shape = [LINK_KINDS[kind]] + [name for flag, name in FLAGS.items() if flags & flag]
+        if flags & LAST_PART:
+            pass  # Its payload is only the end of an opening or a message.
+        elif kind == 1 and len(read.rest) == BRIEF_SIZE:
+            values["brief"] = [read.number(1) == 1, read.number(5), read.number(4)]
+            shape += ["brief"]
+        elif kind == 1:
             values |= {"echo": [read.number(8), read.number(8)], "status": json.loads(read.rest)}
             shape += [name for name, value in values["status"].items() if value]
         elif kind == 2:
@@ -169,7 +209,7 @@ def select(sent: list[tuple[str, str, bytes]], each: int = 2) -> list[Values]:
             question = questions.get((receiver, sender, header[4]), 0) if group_kind == REPLY else 0
             if group_kind < REPLY:
                 questions[sender, receiver, header[4]] = group_kind
-            values |= {"group": header, "answers": question, "body": group_body(group_kind, question, read)}
+            values |= {"group": header, "answers": question, "body": group_body(group_kind, question, header[5], read)}
             shape += [str(group_kind), *([f"to {question}"] if question else []), *(["body"] if values["body"] else [])]
             shape += sorted(shape_of(values["body"]))
             if group_kind == APPEND:
@@ -177,5 +217,5 @@ def select(sent: list[tuple[str, str, bytes]], each: int = 2) -> list[Values]:
         name = " ".join(shape)
         counts[name] = counts.get(name, 0) + 1
         if counts[name] <= each:
-            kept.append({"shape": name, "values": values, "bytes": base64.b64encode(data).decode()})
+            kept.append({"shape": name, "values": values, "bytes": encode(data)})
     return kept

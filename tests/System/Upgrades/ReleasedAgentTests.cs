@@ -27,10 +27,20 @@ public sealed class ReleasedAgentTests
         });
         await ShareAsync(sites);
         var (ofToday, ofRelease) = (await sites.CreatedAsync(1, "of-today"), await sites.CreatedAsync(2, "of-release"));
+        var others = Releases.HasAllOperators(release) ? await CreateWithOtherOperatorsAsync(sites) : [];
         foreach (var leader in new[] { 2, 1 })
         {
             await sites.LeadAsync(leader);
             await ChangeAsync(sites, ofToday, ofRelease, $"led by {leader}");
+            await ChangeAtEachSiteAsync(sites, others, $"led by {leader}");
+        }
+
+        // A handover needs all sites. Each version drives one.
+        if (others.Count > 0)
+        {
+            (await sites.Mesh[1].CheopsAsync("replicants", "mode", others["strong-2"], "&~")).Succeeded();
+            (await sites.Mesh[2].CheopsAsync("replicants", "mode", others["mergeable-1"], "&&")).Succeeded();
+            await ChangeAtEachSiteAsync(sites, others, "handed over");
         }
 
         var upgraded = sites.Mesh[2];
@@ -38,6 +48,7 @@ public sealed class ReleasedAgentTests
         Assert.Equal(0, await upgraded.Agent.WaitAsync());
         await Task.WhenAll(sites.Mesh[1].SeesAsync("Site2", "down"), sites.Mesh[3].SeesAsync("Site2", "down"));
         var meanwhile = await sites.CreatedAsync(1, "meanwhile");
+        foreach (var (key, metaId) in others) Assert.Equal(200, (await sites.PutAsync(1, metaId, key, "meanwhile")).Status);
         upgraded.Program = [Places.Cheops];
         upgraded.Settings.Remove("CHEOPS_NATS_SERVER");
         await upgraded.StartAsync();
@@ -46,6 +57,50 @@ public sealed class ReleasedAgentTests
         await ShareAsync(sites);
         await ChangeAsync(sites, ofToday, ofRelease, "upgraded");
         await sites.AssertReplicatedAsync("meanwhile", meanwhile, 1, 2, 3);
+        foreach (var key in others.Keys) await ComesToAsync(sites, key, "meanwhile");
+        await ChangeAtEachSiteAsync(sites, others, "upgraded");
+    }
+
+    // Each version creates one with each operator. The result has their meta-ids by their keys.
+    private static async Task<Dictionary<string, string>> CreateWithOtherOperatorsAsync(NumbersSites sites)
+    {
+        var created = new Dictionary<string, string>();
+        (string, string, int)[] all = [("strong", "&&", 1), ("strong", "&&", 2), ("mergeable", "&~", 1), ("mergeable", "&~", 2)];
+        foreach (var (kind, sign, site) in all)
+        {
+            var (key, scope) = ($"{kind}-{site}", sites.Scope.Replace("&", sign, StringComparison.Ordinal));
+            var body = $$"""{"key":"{{key}}","value":"0"}""";
+            var answer = await Client.PostAsync(sites.Mesh[site].Of(NumbersSites.Service), "/v1/things", body, scope);
+            Assert.True(answer.Status == 201, $"{answer.Status}: {answer.Body}\n{sites.Mesh.Logs()}");
+            created[key] = NumbersSites.MetaIdOf(answer);
+            await ComesToAsync(sites, key, "0");
+        }
+
+        return created;
+    }
+
+    private static async Task ChangeAtEachSiteAsync(NumbersSites sites, Dictionary<string, string> metaIds, string value)
+    {
+        foreach (var (key, metaId) in metaIds)
+        {
+            for (var site = 1; site <= 3; site++)
+            {
+                var answer = await sites.PutAsync(site, metaId, key, $"{value} at {site}");
+                Assert.True(answer.Status == 200, $"{key} at Site{site}: {answer.Status} {answer.Body}\n{sites.Mesh.Logs()}");
+                await ComesToAsync(sites, key, $"{value} at {site}");
+            }
+        }
+    }
+
+    private static async Task ComesToAsync(NumbersSites sites, string key, string value)
+    {
+        await Wait.UntilAsync(
+            $"each site has {key} once, with the value '{value}'",
+            () => Enumerable.Range(1, 3).All(site => ValuesAt(site).SequenceEqual([value])),
+            more: sites.Mesh.Logs);
+        await sites.QuietAsync();
+
+        IEnumerable<string> ValuesAt(int site) => sites.Of(site).Things.Where(thing => thing.Key == key).Select(thing => thing.Value);
     }
 
     private static async Task ShareAsync(NumbersSites sites)

@@ -11,6 +11,9 @@ public sealed class ReleasedDataTests : IAsyncLifetime
 {
     private const string Credential = "Bearer throwaway";
 
+    // What a report says of the moment, and not of the data.
+    private static readonly string[] Passing = ["leader", "awake", "lagEntries", "oldestSeconds"];
+
     private readonly List<Site> _sites = [];
     private readonly List<RecordedService> _services = [];
     private TcpListener? _turn;
@@ -50,7 +53,9 @@ public sealed class ReleasedDataTests : IAsyncLifetime
             Assert.Equal((string?)reported["incarnation"], File.ReadAllText(Path.Combine(site.Directory, "data", "incarnation")).Trim());
         }
 
-        Assert.Equal(3, reports["Site1"]!["operations"]!.AsArray().Count);
+        string[] changed = Releases.HasAllOperators(release) ? ["kept", "strong", "mergeable"] : ["kept"];
+        string[] missed = ["DELETE", "POST", .. changed.Select(_ => "PUT")];
+        Assert.Equal(missed.Length, reports["Site1"]!["operations"]!.AsArray().Count);
         foreach (var site in _sites) await site.KillAsync();
         Mesh.Link(_sites);
         await Task.WhenAll(_sites.Select(site => site.StartAsync()));
@@ -58,9 +63,9 @@ public sealed class ReleasedDataTests : IAsyncLifetime
 
         // Site3 has caught up: with the large body, the sealed credential, and its own id in the reference. Nothing was done twice.
         var (away, kept) = (_services[2], _services[2].Find("kept")!);
-        Assert.Equal(["DELETE", "POST", "PUT"], away.Changes.Select(change => change.Method).Order());
+        Assert.Equal(missed, away.Changes.Select(change => change.Method).Order());
         Assert.All(away.Changes, change => Assert.Equal(Credential, change.Credential));
-        Assert.Equal((string?)_services[0].Find("kept")!["value"], (string?)kept["value"]);
+        Assert.All(changed, key => Assert.Equal((string?)_services[0].Find(key)!["value"], (string?)away.Find(key)!["value"]));
         Assert.Equal((int)kept["id"]!, (int)away.Find("late")!["thing"]!);
         Assert.Null(away.Find("note"));
         Assert.Empty(_services[0].Changes.Concat(_services[1].Changes));
@@ -82,6 +87,10 @@ public sealed class ReleasedDataTests : IAsyncLifetime
         }
 
         await QuietAsync();
+        if (!Releases.HasAllOperators(release)) return;
+
+        // Site2's own field was in its change, and has stayed its own.
+        Assert.Equal(["white", "red", "white"], _services.Select(service => (string?)service.Find("differs")!["colour"]));
     }
 
     [Theory]
@@ -114,12 +123,13 @@ public sealed class ReleasedDataTests : IAsyncLifetime
     /// <summary>Whether today's report says all that the release's said. It may say more.</summary>
     private static bool Covers(JsonNode? today, JsonNode? released, string name = "") => (today, released) switch
     {
-        _ when name is "leader" or "awake" => true,
+        (JsonValue, JsonValue) when name is "role" && (string?)released == "leader" => true,
 
         // A site that ends in order hands its lead over after it has reported.
         (JsonValue, JsonValue) when name is "term" or "lastIndex" or "commitIndex" or "appliedIndex" => (long)today >= (long)released,
         (JsonObject now, JsonObject then) => (name is not ("replicas" or "sites") || now.Count == then.Count)
-            && then.All(member => now.ContainsKey(member.Key) && Covers(now[member.Key], member.Value, member.Key)),
+            && then.Where(member => !Passing.Contains(member.Key))
+                .All(member => now.ContainsKey(member.Key) && Covers(now[member.Key], member.Value, member.Key)),
         (JsonArray now, JsonArray then) => now.Count == then.Count && then.All(one => now.Any(other => Covers(other, one))),
         _ => JsonNode.DeepEquals(today, released),
     };
@@ -142,6 +152,9 @@ public sealed class ReleasedDataTests : IAsyncLifetime
         _sites.Add(site);
         _services.Add(new RecordedService(address, resources));
         Releases.Unpack(release, name, Path.Combine(site.Directory, "data"));
+
+        // By this file the agent would find that the data are a copy. They are the latest state, as in an upgrade.
+        File.Delete(Path.Combine(site.Directory, "data", "origin"));
         site.Services.AddRange(new FrontedService("shop", _services[^1].Url, 18000), new FrontedService("stock", _services[^1].Url, 18001));
         site.Settings["CHEOPS_PROFILES"] = Path.Combine(Releases.Folder, "profile.json");
         site.Settings["CHEOPS_MESH_LISTEN"] = site.MeshAddress;

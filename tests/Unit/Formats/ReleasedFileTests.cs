@@ -89,7 +89,10 @@ public sealed class ReleasedFileTests : IDisposable
         var known = KnownThing.Read(File.ReadAllBytes(file));
         Assert.NotNull(known);
         Assert.Equal(("Site1", "shop", $"/v1/things/{Resource("Site1", "known")["id"]}"), (known.Site, known.Service, known.Path));
-        Assert.True(JsonNode.DeepEquals(Resource("Site1", "known"), JsonNode.Parse(known.Text.Span)));
+
+        // From 0.2.0 on a site keeps no text that it may show to nobody.
+        if (Releases.HasAllOperators(release)) Assert.Equal(("-", 0), (known.Readers, known.Text.Length));
+        else Assert.True(JsonNode.DeepEquals(Resource("Site1", "known"), JsonNode.Parse(known.Text.Span)));
         Assert.Equal(Path.GetFileName(file), known.Name);
         Assert.Equal(File.ReadAllBytes(file), known.Write().ToArray());
     }

@@ -19,6 +19,8 @@ public sealed class ReleasedFrameTests
 {
     public static TheoryData<string> All => [.. Releases.All];
 
+    public static TheoryData<string> WithAllOperators => [.. Releases.All.Where(Releases.HasAllOperators)];
+
     [Theory]
     [MemberData(nameof(All))]
     public void Each_frame_is_read_as_it_was_meant_and_written_as_it_was(string release) => Assert.All(FramesOf(release), golden =>
@@ -33,7 +35,9 @@ public sealed class ReleasedFrameTests
         frame.Write(header);
         Assert.Equal(bytes[..^payload.Length], header);
 
-        if (frame.Kind == FrameKind.Heartbeat) CheckHeartbeat(values, payload);
+        if (frame.Flags.HasFlag(FrameFlags.LastPart)) return;
+        if (values["brief"] is { } brief) CheckBriefHeartbeat(brief, payload);
+        else if (frame.Kind == FrameKind.Heartbeat) CheckHeartbeat(values, payload);
         if (frame.Kind == FrameKind.Open) CheckOpening(values["opening"]!, payload);
         if (frame.Kind == FrameKind.Reset) Same(values["reset"], Row(LinkError.Reset, Encoding.UTF8.GetString(payload[1..])));
         if (frame.Kind == FrameKind.Message) CheckMessage(values, payload.ToArray());
@@ -44,13 +48,43 @@ public sealed class ReleasedFrameTests
     public void A_release_has_frames_of_every_kind(string release)
     {
         var values = FramesOf(release).Select(golden => golden["values"]!).ToArray();
-        Assert.Equal([1, 2, 3, 4, 5, 6, 7], values.Select(one => (int)one["header"]![0]!).Distinct().Order());
+        int[] later = Releases.HasAllOperators(release) ? [16, 18] : [];
+        Assert.Equal([1, 2, 3, 4, 5, 6, 7, .. later], values.Select(one => (int)one["header"]![0]!).Distinct().Order());
         Assert.Superset(
             new HashSet<int> { 1, 2, 3, 5, 7, 8, 9, 10, 11, 12, 14, 15, 64 },
             values.Where(one => one["group"] is not null).Select(one => (int)one["group"]![0]!).ToHashSet());
     }
 
+    [Theory]
+    [MemberData(nameof(WithAllOperators))]
+    public void Bundles_are_taken_apart_and_put_together_as_they_were(string release)
+    {
+        var bundles = Releases.Json(release, "bundles.json").AsArray();
+        Assert.NotEmpty(bundles);
+        Assert.All(bundles, golden =>
+        {
+            var bytes = Convert.FromBase64String((string)golden!["bytes"]!);
+            var (written, frames) = (new byte[bytes.Length], new List<string>());
+            ReadOnlyMemory<byte> rest = bytes.AsMemory(Bundle.HeadSize);
+            for (var length = Bundle.HeadSize; Bundle.TryTake(ref rest, out var frame); length = bytes.Length - rest.Length)
+            {
+                frames.Add(Convert.ToBase64String(frame.Span));
+                frame.Span.CopyTo(Bundle.Append(written, length, frame.Length));
+            }
+
+            Same(golden["frames"], frames);
+            Assert.Equal(bytes, written);
+        });
+    }
+
     private static IEnumerable<JsonNode> FramesOf(string release) => Releases.Json(release, "frames.json.gz").AsArray().Select(one => one!);
+
+    private static void CheckBriefHeartbeat(JsonNode said, ReadOnlySpan<byte> payload)
+    {
+        var status = new HeartbeatStatus().WithBrief(payload);
+        Same(said, Row(status.Asks, status.Echo, status.HeldMicroseconds));
+        Assert.Equal(payload, status.EncodeBrief().Span);
+    }
 
     private static void CheckHeartbeat(JsonNode values, ReadOnlySpan<byte> payload)
     {
@@ -64,6 +98,9 @@ public sealed class ReleasedFrameTests
         Same(
             Row(said["replicants"] ?? false, said["relays"] ?? false, said["asks"] ?? false, said["rest"] ?? 0, said["entries"] ?? 1),
             Row(status.HoldsReplicants, status.Relays, status.Asks, status.RestMs, status.EntriesRead));
+        Same(
+            Row(said["heartbeat"] ?? 0, said["clock"] ?? 0, said["groups"] ?? 0, said["rules"] ?? ""),
+            Row(status.HeartbeatMs, status.ClockMs, status.Digests.Groups, status.Rules));
 
         // The order of services and sites is that of a hash table, and means nothing.
         var written = status.Encode().Span;
@@ -79,7 +116,9 @@ public sealed class ReleasedFrameTests
         Same(
             Row(said["service"], said["workflow"] ?? "", said["scope"] ?? "", said["user"] ?? "", said["client"], said["scheme"]),
             Row(head.Service, head.WorkflowId, head.Scope, head.User, head.ClientAddress, head.Scheme));
-        Same(Row(said["replicate"] ?? false, said["shared"] ?? false), Row(head.Replicate, head.Shared));
+        Same(
+            Row(said["replicate"] ?? false, said["shared"] ?? false, said["compressed"] ?? false),
+            Row(head.Replicate, head.Shared, head.Compressed));
         Assert.Equal(opening, head.Encode().Span);
     }
 
@@ -94,13 +133,13 @@ public sealed class ReleasedFrameTests
         Assert.Equal(message[..GroupFrame.HeaderSize], header);
 
         var body = message[GroupFrame.HeaderSize..];
-        if (body.Length > 0) Same(values["body"], BodyOf(frame.Kind, (GroupFrameKind)(int)values["answers"]!, body));
+        if (body.Length > 0) Same(values["body"], BodyOf(frame, (GroupFrameKind)(int)values["answers"]!, body));
     }
 
     // Each of these also checks that what it has read is written to the same bytes.
-    private static IEnumerable<object?> BodyOf(GroupFrameKind kind, GroupFrameKind answers, byte[] body)
+    private static IEnumerable<object?> BodyOf(GroupFrame frame, GroupFrameKind answers, byte[] body)
     {
-        switch (kind, answers)
+        switch (frame.Kind, answers)
         {
             case (GroupFrameKind.Append, _):
                 var entries = EntryBatch.Read(body)!;
@@ -113,7 +152,7 @@ public sealed class ReleasedFrameTests
                     3 => FoundingOf(one.Data.Span),
                     _ => null,
                 }));
-            case (GroupFrameKind.Propose, _):
+            case (GroupFrameKind.Propose or GroupFrameKind.Reported, _):
                 return [EntryOf(body)];
             case (GroupFrameKind.Found, _) or (_, GroupFrameKind.Found):
                 return [FoundingOf(body)];
@@ -122,7 +161,7 @@ public sealed class ReleasedFrameTests
                 Assert.Equal(body, ComparedGroup.ToBytes(groups));
                 return groups.Select(it => Row(
                     it.Group.ToString(), it.Generation, Of(it.Yours), it.LastTerm, it.LastIndex, it.CommitIndex));
-            case (GroupFrameKind.HasMet, _):
+            case (GroupFrameKind.HasMet, _) when frame.A == 0:
                 var met = MetSites.Read(body)!;
                 Assert.Equal(body, MetSites.ToBytes(met));
                 return met.Select(one => Row(one.Key, Of(one.Value)));
@@ -168,6 +207,7 @@ public sealed class ReleasedFrameTests
             AdoptedEntry it => (11, Row(Of(it.Record), it.Copies.Select(Of))),
             AppliedManyEntry it => (16, Row(
                 it.Site, it.Applied.Select(one => Row(one.Id.ToString(), one.Answer.Status, one.Answer.LocalId, one.Answer.Identity)))),
+            LeftEntry it => (34, Row(it.Move.ToString(), Of(it.Key), it.Sites)),
             _ => throw new NotSupportedException($"{entry.GetType().Name} is new: list its fields here and in tests/Releases/frames.py"),
         };
         return new { version = entry.Needs, tag, fields };
@@ -178,9 +218,14 @@ public sealed class ReleasedFrameTests
         it.Method, it.Target, Digest(it.Headers), Digest(it.Body), Convert.ToHexStringLower(it.BodyHash.Span), it.BodySize, it.User,
         it.UserGroups, it.Credentials.Select(one => Row(one.Site, Digest(one.Sealed))));
 
-    private static object?[]? Of(ReplicantRecord? it) => it is null ? null : Row(
-        it.Operator, Of(it.Key), it.Resource, it.Group.ToString(), it.CreatedBy.ToString(), it.CreatedUnixMs, it.Moves, it.Method, it.User,
-        it.UserGroups, it.LocalIds.Select(one => Row(one.Key, one.Value)));
+    private static object?[]? Of(ReplicantRecord? it)
+    {
+        if (it is null) return null;
+        var fields = Row(
+            it.Operator, Of(it.Key), it.Resource, it.Group.ToString(), it.CreatedBy.ToString(), it.CreatedUnixMs, it.Moves, it.Method,
+            it.User, it.UserGroups, it.LocalIds.Select(one => Row(one.Key, one.Value)));
+        return it.Version > 0 ? [.. fields, it.Version] : fields;
+    }
 
     private static object?[] Of(ServiceResult it) => Row(it.Status, it.LocalId, it.Excerpt, it.Identity);
 
