@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Applications;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Support;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Hosting;
@@ -87,7 +88,7 @@ internal sealed class ServiceWatch : IAsyncDisposable
         (service.Ended, service.Served) = (service.EndedUpTo(5), service.EndedUpTo(4));
         if (service.Served != served) service.Hangs = false;
         if (service.Ended != ended && !service.Hangs) return "";
-        using var limit = new CancellationTokenSource(TimeSpan.FromMilliseconds(Bounds.ServiceLookTimeMaxMs), _time);
+        using var limit = new CancellationTokenSource(TimeSpan.FromMilliseconds(Timeouts.ServiceLookMs), _time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, _ending.Token);
         try
         {
@@ -106,7 +107,7 @@ internal sealed class ServiceWatch : IAsyncDisposable
         }
         catch (OperationCanceledException) when (!_ending.IsCancellationRequested)
         {
-            return $"it says nothing for {Bounds.ServiceLookTimeMaxMs / 1000} s";
+            return $"it says nothing for {Timeouts.ServiceLookMs / 1000} s";
         }
     }
 

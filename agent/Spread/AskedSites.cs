@@ -4,6 +4,7 @@ using Cheops.Agent.Calls;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Spread.Fetching;
+using Cheops.Agent.Support;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
 
@@ -48,7 +49,7 @@ internal sealed class AskedSites(ImmutableArray<AskedSite> sites, ImmutableArray
             if (Volatile.Read(ref isAnswered) != 0) EndOthers();
         });
         time.Line = new AnyLine(waits);
-        time.Arm(Bounds.ListHeadsTimeMaxMs + (int)known.ReachTime(names).TotalMilliseconds);
+        time.Arm(Timeouts.ListHeadsMs + (int)known.ReachTime(names).TotalMilliseconds);
         return new AskedSites([.. await Task.WhenAll(names.Select(AskOneAsync))], known);
 
         async Task<AskedSite> AskOneAsync(string site, int index)
@@ -138,7 +139,7 @@ internal sealed class AskedSites(ImmutableArray<AskedSite> sites, ImmutableArray
     {
         var why = site.Call switch
         {
-            _ when site.IsLate => $"it did not answer within {Bounds.ListHeadsTimeMaxMs / 1000} s",
+            _ when site.IsLate => $"it did not answer within {Timeouts.ListHeadsMs / 1000} s",
             { HasAnswer: true, Outcome.Kind: AttemptKind.Answered } answered => string.Create(CultureInfo.InvariantCulture, $"its service answers {answered.Outcome.Status}"),
             { HasAnswer: true, Answer.Status: 403 } => $"{Grant.Variable} there does not allow it",
             { HasAnswer: true } answered => string.Create(CultureInfo.InvariantCulture, $"its service was not reached there (its agent answers {answered.Answer.Status})"),

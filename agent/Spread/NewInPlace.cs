@@ -6,6 +6,7 @@ using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Bodies;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Ids;
 using Cheops.Proto;
@@ -23,7 +24,7 @@ namespace Cheops.Agent.Spread;
 /// <param name="bodies">Keeps the body, in which all of that stands.</param>
 internal sealed class NewInPlace(string site, Places places, IBodyStore bodies)
 {
-    private static readonly CallLimits Limits = new(Bounds.SummedAnswerSizeMax, Bounds.NameAskedTimeMaxMs);
+    private static readonly CallLimits Limits = new(Bounds.SummedAnswerSizeMax, Timeouts.NameAskedMs);
 
     /// <summary>Answers the request, unless it makes nothing that other sites may have, too.</summary>
     /// <param name="request">The request.</param>
@@ -101,7 +102,7 @@ internal sealed class NewInPlace(string site, Places places, IBodyStore bodies)
     // The nearest site that has something of a path, in which a word stands.
     private async Task<string?> FindAsync(PlannedRequest request, ImmutableArray<string> sites, SitesAsked known, string path, string word)
     {
-        var question = new Question(Encoding.ASCII.GetBytes(path)) { TimeMaxMs = Bounds.NameAskedTimeMaxMs };
+        var question = new Question(Encoding.ASCII.GetBytes(path)) { TimeMaxMs = Timeouts.NameAskedMs };
         var asked = await AskedSites.AskAsync(places, request, sites, known.Known, _ => question);
         try
         {

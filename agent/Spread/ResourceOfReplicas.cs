@@ -12,7 +12,6 @@ using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Shares;
 using Cheops.Agent.Translation.Text;
-using Cheops.Proto;
 using Cheops.Store.Bodies;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
@@ -101,7 +100,7 @@ internal sealed class ResourceOfReplicas(
         var isEnding = ending is not null;
         var opens = IsOfItsSite(kind) || (isRead && (isUnique || request.Profile.Apply?.OnlyShows(exchange.Request) == true));
         var mayBeOwned = kind is { StaysHere.IsEmpty: false };
-        var question = new Question(item) { TimeMaxMs = opens || isEnding ? Bounds.ListHeadsTimeMaxMs : Bounds.NameAskedTimeMaxMs };
+        var question = new Question(item) { TimeMaxMs = opens || isEnding ? Timeouts.ListHeadsMs : Timeouts.NameAskedMs };
         var asked = await AskOthersAsync(sites.Remove(at), mayBeOwned ? question : question with { Accept = "*/*" });
         var replica = asked.All.FirstOrDefault(one => one.Has && ResourceOfSites.MembersIn(one.Call.Answer).Contains(at));
         var found = replica ?? asked.All.FirstOrDefault(static one => one.Has);
@@ -175,7 +174,7 @@ internal sealed class ResourceOfReplicas(
                 return;
             }
 
-            var rest = await AskOthersAsync(sites.Remove(at), new Question(item) { TimeMaxMs = Bounds.NameAskedTimeMaxMs });
+            var rest = await AskOthersAsync(sites.Remove(at), new Question(item) { TimeMaxMs = Timeouts.NameAskedMs });
             foreach (var warning in isOwned ? rest.Warnings(site, "deletion") : []) exchange.ForAdmitted.Add("Warning"u8, warning);
             ImmutableArray<string> having = [at];
             foreach (var one in rest.All)

@@ -3,6 +3,7 @@ using Cheops.Agent.Calls;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Spread.Fetching;
 using Cheops.Agent.Spread.Merging;
+using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Json;
 using Cheops.Proto;
 
@@ -14,7 +15,7 @@ namespace Cheops.Agent.Spread;
 /// </summary>
 internal sealed class VersionsOfSites(Places places)
 {
-    private static readonly CallLimits Limits = new(Bounds.SummedAnswerSizeMax, Bounds.ListHeadsTimeMaxMs);
+    private static readonly CallLimits Limits = new(Bounds.SummedAnswerSizeMax, Timeouts.ListHeadsMs);
 
     /// <summary>Answers the request; false when the nearest site has no such document, and the client is still to be answered.</summary>
     public async Task<bool> TryAsync(PlannedRequest request, SitesAsked sites)

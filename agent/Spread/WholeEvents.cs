@@ -8,6 +8,7 @@ using Cheops.Agent.Profiles;
 using Cheops.Agent.Spread.Fetching;
 using Cheops.Agent.Spread.Merging;
 using Cheops.Agent.Spread.Watching;
+using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Resources;
@@ -244,7 +245,7 @@ internal sealed class WholeEvents(
         foreach (var site in change is null ? showing().ToArray() : [teller])
         {
             if (mesh.Sites.Named(site) is not { IsSelf: false, HoldsReplicants: true }) continue;
-            var question = new Question(path) { TimeMaxMs = Bounds.ListHeadsTimeMaxMs };
+            var question = new Question(path) { TimeMaxMs = Timeouts.ListHeadsMs };
             var asked = new AskedSite(site, await places.AskAsync(request, site, question));
             var (states, members) = (WholeResources.StatesIn(asked), asked.Has ? ResourceOfSites.MembersIn(asked.Call.Answer) : []);
             asked.Call.Release();
@@ -269,7 +270,7 @@ internal sealed class WholeEvents(
     private async Task<WatchEvent?> AskAsync(PlannedRequest asking, string at, Whole whole)
     {
         var accept = AcceptedTypes.JsonOf(AcceptedTypes.Of(request.Exchange.Request));
-        var question = new Question(whole.Path) { Accept = accept, TimeMaxMs = Bounds.ListHeadsTimeMaxMs };
+        var question = new Question(whole.Path) { Accept = accept, TimeMaxMs = Timeouts.ListHeadsMs };
         var asked = new AskedSite(at, await places.AskAsync(asking, at, question));
         if (!asked.Has || (whole.IsDeletedHere && WholeResources.StatesIn(asked).Length == 0))
         {

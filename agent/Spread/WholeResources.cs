@@ -5,6 +5,7 @@ using Cheops.Agent.Interception;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Spread.Fetching;
 using Cheops.Agent.Spread.Merging;
+using Cheops.Agent.Support;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
@@ -13,7 +14,7 @@ namespace Cheops.Agent.Spread;
 /// <summary>Reads the responses of a replicant's sites into its <see cref="Whole"/>.</summary>
 internal static class WholeResources
 {
-    private static readonly CallLimits Limits = new(Bounds.SummedAnswerSizeMax, Bounds.ListHeadsTimeMaxMs);
+    private static readonly CallLimits Limits = new(Bounds.SummedAnswerSizeMax, Timeouts.ListHeadsMs);
 
     /// <summary>How what a path names is divided; null when it is not.</summary>
     public static Division? DivisionOf(IReplicantIndex replicants, string service, ReadOnlySpan<byte> path) =>

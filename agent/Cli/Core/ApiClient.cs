@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using System.Text;
 using System.Text.Json;
 using Cheops.Agent.Settings;
+using Cheops.Agent.Support;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
 using Cheops.Proto.Http;
@@ -66,7 +67,7 @@ internal sealed class ApiClient(HostPort address, TimeProvider time)
 
     /// <summary>Asks.</summary>
     /// <exception cref="ApiUnreachableException">There was no answer within <see cref="Bounds.ApiTimeMaxMs"/>, or none in HTTP.</exception>
-    public Task<ApiReply> GetAsync(string target) => SendAsync("GET", target, Bounds.ApiTimeMaxMs);
+    public Task<ApiReply> GetAsync(string target) => SendAsync("GET", target, Timeouts.ApiMs);
 
     /// <summary>Has something changed.</summary>
     /// <param name="target">What, and how.</param>

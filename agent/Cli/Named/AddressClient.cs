@@ -1,6 +1,7 @@
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Text;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
@@ -39,7 +40,7 @@ internal sealed record ServerTrust(X509Certificate2Collection? Authorities)
 /// <summary>Asks addresses that stand in a client's settings: one GET that says nothing of the user, on a connection of its own.</summary>
 internal sealed class AddressClient(TimeProvider time) : IDisposable
 {
-    private static readonly CallLimits Limits = new(Bounds.ApiAnswerSizeMax, Bounds.ApiTimeMaxMs);
+    private static readonly CallLimits Limits = new(Bounds.ApiAnswerSizeMax, Timeouts.ApiMs);
 
     private readonly Deadlines _deadlines = new(time);
 
@@ -50,7 +51,7 @@ internal sealed class AddressClient(TimeProvider time) : IDisposable
         if (!Uri.TryCreate(url, UriKind.Absolute, out var uri) || uri.Scheme is not ("http" or "https") || uri.Host.Length == 0 || uri.UserInfo.Length > 0)
             throw new IOException($"'{Shown.Of(url)}' is no URL such as https://site1:16443");
         var host = uri.IdnHost.Trim('[', ']');
-        using var limit = new CancellationTokenSource(TimeSpan.FromMilliseconds(Bounds.ApiTimeMaxMs), time);
+        using var limit = new CancellationTokenSource(TimeSpan.FromMilliseconds(Timeouts.ApiMs), time);
         try
         {
             await using var connection = new UpstreamConnection(await DialAsync(host, uri.Port, uri.Scheme == "https" ? trust : null, limit.Token), _deadlines);
@@ -59,7 +60,7 @@ internal sealed class AddressClient(TimeProvider time) : IDisposable
         }
         catch (OperationCanceledException e)
         {
-            throw new IOException($"{HostPort.Print(host, uri.Port)} did not answer within {Bounds.ApiTimeMaxMs / 1000} s", e);
+            throw new IOException($"{HostPort.Print(host, uri.Port)} did not answer within {Timeouts.ApiMs / 1000} s", e);
         }
     }
 

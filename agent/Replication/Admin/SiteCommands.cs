@@ -413,7 +413,7 @@ internal sealed class SiteCommands(
     // Empty when the sites do not respond in time.
     private async Task<ImmutableArray<ReplicaCheck>> QuickCheckAsync(ReplicantRecord record)
     {
-        using var deadline = context.DeadlineIn(context.TimeoutMs(Bounds.ListProbeWaitMs, 4));
+        using var deadline = context.DeadlineIn(context.TimeoutMs(Timeouts.ListProbeMs, 4));
         var check = checks.CheckAsync([record]);
         await check.OrCancelled(deadline.Token).IgnoringErrors();
         return check.IsCompletedSuccessfully ? [.. await check] : [];

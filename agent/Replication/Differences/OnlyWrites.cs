@@ -75,7 +75,7 @@ internal sealed class OnlyWrites(DifferenceParts parts, DifferenceCalls calls, P
             return Refuse(site, $"the operator or the sites of {record.Key.MetaId} are being changed. Try again", 503);
 
         // The person has seen the common changes so far, and means to differ from them.
-        using var deadline = _context.DeadlineIn(Bounds.ReplicaWaitMaxMs);
+        using var deadline = _context.DeadlineIn(Timeouts.ReplicaWaitMs);
         if (parts.Groups.Find(record.Group) is { } group && group.BacklogOf(record.Key).Queue is [.., var last])
             await group.WaitAsync(last, now => !now.IsOpenAt(site), deadline.Token);
 
@@ -91,7 +91,7 @@ internal sealed class OnlyWrites(DifferenceParts parts, DifferenceCalls calls, P
         }
 
         // The next common change is to warn, at whichever site it comes in.
-        using var telling = _context.DeadlineIn(_context.TimeoutMs(Bounds.ProbeTimeMaxMs, 1));
+        using var telling = _context.DeadlineIn(_context.TimeoutMs(Timeouts.ProbeMs, 1));
         await calls.TellAsync(record).OrCancelled(telling.Token).IgnoringErrors();
         return outcome;
     }

@@ -2,6 +2,7 @@ using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Json;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
@@ -33,7 +34,7 @@ internal sealed class ReplicaDeletion(ExecutionJob job, CancellationToken patien
         var (context, site) = (parts.Context, parts.Context.Site);
         var read = parts.Instance.Operations.Read(Principal.OperatorOf(record, context.ProfileOf(record.Key)), record);
         var job = ExecutionJob.Direct(read with { Kind = OperationKind.Delete, Method = "DELETE" }, site, record, asSent: false);
-        using var deadline = context.DeadlineIn(Bounds.HandoverDeletionMaxMs, context.Closing);
+        using var deadline = context.DeadlineIn(Timeouts.HandoverDeletionMs, context.Closing);
         var deletion = new ReplicaDeletion(job, deadline.Token);
         try
         {

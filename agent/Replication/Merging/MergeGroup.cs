@@ -262,7 +262,7 @@ internal sealed class MergeGroup : ISiteGroup
         var arrived = Store.Seen;
         if (Next() is null) return;
 
-        using var deadline = _parts.Context.DeadlineIn(Bounds.ReplicaWaitMaxMs, cancellation);
+        using var deadline = _parts.Context.DeadlineIn(Timeouts.ReplicaWaitMs, cancellation);
         while (!deadline.Token.IsCancellationRequested && Next() is { } changed) await changed.OrCancelled(deadline.Token).IgnoringErrors();
 
         Task? Next() => Store.Read(() => Store.Find(key) is { IsWorking: true, Waiting: null, Record: var record } slot

@@ -6,6 +6,7 @@ using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Ids;
 using Cheops.Proto;
@@ -98,7 +99,7 @@ internal sealed class CheckNeeds(
     // Empty when the service has no dry run or refuses the request. A failure would make 'deep' copy nothing, so it ends the request.
     private async Task<ReadOnlyMemory<byte>> DryRunAsync(Operation operation, bool isDeep)
     {
-        var response = await dryRuns.RunAsync(operation, asSent: true, isDeep ? Bounds.SlowProbeTimeMaxMs : Bounds.PreflightTimeMaxMs);
+        var response = await dryRuns.RunAsync(operation, asSent: true, isDeep ? Bounds.SlowProbeTimeMaxMs : Timeouts.PreflightMs);
         if (isDeep && (response is null ? await dryRuns.IsOfferedAsync(operation) : ServiceStatus.IsBusy(response.Status)))
         {
             var reason = response is null ? "no complete response" : $"the service answered {response.Status}";

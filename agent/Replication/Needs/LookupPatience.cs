@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Support;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Replication.Needs;
@@ -23,7 +24,7 @@ internal sealed class LookupPatience(ReplicationContext context)
     {
         var key = $"{seen.Site} {service}";
         if (seen.Condition != ReplicaCondition.Unknown) _failedAt.TryRemove(key, out _);
-        else if (waitedSince is { } begun && MsSince(begun) > Bounds.ProbeTimeMaxMs) _failedAt[key] = context.Time.GetTimestamp();
+        else if (waitedSince is { } begun && MsSince(begun) > Timeouts.ProbeMs) _failedAt[key] = context.Time.GetTimestamp();
     }
 
     private double MsSince(long timestamp) => context.Time.GetElapsedTime(timestamp).TotalMilliseconds;

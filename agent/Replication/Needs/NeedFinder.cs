@@ -8,6 +8,7 @@ using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Replication.Reconciliation;
+using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Agent.Translation.Text;
@@ -95,7 +96,7 @@ internal sealed class NeedFinder(
         if (open.IsEmpty) return found;
 
         var reader = instance.Operations.Read(user, found.Key, need.Kind.RecordedName);
-        var here = await ReadAsync(reader, isPatient ? Bounds.SlowProbeTimeMaxMs : Bounds.ProbeTimeMaxMs);
+        var here = await ReadAsync(reader, isPatient ? Bounds.SlowProbeTimeMaxMs : Timeouts.ProbeMs);
         if (need.Kind.IsOfUser && found.Record is { } named && IsAnothers(named, need, here))
             (found, open) = (new NeedFinding(need, null) { IsNameTaken = true }, sites);
         found.Shown = here is { Status: 200 } ? here : null;

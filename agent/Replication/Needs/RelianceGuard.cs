@@ -28,7 +28,7 @@ namespace Cheops.Agent.Replication.Needs;
 internal sealed class RelianceGuard(ReplicationContext context, ResourceIndex index, LoanBook lent, Places places, IWriteGuard before)
     : IWriteGuard
 {
-    private static readonly CallLimits Limits = new(Bounds.OperationResponseSizeMax, Bounds.ReliantReadTimeMaxMs);
+    private static readonly CallLimits Limits = new(Bounds.OperationResponseSizeMax, Timeouts.ReliantReadMs);
 
     private readonly string _site = context.Site;
 

@@ -3,6 +3,7 @@ using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Workflows;
 using Cheops.Proto;
@@ -38,7 +39,7 @@ internal sealed class ReplicantRelations(
     public async Task<List<Need>> ReadAsync(ReplicantRecord record)
     {
         if (!record.LocalIds.ContainsKey(context.Site) || context.ResourceOf(record) is not { References.IsEmpty: false }) return [];
-        using var deadline = context.DeadlineIn(Bounds.ListProbeWaitMs);
+        using var deadline = context.DeadlineIn(Timeouts.ListProbeMs);
         try
         {
             var user = Principal.OperatorOf(record, context.ProfileOf(record.Key));

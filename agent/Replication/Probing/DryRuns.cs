@@ -4,6 +4,7 @@ using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Support;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
@@ -24,7 +25,7 @@ internal sealed class DryRuns(ReplicationContext context, LocalInstance instance
     /// <summary>Whether the service is known in time to have a dry run for a request.</summary>
     public async Task<bool> IsOfferedAsync(Operation operation)
     {
-        using var deadline = context.DeadlineIn(Bounds.PreflightTimeMaxMs, context.Closing);
+        using var deadline = context.DeadlineIn(Timeouts.PreflightMs, context.Closing);
         try
         {
             return context.ProfileOf(operation.Replicant).Trial is not null && await IsSupportedAsync(operation, deadline.Token);
@@ -38,12 +39,12 @@ internal sealed class DryRuns(ReplicationContext context, LocalInstance instance
     /// <summary>Dry-runs a request. The response is in JSON, with everything that the service would make of the request.</summary>
     /// <param name="operation">The request.</param>
     /// <param name="asSent">Whether the service gets it as the client sent it. Otherwise it gets what a following site would.</param>
-    /// <param name="timeMaxMs">The time bound.</param>
+    /// <param name="timeMaxMs">The time bound, if not the preflight's.</param>
     /// <returns>Null when the service has no dry run for the request, or does not respond in time and in bounds.</returns>
-    public async Task<BufferedResponse?> RunAsync(Operation operation, bool asSent, int timeMaxMs = Bounds.PreflightTimeMaxMs)
+    public async Task<BufferedResponse?> RunAsync(Operation operation, bool asSent, int? timeMaxMs = null)
     {
         if (context.ProfileOf(operation.Replicant).Trial is not { } profile) return null;
-        using var deadline = context.DeadlineIn(timeMaxMs, context.Closing);
+        using var deadline = context.DeadlineIn(timeMaxMs ?? Timeouts.PreflightMs, context.Closing);
         try
         {
             if (!await IsSupportedAsync(operation, deadline.Token)) return null;

@@ -7,6 +7,7 @@ using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Json;
 using Cheops.Proto;
@@ -41,7 +42,7 @@ internal sealed class Preflight(
     private const byte ExistsWithAnotherId = 2;
 
     private readonly AgentClient _client =
-        context.ClientOf(LinkService, new(4 * Bounds.ResponseExcerptSizeMax, Bounds.PreflightTimeMaxMs));
+        context.ClientOf(LinkService, new(4 * Bounds.ResponseExcerptSizeMax, Timeouts.PreflightMs));
 
     /// <summary>Asks those of the sites that are up; null when none refuses.</summary>
     public async Task<PreflightRefusal?> AskAsync(Operation create, ImmutableArray<string> sites)
@@ -153,7 +154,7 @@ internal sealed class Preflight(
 
     private async Task<PreflightRefusal?> CompareReferencesAsync(Operation change)
     {
-        using var deadline = context.DeadlineIn(Bounds.PreflightTimeMaxMs, context.Closing);
+        using var deadline = context.DeadlineIn(Timeouts.PreflightMs, context.Closing);
         var isQuiet = groups.All.All(group => group.OpenCount <= Bounds.PreflightOpenMax && group.Open(IsUnderWay).IsEmpty);
         try
         {
@@ -173,7 +174,7 @@ internal sealed class Preflight(
 
     private async Task<PreflightRefusal?> CheckAsync(Operation create)
     {
-        using var deadline = context.DeadlineIn(Bounds.PreflightTimeMaxMs, context.Closing);
+        using var deadline = context.DeadlineIn(Timeouts.PreflightMs, context.Closing);
         try
         {
             if (await dryRuns.IsSupportedAsync(create, deadline.Token))

@@ -3,6 +3,7 @@ using Cheops.Agent.Calls;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
@@ -52,7 +53,7 @@ internal sealed class ReplicaProbe(ReplicationContext context, ReplicaComparer c
 
     private static readonly byte[] NoFields = "{}"u8.ToArray();
 
-    private readonly AgentClient _client = context.ClientOf(LinkService, new(4 * Bounds.ResponseExcerptSizeMax, Bounds.ProbeTimeMaxMs));
+    private readonly AgentClient _client = context.ClientOf(LinkService, new(4 * Bounds.ResponseExcerptSizeMax, Timeouts.ProbeMs));
 
     private readonly AgentClient _patientClient =
         context.ClientOf(LinkService, new(4 * Bounds.ResponseExcerptSizeMax, Bounds.SlowProbeTimeMaxMs));

@@ -28,7 +28,7 @@ internal sealed class RemoteReplicantLocator(ReplicationContext context, GroupRe
     public const string LinkService = "cheops.replicants";
 
     private readonly Lock _gate = new();
-    private readonly AgentClient _client = context.ClientOf(LinkService, new(1024, Bounds.RemoteTimeMaxMs));
+    private readonly AgentClient _client = context.ClientOf(LinkService, new(1024, Timeouts.RemoteMs));
 
     private readonly ExpiringMap<(string Service, string Path), Task<Found?>> _cache =
         new(Bounds.RemoteCachedMax, TimeSpan.FromMilliseconds(Bounds.RemoteCacheKeepMs), context.Time);

@@ -4,6 +4,7 @@ using Cheops.Agent.Calls.Bodies;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Requests;
+using Cheops.Agent.Support;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
 using Cheops.Proto.Http;
@@ -85,7 +86,7 @@ internal sealed class RemoteReplicantRequests(
         if (stands && call is { Outcome: { Kind: AttemptKind.Answered, Status: 401 or 403 or 404 } })
         {
             var item = exchange.Path[..^request.Profile.Paths.Match(exchange.Path).Action.Length].ToArray();
-            var question = new Question(item) { TimeMaxMs = Bounds.NameAskedTimeMaxMs };
+            var question = new Question(item) { TimeMaxMs = Timeouts.NameAskedMs };
             var read = isRead && item.Length == exchange.Path.Length ? null : await places.AskAsync(request, site, question);
             stands = read?.Outcome.Status == 200;
             read?.Release();

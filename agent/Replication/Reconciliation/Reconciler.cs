@@ -7,6 +7,7 @@ using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Probing;
+using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Resources;
@@ -459,7 +460,7 @@ internal sealed class Reconciler(
             if (reason.Length == 0)
             {
                 if (!HasChanged(copied, current)) return "";
-                var waitMs = request.IsCommand ? request.RepairWaitMs : Bounds.ReplicaWaitMaxMs;
+                var waitMs = request.IsCommand ? request.RepairWaitMs : Timeouts.ReplicaWaitMs;
                 var repair = await OverwriteAsync(group, current, principal, adopted.Observations, recreates: false, waitMs, cancellation);
                 if (!repair.IsRefused) behind = behind.RemoveAll(site => repair.StepAt(site) is not (SiteStep.Failed or SiteStep.InDoubt));
                 if (behind.IsEmpty) return "";

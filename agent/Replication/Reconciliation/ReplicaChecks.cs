@@ -76,7 +76,7 @@ internal sealed class ReplicaChecks(ReplicationContext context, GroupRegistry gr
                select record,
         ];
         if (due.Length == 0) return;
-        using var deadline = context.DeadlineIn(Math.Min(context.TimeoutMs(Bounds.ListProbeWaitMs, 2), Bounds.ApiTimeMaxMs - 1_000));
+        using var deadline = context.DeadlineIn(Math.Min(context.TimeoutMs(Timeouts.ListProbeMs, 2), Timeouts.ApiMs - 1_000));
         try
         {
             await ForEachAsync(due.Take(Bounds.ListProbesMax), record => StartOrJoinAsync(record, now)).OrCancelled(deadline.Token);

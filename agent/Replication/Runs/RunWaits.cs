@@ -55,7 +55,7 @@ internal sealed class RunWaits(ReplicationContext context, GroupRegistry groups,
             }
 
             if (context.Mesh.Sites.Named(site) is { EntryVersion: > 0 } known && !known.Has(PeerFeature.Waits)) return null;
-            var client = context.ClientOf(LinkService, new(Bounds.TargetSizeMax, Bounds.ApiTimeMaxMs / 2));
+            var client = context.ClientOf(LinkService, new(Bounds.TargetSizeMax, Timeouts.ApiMs / 2));
             var id = Encoding.ASCII.GetBytes(operation.Id.ToString());
             var response = await client.PostInTimeAsync(site, "/", id, context.Time, context.Closing);
             if (response.Status != 200) throw new IOException($"it answers {response.Status}");
@@ -110,7 +110,7 @@ internal sealed class RunWaits(ReplicationContext context, GroupRegistry groups,
                 var isCurrent = awaited.Group == ofOperation;
                 if (!isCurrent && group is { IsReady: true, Merges: false } && WhyNotStarted(group, awaited) is null)
                 {
-                    using var deadline = context.DeadlineIn(Bounds.PreflightTimeMaxMs, context.Closing);
+                    using var deadline = context.DeadlineIn(Timeouts.PreflightMs, context.Closing);
                     var barrier = group.BarrierAsync(deadline.Token);
                     await barrier.IgnoringErrors();
                     isCurrent = barrier.IsCompletedSuccessfully;

@@ -50,7 +50,7 @@ internal sealed class RunWatch(ReplicationContext context, GroupRegistry groups,
 
         try
         {
-            using var deadline = context.DeadlineIn(Bounds.PreflightTimeMaxMs, context.Closing);
+            using var deadline = context.DeadlineIn(Timeouts.PreflightMs, context.Closing);
             var reader = instance.Operations.Read(Principal.Operator(run.Key.Service, context.ProfileOf(run.Key)), run.Key, run.Resource);
             var reply = await instance.Reader.GetAsync(
                 reader, run.Key.ItemPath(run.LocalId), ReadOptions.WithFallback | ReadOptions.Outline, deadline.Token);

@@ -21,7 +21,7 @@ namespace Cheops.Agent.Spread.Known;
 /// <param name="time">The clock.</param>
 internal sealed class KnownLooks(string site, KnownThings things, KnownReaders readers, KnownShown shown, TimeProvider time) : ISeesAnswers
 {
-    private static readonly CallLimits Limits = new(Bounds.KnownTextSizeMax, Bounds.ListHeadsTimeMaxMs);
+    private static readonly CallLimits Limits = new(Bounds.KnownTextSizeMax, Timeouts.ListHeadsMs);
 
     /// <inheritdoc/>
     public bool Concerns(in PlannedRequest request, int status)

@@ -14,7 +14,7 @@ namespace Cheops.Agent.Spread.Known;
 /// </summary>
 internal sealed class KnownSender : IDisposable
 {
-    private static readonly CallLimits Limits = new(Bounds.KnownStatesSizeMax, Bounds.KnownTellTimeMaxMs);
+    private static readonly CallLimits Limits = new(Bounds.KnownStatesSizeMax, Timeouts.KnownTellMs);
     private static readonly TimeSpan ResendPeriod = TimeSpan.FromMilliseconds(Bounds.KnownTellAgainMs);
 
     private readonly IMesh _mesh;

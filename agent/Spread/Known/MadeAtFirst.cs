@@ -5,6 +5,7 @@ using Cheops.Agent.Calls.Bodies;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Ids;
 using Cheops.Proto;
@@ -109,7 +110,7 @@ internal sealed class MadeAtFirst(string site, Places places, IMesh mesh, KnownP
     // Only the client has its credential, and no harmless request asks for the right to create. A read shows who has no access at all.
     private async Task<ImmutableArray<string>> FindRefusingAsync(PlannedRequest request, ImmutableArray<string> sites, string path)
     {
-        var question = new Question(Encoding.ASCII.GetBytes(path)) { TimeMaxMs = Bounds.NameAskedTimeMaxMs };
+        var question = new Question(Encoding.ASCII.GetBytes(path)) { TimeMaxMs = Timeouts.NameAskedMs };
         var asked = await AskedSites.AskAsync(places, request, sites, mesh.Sites, _ => question, mayBeNone: true);
         asked.Release();
         return sites.RemoveAll(name => !asked.All.Any(one => one.Site == name && one.Status is 401 or 403));

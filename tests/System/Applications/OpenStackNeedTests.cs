@@ -132,7 +132,7 @@ public sealed partial class OpenStackTests
     {
         sites.Signal(2, "nova", Daemon.SigStop);
         var asking = ask();
-        await Task.WhenAny(asking, Task.Delay(TimeSpan.FromSeconds(3.5)));
+        await Task.WhenAny(asking, Task.Delay(Proto.Bounds.ProbeTimeMaxMs + Slack.Ms + 500));
         sites.Signal(2, "nova", Daemon.SigCont);
         await asking;
     }

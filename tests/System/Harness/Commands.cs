@@ -58,6 +58,7 @@ internal static class Commands
             start.Environment.Remove(name);
         start.Environment.Remove("http_proxy");
         start.Environment.Remove("https_proxy");
+        start.Environment[Slack.Variable] = $"{Slack.Ms}";
         foreach (var (name, value) in environment) start.Environment[name] = value;
     }
 }

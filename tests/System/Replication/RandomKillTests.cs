@@ -27,7 +27,7 @@ public sealed class RandomKillTests(ITestOutputHelper output)
     {
         var seed = TestSeed.Value;
         output.WriteLine($"CHEOPS_TEST_SEED={seed}");
-        await using var sites = await NumbersSites.StartAsync(3, 3);
+        await using var sites = await NumbersSites.StartAsync(3, 3, Slack.Remove);
         var written = new Written();
         using var done = new CancellationTokenSource();
         Task[] writing = [.. Enumerable.Range(0, 3 * WritersPerSite).Select(writer => WriteAsync(sites, 1 + (writer % 3), writer, new Random(seed + writer + 1), written, done.Token))];

@@ -1,4 +1,6 @@
 using Cheops.Agent.Identity;
+using Cheops.Agent.Replication.Probing;
+using Cheops.Agent.Transport;
 using Cheops.Proto;
 using Cheops.Tests.Unit.Collaboration;
 
@@ -53,11 +55,30 @@ public sealed class ClientWaitTests : IAsyncLifetime
         Assert.InRange(waitedMs, Bounds.ReplicaWaitMaxMs, Bounds.ReplicaWaitMaxMs + AgreeingMs);
     }
 
-    private async Task<(Asked Answer, double WaitedMs)> CreateAsync(string name)
+    [Fact]
+    public async Task A_preflight_without_a_response_delays_a_create_by_its_bound()
     {
-        const string Headers = "Scope: Site1 & Site2\r\nContent-Type: application/json\r\n";
+        _sites["Site1"].Between = static (_, opening, channel) =>
+            opening.Service == Preflight.LinkService ? MemoryTransport.Pair().Client : channel;
+        var (answer, waitedMs) = await CreateAsync("second");
+        Assert.Equal("Site1=applied; Site2=applied", answer.Field("Cheops-Replicas"));
+        Assert.InRange(waitedMs, Bounds.PreflightTimeMaxMs, Bounds.PreflightTimeMaxMs + (2 * Bounds.DeadlineSweepMs) + AgreeingMs);
+    }
+
+    [Fact]
+    public async Task A_site_that_does_not_say_whether_a_name_is_free_delays_a_create_by_the_bound()
+    {
+        _sites["Site1"].Between = static (_, opening, channel) => opening.Service == "kube" ? MemoryTransport.Pair().Client : channel;
+        var (answer, waitedMs) = await CreateAsync("second", "Site1 + Site2");
+        Assert.Contains(" 201 ", answer.FirstLine, StringComparison.Ordinal);
+        Assert.InRange(waitedMs, Bounds.NameAskedTimeMaxMs, Bounds.NameAskedTimeMaxMs + (2 * Bounds.DeadlineSweepMs) + AgreeingMs);
+    }
+
+    private async Task<(Asked Answer, double WaitedMs)> CreateAsync(string name, string scope = "Site1 & Site2")
+    {
+        var headers = $"Scope: {scope}\r\nContent-Type: application/json\r\n";
         var begun = _sites.Time.GetTimestamp();
-        var asking = _sites["Site1"].AskAsync("kube", "POST", "/api/v1/namespaces/a/pods", Headers, $$$"""{"metadata":{"name":"{{{name}}}"}}""");
+        var asking = _sites["Site1"].AskAsync("kube", "POST", "/api/v1/namespaces/a/pods", headers, $$$"""{"metadata":{"name":"{{{name}}}"}}""");
         return (await _sites.WithTimeAsync(asking), _sites.Time.GetElapsedTime(begun).TotalMilliseconds);
     }
 

@@ -3,6 +3,7 @@ using System.Text.Json;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Reads;
+using Cheops.Agent.Transport;
 using Cheops.Proto;
 using Cheops.Tests.Unit.Collaboration;
 
@@ -205,6 +206,17 @@ public sealed class RemoteReplicantLocatorTests : IAsyncLifetime
         AssertOwn404(await AskAsync("Site3", "shop", "PUT", thing, Json, """{"value":"put"}"""));
         AssertOwn404(await AskAsync("Site3", "shop", "GET", thing));
         Assert.Equal([["made"], ["made"]], _names.Take(2).Select(site => _stores[site].Values));
+    }
+
+    [Fact]
+    public async Task Sites_that_stay_silent_leave_the_answer_from_here_when_the_bound_is_over()
+    {
+        var thing = await MakeThingAsync("Site1", "Scope: Site1 & Site2\r\n");
+        _sites["Site3"].Between = static (_, _, _) => MemoryTransport.Pair().Client;
+        var begun = _sites.Time.GetTimestamp();
+        AssertOwn404(await AskAsync("Site3", "shop", "GET", thing));
+        var waitedMs = _sites.Time.GetElapsedTime(begun).TotalMilliseconds;
+        Assert.InRange(waitedMs, Bounds.RemoteTimeMaxMs, Bounds.RemoteTimeMaxMs + (3 * Bounds.DeadlineSweepMs));
     }
 
     [Fact]

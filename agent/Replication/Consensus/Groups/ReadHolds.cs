@@ -64,7 +64,7 @@ internal sealed class ReadHolds(
 
     private async Task WaitForReadsAsync(OperationState operation)
     {
-        using var deadline = parts.Shared.Context.DeadlineIn(Bounds.ReadHoldMaxMs, parts.Closing);
+        using var deadline = parts.Shared.Context.DeadlineIn(Timeouts.ReadHoldMs, parts.Closing);
         foreach (var hold in _holds.FindAll(hold => hold.Key == operation.Key && hold.Before <= operation.Index))
         {
             await hold.Ended.Task.OrCancelled(deadline.Token).IgnoringErrors();

@@ -146,7 +146,7 @@ internal sealed class Roster(ReplicationContext context, RecordStore store, Immu
         var seen = store.Seen;
         for (var waitedMs = 0; !to.Any(peer => peer.Seen.Covers(seen)); waitedMs += Bounds.FollowPauseMinMs)
         {
-            if (waitedMs >= context.TimeoutMs(Bounds.MergeFlushMaxMs, 4) || !to.Any(peer => StatusIfUp(peer.Site) is not null))
+            if (waitedMs >= context.TimeoutMs(Timeouts.MergeFlushMs, 4) || !to.Any(peer => StatusIfUp(peer.Site) is not null))
                 return false;
             lock (store.Gate)
             {

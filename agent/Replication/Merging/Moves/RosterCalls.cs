@@ -4,6 +4,7 @@ using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Support;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
@@ -82,7 +83,7 @@ internal sealed class RosterCalls(ReplicationContext context, Func<IEnumerable<R
 
     private static async Task<ReadOnlyMemory<byte>> CallAsync(ReplicationContext context, string site, string path, EntryWriter request)
     {
-        var client = context.ClientOf(LinkService, new(Bounds.MergePartSize, Bounds.MergeFlushMaxMs));
+        var client = context.ClientOf(LinkService, new(Bounds.MergePartSize, Timeouts.MergeFlushMs));
         var response = await client.PostAsync(site, path, request.Written);
         return response.Status == 200 ? response.Body : throw new IOException($"{site} answers {response.Status}: {Excerpts.Of(response)}");
     }

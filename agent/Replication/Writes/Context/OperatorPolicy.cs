@@ -1,7 +1,7 @@
 using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Model;
-using Cheops.Proto;
+using Cheops.Agent.Support;
 using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Replication.Writes.Context;
@@ -21,7 +21,7 @@ internal class OperatorPolicy(ReplicationOperator replicationOperator, IReplicat
     public virtual PeerFeature? Needs => PeerFeatures.NeededBy(Operator);
 
     /// <summary>How long the response waits for the other sites that are up to execute the write.</summary>
-    public virtual int ReplicaWaitMs => Bounds.ReplicaWaitMaxMs;
+    public virtual int ReplicaWaitMs => Timeouts.ReplicaWaitMs;
 
     /// <summary>Whether a site that allows none of a replicant's other sites changes its replica alone.</summary>
     public virtual bool MayChangeAlone => true;

@@ -65,7 +65,7 @@ internal sealed class RecentDeletions(ReplicationContext context, ResourceIndex 
     {
         var (deletion, resource) = (write.Operation, context.ResourceOf(write.Operation));
         if (resource is not { NaturalKey.IsEmpty: false } || !ReplicaIds.IsUnique(resource, deletion.Replicant.MetaId)) return null;
-        using var deadline = context.DeadlineIn(Bounds.ProbeTimeMaxMs, write.Cancellation);
+        using var deadline = context.DeadlineIn(Timeouts.ProbeMs, write.Cancellation);
         try
         {
             var path = instance.Ids.LocalPath(deletion);

@@ -5,6 +5,7 @@ using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Changes;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
@@ -153,7 +154,7 @@ internal sealed class ContentDelivery(VerbatimParts parts, WriteContext write)
         while (IsAwaited(operation) && _context.Time.GetElapsedTime(since).TotalMilliseconds < Bounds.ContentWaitMaxMs)
         {
             // No entry says that a site has gone away, so the condition is also judged after each pause.
-            using var pause = _context.DeadlineIn(Bounds.ReplicaWaitMaxMs);
+            using var pause = _context.DeadlineIn(Timeouts.ReplicaWaitMs);
             operation = await group.WaitAsync(operation, now => !IsAwaited(now), pause.Token);
             if (!pause.Token.IsCancellationRequested || write.Request.Exchange.ClientGone) break;
         }
@@ -168,7 +169,7 @@ internal sealed class ContentDelivery(VerbatimParts parts, WriteContext write)
     // A site that has the whole resource now need not make up for an earlier failure, and a retry of that would bring back older bytes.
     private async Task SkipOutdatedAsync(OperationView done)
     {
-        using var deadline = _context.DeadlineIn(_context.TimeoutMs(Bounds.ProbeTimeMaxMs, 4));
+        using var deadline = _context.DeadlineIn(_context.TimeoutMs(Timeouts.ProbeMs, 4));
         try
         {
             foreach (var failed in write.Group.Open(open => open.Key == done.Key && open.IsDiverged && open.Position < done.Position))

@@ -3,6 +3,7 @@ using System.Text;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Support;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
@@ -23,7 +24,7 @@ internal sealed record SiteContent(string Site, int Status, string Hash = "")
 /// </summary>
 internal sealed class SiteContents(ReplicationContext context, Places places)
 {
-    private static readonly CallLimits Limits = new(Bounds.VerbatimSizeMax, Bounds.ProbeTimeMaxMs);
+    private static readonly CallLimits Limits = new(Bounds.VerbatimSizeMax, Timeouts.ProbeMs);
 
     /// <summary>Asks all sites at once. <paramref name="withHash"/> reads the bytes; otherwise a HEAD is enough.</summary>
     public Task<SiteContent[]> AskAsync(PlannedRequest request, IEnumerable<string> sites, string path, bool withHash = false) =>
@@ -37,7 +38,7 @@ internal sealed class SiteContents(ReplicationContext context, Places places)
         var question = new Question(Encoding.ASCII.GetBytes(path))
         {
             IsHead = !withHash,
-            TimeMaxMs = isOwn ? Bounds.ResponseTimeMaxMs : Bounds.ProbeTimeMaxMs,
+            TimeMaxMs = isOwn ? Bounds.ResponseTimeMaxMs : Timeouts.ProbeMs,
         };
         var call = await places.AskAsync(request with { Replicate = false }, site, question);
         var status = call.Outcome.Status;
