@@ -51,6 +51,27 @@ internal sealed partial class NetworkNamespaces : IAsyncDisposable
         }
     }
 
+    /// <summary>Hosts without a bridge, for <see cref="FarLines"/>.</summary>
+    public static async Task<NetworkNamespaces> MakeApartAsync(int hosts)
+    {
+        var made = new NetworkNamespaces();
+        try
+        {
+            for (var number = 1; number <= hosts; number++)
+            {
+                await made.AddAsync(made.Of(number));
+                await Ip($"-n {made.Of(number)} link set lo up");
+            }
+
+            return made;
+        }
+        catch
+        {
+            await made.DisposeAsync();
+            throw;
+        }
+    }
+
     /// <summary>Cuts a host off, or connects it again.</summary>
     public Task SetLinkAsync(int host, bool up) => Ip($"-n {Bridge} link set p{host} {(up ? "up" : "down")}");
 
@@ -133,9 +154,14 @@ internal sealed partial class NetworkNamespaces : IAsyncDisposable
     }
 
     /// <summary>A socket of this process that lives in a host's network: what it listens on or connects to is there.</summary>
-    public Socket NewSocket(int host)
+    public Socket NewSocket(int host) =>
+        MakeIn(host, static () => new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true });
+
+    /// <summary>Makes something that belongs to the network in which it is made, such as a socket or a device.</summary>
+    public T MakeIn<T>(int host, Func<T> make)
+        where T : class
     {
-        Socket? made = null;
+        T? made = null;
         Exception? failure = null;
 
         // A thread of its own enters the namespace, and ends with it: no other work ever runs there.
@@ -145,7 +171,7 @@ internal sealed partial class NetworkNamespaces : IAsyncDisposable
             {
                 using var file = File.OpenHandle($"/run/netns/{Of(host)}");
                 if (Enter(file, CloneNewNet) != 0) throw new IOException($"setns: error {Marshal.GetLastPInvokeError()}");
-                made = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+                made = make();
             }
             catch (Exception e) when (e is IOException or SocketException or UnauthorizedAccessException)
             {
@@ -154,7 +180,7 @@ internal sealed partial class NetworkNamespaces : IAsyncDisposable
         });
         thread.Start();
         thread.Join();
-        return made ?? throw new IOException($"no socket in {Of(host)}", failure);
+        return made ?? throw new IOException($"no {typeof(T).Name} in {Of(host)}", failure);
     }
 
     /// <summary>Runs a command in a host.</summary>

@@ -14,7 +14,8 @@ internal sealed record Thing(long Id, string Key, string Value, string Last);
 
 /// <summary>
 /// A service that chooses integers as ids and knows nothing of repetition: every POST on <c>/v1/things</c> makes another thing.
-/// PUT on an item gives it a value, POST on <c>/add</c> below it adds a number to it, DELETE removes it. What was executed is kept in order.
+/// PUT on an item gives it a value, POST on <c>/add</c> below it adds a number to it, and on <c>/append</c> a text. DELETE removes it.
+/// What was executed is kept in order.
 /// </summary>
 internal sealed class NumbersService : IAsyncDisposable
 {
@@ -113,6 +114,7 @@ internal sealed class NumbersService : IAsyncDisposable
                 ("GET", null) => (200, Text(thing)),
                 ("PUT", null) => (200, Text(Give(method, thing, Member(body, "value"), Member(body, "value")))),
                 ("POST", "add") => (200, Text(Give(method, thing, Sum(thing.Value, Member(body, "n")), Member(body, "n")))),
+                ("POST", "append") => (200, Text(Give(method, thing, $"{thing.Value}+{Member(body, "n")}", Member(body, "n")))),
                 ("DELETE", null) => (200, Text(Remove(thing, call.Target.Split("op=").ElementAtOrDefault(1) ?? ""))),
                 _ => (405, "{}"),
             };

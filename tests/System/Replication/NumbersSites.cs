@@ -11,7 +11,8 @@ internal sealed class NumbersSites : IAsyncDisposable
 
     public const string Profile = """
         { "profile": "numbers", "services": { "numbers": { "resources": {
-            "things": { "collection": "/v1/things", "naturalKey": ["key"], "actions": { "/add": "operation" } } } } } }
+            "things": { "collection": "/v1/things", "naturalKey": ["key"],
+              "actions": { "/add": "operation", "/append": "operation" } } } } } }
         """;
 
     private static readonly HttpClient Impatient = Client.New(TimeSpan.FromSeconds(20));

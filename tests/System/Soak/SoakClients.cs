@@ -44,6 +44,9 @@ internal sealed class SoakClients(SoakSites sites)
     /// <summary>How many operations were accepted.</summary>
     public long Accepted => Interlocked.Read(ref _accepted);
 
+    /// <summary>The name of another change in the history.</summary>
+    public string NextNumber() => SoakSites.Text(Interlocked.Increment(ref _last));
+
     /// <summary>The groups: all sites, and others that overlap.</summary>
     private static IReadOnlyList<IReadOnlyList<int>> Groups(int count) => count switch
     {
@@ -89,7 +92,7 @@ internal sealed class SoakClients(SoakSites sites)
 
     private async Task<Told> CreateAsync(int site, IReadOnlyList<int> group)
     {
-        var number = SoakSites.Text(Interlocked.Increment(ref _last));
+        var number = NextNumber();
         var key = $"thing-{number}";
         _keys[key] = group;
         sites.History.OnAsked(number, key, [.. group.Select(SoakSites.NameOf)]);
@@ -100,7 +103,7 @@ internal sealed class SoakClients(SoakSites sites)
 
     private async Task<Told> ChangeAsync(int site, Made made, HttpMethod method, Random random)
     {
-        var number = SoakSites.Text(Interlocked.Increment(ref _last));
+        var number = NextNumber();
         sites.History.OnAsked(number, made.Key, [.. made.Sites.Select(SoakSites.NameOf)]);
         if (method == HttpMethod.Delete) _made.TryRemove(made.Key, out _);
         var (path, body) = method == HttpMethod.Put ? ("", JsonSerializer.Serialize(new { key = made.Key, value = number }))
@@ -112,13 +115,15 @@ internal sealed class SoakClients(SoakSites sites)
         return Tell(number, made.Key, await TryAsync(site, method, $"/v1/things/{made.MetaId}{path}?op={number}", scope, body));
     }
 
-    private async Task<Answer?> TryAsync(int site, HttpMethod method, string path, string? scope, string? body)
+    /// <summary>Sends a request, and notes a change in the story; null without a response.</summary>
+    public async Task<Answer?> TryAsync(
+        int site, HttpMethod method, string path, string? scope, string? body, params (string, string)[] headers)
     {
         var number = method == HttpMethod.Get ? "" : SoakSites.NumberIn(path);
         if (number.Length > 0) sites.Note(number, $"a client asks {SoakSites.NameOf(site)}: {method} {path} {body} Scope: {scope}");
         try
         {
-            var answer = await sites.SendAsync(site, method, path, scope, body);
+            var answer = await sites.SendAsync(site, method, path, scope, body, headers);
             if (number.Length > 0)
                 sites.Note(number, $"{SoakSites.NameOf(site)} answers {answer.Status} {answer.Fields.GetValueOrDefault("Cheops-Operation")} {answer.Fields.GetValueOrDefault("Cheops-Replicas")} {answer.Body}");
             return answer;
@@ -130,16 +135,20 @@ internal sealed class SoakClients(SoakSites sites)
         }
     }
 
-    private Told Tell(string number, string key, Answer? answer)
+    /// <summary>What a response says of a change. One that is safe to retry was executed nowhere.</summary>
+    public static Told ToldBy(Answer? answer) => answer switch
     {
-        var told = answer switch
-        {
-            null => Told.Nothing,
-            { Status: >= 200 and < 300 } => Told.Accepted,
-            { Status: >= 400 } when IsProblem(answer) => answer.Json.GetProperty("retrySafe").GetBoolean() ? Told.Refused : Told.Nothing,
-            { Status: >= 400 and < 500 } => Told.Refused,
-            _ => Told.Nothing,
-        };
+        null => Told.Nothing,
+        { Status: >= 200 and < 300 } => Told.Accepted,
+        { Status: >= 400 } when IsProblem(answer) => answer.Json.GetProperty("retrySafe").GetBoolean() ? Told.Refused : Told.Nothing,
+        { Status: >= 400 and < 500 } => Told.Refused,
+        _ => Told.Nothing,
+    };
+
+    /// <summary>Notes in the history what the client of a change was told.</summary>
+    public Told Tell(string number, string key, Answer? answer)
+    {
+        var told = ToldBy(answer);
         sites.History.OnTold(number, told);
         if (told == Told.Accepted)
         {

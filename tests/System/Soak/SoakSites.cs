@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text.Json;
+using System.Text.RegularExpressions;
 using Cheops.Tests.Simulation.Checkers;
 using Cheops.Tests.System.Harness;
 using Cheops.Tests.System.Replication;
@@ -13,16 +14,26 @@ namespace Cheops.Tests.System.Soak;
 /// </summary>
 internal sealed class SoakSites : IAsyncDisposable
 {
+    /// <summary>Begins the keys of things under <c>&amp;~</c>.</summary>
+    public const string MergedPrefix = "merged-";
+
     private readonly List<NumbersService> _services = [];
     private readonly List<HttpClient> _clients = [];
     private readonly List<string> _disks = [];
     private readonly List<Site> _sites = [];
+    private FarLines? _lines;
 
     private SoakSites(NetworkNamespaces hosts) => Hosts = hosts;
 
     public NetworkNamespaces Hosts { get; }
 
+    public FarLines Lines => _lines ?? throw new InvalidOperationException("these sites are on a bridge");
+
+    /// <summary>What happened under <c>&amp;</c> and <c>&amp;&amp;</c>.</summary>
     public History History { get; } = new();
+
+    /// <summary>What happened under <c>&amp;~</c>, where a site need not execute each change.</summary>
+    public History MergedHistory { get; } = new();
 
     /// <summary>What happened, with the number of the change or the thing's key: what a person reads of a run that failed.</summary>
     public ConcurrentQueue<(DateTime At, string About, string What)> Story { get; } = new();
@@ -41,11 +52,13 @@ internal sealed class SoakSites : IAsyncDisposable
     /// <summary>A directory on the disk of a site, which holds its data.</summary>
     public string DiskOf(int site) => _disks[site - 1];
 
-    public static async Task<SoakSites> StartAsync(int count)
+    /// <summary>Starts sites on a bridge, or on <see cref="Lines"/>.</summary>
+    public static async Task<SoakSites> StartAsync(int count, bool areFar = false)
     {
-        var soak = new SoakSites(await NetworkNamespaces.MakeAsync(count));
+        var soak = new SoakSites(await (areFar ? NetworkNamespaces.MakeApartAsync(count) : NetworkNamespaces.MakeAsync(count)));
         try
         {
+            if (areFar) await (soak._lines = new FarLines(soak.Hosts, count)).ConnectAsync();
             for (var number = 1; number <= count; number++) await soak.AddAsync(number);
             Mesh.Link(soak._sites);
             var certificates = await MeshCertificates.IssueAsync(soak[1].Directory, [.. soak._sites.Select(site => (site.Name, site.Address))]);
@@ -66,6 +79,7 @@ internal sealed class SoakSites : IAsyncDisposable
         var address = NetworkNamespaces.AddressOf(number);
         var site = new Site(NameOf(number), address) { NetworkNamespace = Hosts.Of(number), NewSocket = () => Hosts.NewSocket(number) };
         _sites.Add(site);
+        Slack.Remove(site);
         var disk = Directory.CreateDirectory(Path.Combine(site.Directory, "disk")).FullName;
         (await Commands.RunAsync(["mount", "-t", "tmpfs", "-o", "size=256m", "cheops-soak", disk])).Succeeded();
         _disks.Add(disk);
@@ -80,7 +94,7 @@ internal sealed class SoakSites : IAsyncDisposable
                 // What may be repeated, and is at once, happened once.
                 if (method is "PUT" or "DELETE" && last.GetValueOrDefault(key) == change) return;
                 last[key] = change;
-                History.OnApplied(site.Name, key, change);
+                (key.StartsWith(MergedPrefix, StringComparison.Ordinal) ? MergedHistory : History).OnApplied(site.Name, key, change);
                 Note(change, $"{site.Name}'s service carries out {method} on {key}");
             },
         };
@@ -95,8 +109,8 @@ internal sealed class SoakSites : IAsyncDisposable
     }
 
     /// <summary>A request of a client at a site.</summary>
-    public Task<Answer> SendAsync(int site, HttpMethod method, string path, string? scope = null, string? body = null) =>
-        Client.SendAsync(_clients[site - 1], method, this[site].Of(NumbersSites.Service), path, scope, body);
+    public Task<Answer> SendAsync(int site, HttpMethod method, string path, string? scope, string? body, (string, string)[] headers) =>
+        Client.SendAsync(_clients[site - 1], method, this[site].Of(NumbersSites.Service), path, scope, body, headers);
 
     /// <summary>A request to the API of a site's agent.</summary>
     public Task<Answer> AskAsync(int site, HttpMethod method, string path) =>
@@ -105,6 +119,17 @@ internal sealed class SoakSites : IAsyncDisposable
     /// <summary>The operations that a site still has open.</summary>
     public async Task<IReadOnlyList<JsonElement>> OpenAsync(int site) =>
         [.. (await AskAsync(site, HttpMethod.Get, "/_cheops/v1/operations")).Json.GetProperty("operations").EnumerateArray()];
+
+    /// <summary>The changes and things that a broken promise names, and the faults meanwhile.</summary>
+    public string StoryOf(string broken)
+    {
+        var named = Regex.Matches(broken, @"\b[a-z]+-\d+|(?<=: |after |before |showed )\d+").Select(match => match.Value).ToHashSet();
+        var times = Story.Where(one => named.Contains(one.About)).Select(one => one.At).ToArray();
+        if (times.Length == 0) return "";
+        var (from, until) = (times.Min().AddSeconds(-10), times.Max().AddSeconds(2));
+        var told = Story.Where(one => named.Contains(one.About) || (one.About.Length == 0 && one.At > from && one.At < until));
+        return string.Join('\n', told.Select(one => $"    {one.At:HH:mm:ss.fff} {one.What}"));
+    }
 
     public Task LinkedAsync() => Task.WhenAll(
         from site in _sites from other in _sites where other != site select site.SeesAsync(other.Name, "up", TimeSpan.FromMinutes(2)));
@@ -179,6 +204,7 @@ internal sealed class SoakSites : IAsyncDisposable
             await site.DisposeAsync();
         }
 
+        if (_lines is not null) await _lines.DisposeAsync();
         await Hosts.DisposeAsync();
     }
 }
