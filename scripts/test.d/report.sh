@@ -1,5 +1,5 @@
 # What jobs came to, and the end of a run: times, what was left out, failures, and the last line.
-# shellcheck shell=bash disable=SC2154 # logs and phases are jobs.sh's, tier and seed scripts/test's, lacks needs.sh's
+# shellcheck shell=bash disable=SC2154 # logs and phases are jobs.sh's, tier, only and seed scripts/test's, lacks needs.sh's
 
 passed=0 failed=0
 
@@ -74,14 +74,14 @@ end_run() {
   [ -z "$slowest" ] || printf 'Slowest tests:\n%s\n' "$slowest"
 
   tell_left_out
-  [ ${#lacks[@]} != 0 ] || echo "Nothing of the $tier tier${parts[*]:+ (only ${parts[*]})} was left out."
+  [ ${#lacks[@]} != 0 ] || echo "Nothing of the $tier tier$only was left out."
   if [ "${LEFT_OUT:-}" = fails ]; then
     for one in "${!lacks[@]}"; do echo "Failed ${tests_of[$one]}: left out, and LEFT_OUT=fails"; done >>"$logs/failed"
     failed=$((failed + ${#lacks[@]}))
   fi
   case $tier in
     first) echo "scripts/test --full adds the native executable, Kubernetes, OpenStack, the package and earlier releases." ;;
-    full) echo "scripts/test --long adds soak, fresh seeds, fuzzing, planted faults, arm64 and the image." ;;
+    full) echo "scripts/test --long adds soak, fresh worlds, fuzzing, planted faults, arm64 and the image." ;;
     long) echo "CHEOPS_TEST_SEED=$seed repeats this run's choices. docs/internals/testing.md says how to keep a seed that failed." ;;
   esac
 

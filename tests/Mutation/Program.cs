@@ -9,11 +9,12 @@ internal static class MutationCommand
 {
     private const string Usage =
         """
-        mutate [PART…] [--list] [--layer PROJECT] [--table FILE [--again]]
+        mutate [PART…] [--share K/N] [--list] [--layer PROJECT] [--table FILE [--again]]
 
         Puts one fault after the other into a copy of the source, those whose names contain a PART (all unless told),
         and tells which tests find it.
 
+        --share    takes every Nth of them, from the Kth on
         --list     tells which there are, after a look whether each can still be made
         --layer    tries only this project's tests (Unit, Integration, Simulation, System), where a fault names
                    them; System needs root, and a network of its own if others test on this machine
@@ -36,7 +37,7 @@ internal static class MutationCommand
             var source = Directory.GetCurrentDirectory();
             var all = Load(source);
             foreach (var mutation in all) mutation.Apply(File.ReadAllText(Path.Combine(source, mutation.File)));
-            var chosen = all.Where(options.Chooses).ToList();
+            var chosen = all.Where(options.Chooses).Where((_, index) => index % options.Shares == options.Share - 1).ToList();
             if (!options.IsList) return Try(source, all, chosen, options);
             foreach (var mutation in chosen) Console.WriteLine($"{mutation.Name,-78} {mutation.File}");
             return 0;
@@ -54,14 +55,18 @@ internal static class MutationCommand
     private static int Try(string source, List<Mutation> all, List<Mutation> chosen, Options options)
     {
         var table = options.Table is null ? null : FoundTable.Open(options.Table, all);
-        var left = chosen.Where(one => options.IsAgain || table?.Of(one.Name) is not { } row || row.IsBroken).ToList();
+
+        // By project, since taking a mutation back builds its project once more.
+        var left = chosen.Where(one => options.IsAgain || table?.Of(one.Name) is not { } row || row.IsBroken)
+            .OrderBy(one => one.File.Split('/')[0], StringComparer.Ordinal).ToList();
         using var workshop = new Workshop(source);
-        CheckUnmutated(workshop, [.. left.SelectMany(options.LayersOf).DistinctBy(layer => layer.ToString())]);
+        foreach (var project in left.SelectMany(options.LayersOf).Select(layer => layer.Project).Distinct()) workshop.Prepare(project);
+        var search = new Search(workshop, FoundTable.Open(Path.Combine(source, "tests", "Mutation", "FOUND.md"), all));
         var results = new List<Found>();
         foreach (var (index, mutation) in left.Index())
         {
             var watch = Stopwatch.StartNew();
-            var found = Find(workshop, mutation, options.LayersOf(mutation));
+            var found = search.Find(mutation, [.. options.LayersOf(mutation)]);
             table?.Put(found);
             Console.WriteLine(string.Create(CultureInfo.InvariantCulture,
                 $"{index + 1,3}/{left.Count}  {(found.IsFound ? "found " : found.IsBroken ? "BROKEN" : "MISSED")}  {mutation.Name,-72}  {found.Layer,-11}  {found.Test}  ({watch.Elapsed.TotalSeconds:F0} s)"));
@@ -76,34 +81,6 @@ internal static class MutationCommand
         Console.WriteLine($"{found.Count(one => one.IsFound)} of {found.Count} found");
         return found.All(one => one.IsFound) ? 0 : found.Any(one => one.IsBroken) ? 2 : 1;
     }
-
-    // Tests that fail anyhow would seem to find everything.
-    private static void CheckUnmutated(Workshop workshop, TestLayer[] layers)
-    {
-        foreach (var project in layers.Select(layer => layer.Project).Distinct())
-        {
-            if (workshop.Build(project) is { } error) throw new UnusableException($"tests/{project} does not build: {error}");
-        }
-
-        foreach (var layer in layers)
-        {
-            var run = workshop.Test(layer);
-            if (!run.Ran || run.Failed.Length > 0) throw new UnusableException($"{layer}: these tests do not pass without a mutation: {run.Failed}\n{run.Detail}");
-        }
-    }
-
-    // One that cannot be built is told of, and the others are tried: a run of all of them takes hours.
-    private static Found Find(Workshop workshop, Mutation mutation, IEnumerable<TestLayer> layers)
-    {
-        using var undo = workshop.Make(mutation);
-        foreach (var layer in layers)
-        {
-            if (workshop.Build(layer.Project) is { } error) return new Found(mutation.Name, mutation.File, "", $"does not compile: {error}");
-            if (workshop.Test(layer).Failed is { Length: > 0 } test) return new Found(mutation.Name, mutation.File, layer.Project, test);
-        }
-
-        return new Found(mutation.Name, mutation.File, "", "");
-    }
 }
 
 /// <summary>What is tried, and how.</summary>
@@ -114,6 +91,12 @@ internal static class MutationCommand
 /// <param name="IsAgain">Whether those are tried too that the file tells of.</param>
 internal sealed record Options(string[] Parts, bool IsList, string? Layer, string? Table, bool IsAgain)
 {
+    /// <summary>Which share of the mutations is tried, from 1 on.</summary>
+    public int Share { get; init; } = 1;
+
+    /// <summary>Of how many.</summary>
+    public int Shares { get; init; } = 1;
+
     /// <summary>Reads arguments; null when they are not understood.</summary>
     public static Options? Read(string[] args)
     {
@@ -126,6 +109,9 @@ internal sealed record Options(string[] Parts, bool IsList, string? Layer, strin
                 case "--again": options = options with { IsAgain = true }; break;
                 case "--layer" when i + 1 < args.Length: options = options with { Layer = args[++i] }; break;
                 case "--table" when i + 1 < args.Length: options = options with { Table = args[++i] }; break;
+                case "--share" when i + 1 < args.Length && ShareIn(args[i + 1]) is var (share, shares):
+                    (options, i) = (options with { Share = share, Shares = shares }, i + 1);
+                    break;
                 case ['-', ..]: return null;
                 default: options = options with { Parts = [.. options.Parts, args[i]] }; break;
             }
@@ -133,6 +119,10 @@ internal sealed record Options(string[] Parts, bool IsList, string? Layer, strin
 
         return options;
     }
+
+    private static (int Share, int Shares)? ShareIn(string text) =>
+        text.Split('/') is [var first, var second] && int.TryParse(first, CultureInfo.InvariantCulture, out var share)
+        && int.TryParse(second, CultureInfo.InvariantCulture, out var shares) && share >= 1 && share <= shares ? (share, shares) : null;
 
     /// <summary>Whether a mutation is to be tried, or told of.</summary>
     public bool Chooses(Mutation mutation) =>

@@ -3,32 +3,29 @@ using System.Text.RegularExpressions;
 
 namespace Cheops.Tests.Mutation;
 
-/// <summary>What a run of tests came to.</summary>
-/// <param name="Ran">Whether the tests ran: else <paramref name="Detail"/> says why not.</param>
-/// <param name="Failed">The first test that failed; empty when all passed.</param>
-/// <param name="Detail">What else there is to say.</param>
-internal sealed record TestRun(bool Ran, string Failed, string Detail);
+/// <summary>What a run of tests came to. When all is empty, they have passed.</summary>
+/// <param name="Failed">The first test that failed.</param>
+/// <param name="Ended">How the run ended early, without a test that failed.</param>
+/// <param name="Unusable">Why no test ran.</param>
+internal sealed record TestRun(string Failed = "", string Ended = "", string Unusable = "");
 
 /// <summary>A copy of the source in which mutations are made, built and tested, so that the source itself is never touched.</summary>
 internal sealed partial class Workshop : IDisposable
 {
-    // Tests under a mutation that makes something wait for ever end here, and that counts as found. On a busy machine all
-    // is slow, so that what a layer took without a mutation counts.
-    private static readonly TimeSpan TestTimeLeast = TimeSpan.FromMinutes(4);
-    private const int TestTimeFactor = 3;
+    // A run in which no test ends for so long hangs.
+    private const string TestTimeMax = "5m";
 
-    private static readonly TimeSpan UnmutatedTimeMax = TimeSpan.FromMinutes(30);
-    private static readonly TimeSpan BuildTimeMax = TimeSpan.FromMinutes(30);
-
-    private const string SystemTests = "System";
+    private static readonly TimeSpan RunTimeMax = TimeSpan.FromMinutes(30);
 
     private static readonly string[] NotCopied = [".git", ".work", "bin", "obj", "out", "TestResults"];
 
-    // What judges the style of the source costs time here and has nothing to say about a mutation.
-    private static readonly string[] Unjudged =
-        ["-p:RunAnalyzers=false", "-p:TreatWarningsAsErrors=false", "-p:MSBuildTreatWarningsAsErrors=false", "-p:GenerateDocumentationFile=false", "-p:EnforceCodeStyleInBuild=false"];
+    // Analyzers, documentation and symbols cost time here, and have nothing to say about a mutation.
+    private static readonly string[] Cheap =
+    [
+        "-nodeReuse:false", "-p:RunAnalyzers=false", "-p:EnforceCodeStyleInBuild=false", "-p:TreatWarningsAsErrors=false",
+        "-p:MSBuildTreatWarningsAsErrors=false", "-p:GenerateDocumentationFile=false", "-p:DebugType=none",
+    ];
 
-    private readonly Dictionary<string, TimeSpan> _timesMax = [];
     private readonly string _root = Directory.CreateTempSubdirectory("cheops-mutate-").FullName;
 
     /// <summary>Copies the source.</summary>
@@ -57,54 +54,64 @@ internal sealed partial class Workshop : IDisposable
         return new Undo(file, original);
     }
 
-    /// <summary>Builds a layer's project.</summary>
-    /// <returns>Null when it builds, else what the compiler says.</returns>
-    public string? Build(string project)
+    /// <summary>Builds a project of tests as it is, and keeps the result for runs without a mutation.</summary>
+    /// <exception cref="UnusableException">It does not build.</exception>
+    public void Prepare(string project)
     {
-        // The system tests run the agent as a program; they do not refer to it.
-        if (project == SystemTests && BuildOne("agent") is { } error) return error;
-        return BuildOne(Path.Combine("tests", project));
+        if (Build(project, []) is { } error) throw new UnusableException($"tests/{project} does not build: {error}");
+        Copy(new DirectoryInfo(OutputOf(project, isMutated: true)), OutputOf(project, isMutated: false));
     }
 
-    private string? BuildOne(string project)
+    /// <summary>Builds what has changed of a project that was prepared.</summary>
+    /// <returns>Null when it builds, else what the compiler says.</returns>
+    public string? Build(string project) => Build(project, ["--no-restore"]);
+
+    private string? Build(string project, string[] options)
     {
-        var (code, output) = Run(BuildTimeMax, ["build", Path.Combine(_root, project), "-v", "quiet", "-nologo", "-nodeReuse:false", .. Unjudged]);
+        var start = new ProcessStartInfo(
+            "dotnet", ["build", Path.Combine(_root, "tests", project), "-c", "Release", "-v", "quiet", "-nologo", .. Cheap, .. options]);
+        var (code, output) = Run(start);
         return code == 0 ? null : CompilerError.Match(output) is { Success: true } found ? found.Value : Tail(output);
     }
 
-    /// <summary>Runs a layer's tests until the first that fails; the first time, which is without a mutation, tells how long they may take.</summary>
-    public TestRun Test(TestLayer layer)
+    /// <summary>Runs tests until the first that fails: as they were built last, or as they were prepared.</summary>
+    public TestRun Test(string project, string filter, bool isMutated)
     {
-        var watch = Stopwatch.StartNew();
-        var run = Test(layer, _timesMax.GetValueOrDefault(layer.ToString(), UnmutatedTimeMax));
-        _timesMax.TryAdd(layer.ToString(), watch.Elapsed * TestTimeFactor > TestTimeLeast ? watch.Elapsed * TestTimeFactor : TestTimeLeast);
-        return run;
+        var folder = OutputOf(project, isMutated);
+        var start = new ProcessStartInfo("dotnet",
+        [
+            "test", Path.Combine(folder, $"Cheops.Tests.{project}.dll"), "--nologo", "--filter", filter,
+            "--results-directory", Path.Combine(_root, "TestResults"), "--blame-hang-timeout", TestTimeMax,
+            "--blame-hang-dump-type", "none", "--", "xUnit.StopOnFail=true",
+        ]);
+
+        // The system tests run the agent that was copied beside them.
+        start.Environment["CHEOPS_BIN"] = Path.Combine(folder, "cheops");
+        var (code, output) = Run(start);
+        if (FailedTest.Match(output) is { Success: true } failed) return new TestRun(Failed: failed.Groups["name"].Value);
+        if (code == null || output.Contains("inactivity time", StringComparison.Ordinal)) return new TestRun(Ended: "(they do not end)");
+        if (code != 0 && output.Contains("aborted", StringComparison.Ordinal)) return new TestRun(Ended: "(the test process ended)");
+        return code == 0 && output.Contains("Passed!", StringComparison.Ordinal) ? new TestRun() : new TestRun(Unusable: Tail(output));
     }
 
-    private TestRun Test(TestLayer layer, TimeSpan timeMax)
-    {
-        var (code, output) = Run(timeMax, ["test", Path.Combine(_root, "tests", layer.Project), "--no-build", "--nologo", "--filter", layer.Filter, "--", "xUnit.StopOnFail=true"]);
-        if (code == null) return new TestRun(true, "(they do not end)", "");
-        if (FailedTest.Match(output) is { Success: true } failed) return new TestRun(true, failed.Groups["name"].Value, "");
-        if (code != 0 && output.Contains("aborted", StringComparison.Ordinal)) return new TestRun(true, "(the test process ended)", "");
-        return new TestRun(code == 0 && output.Contains("Passed!", StringComparison.Ordinal), "", Tail(output));
-    }
+    private string OutputOf(string project, bool isMutated) =>
+        Path.Combine(_root, "tests", project, "bin", "Release", isMutated ? "net10.0" : "unmutated");
 
     // Null for the code: it took too long.
-    private (int? Code, string Output) Run(TimeSpan timeMax, string[] arguments)
+    private static (int? Code, string Output) Run(ProcessStartInfo start)
     {
-        var start = new ProcessStartInfo("dotnet", arguments) { RedirectStandardOutput = true, RedirectStandardError = true };
-        start.Environment["CHEOPS_BIN"] = Path.Combine(_root, "agent", "bin", "Debug", "net10.0", "cheops");
+        start.RedirectStandardOutput = start.RedirectStandardError = true;
+        start.Environment.Remove("CHEOPS_ARTIFACTS");
         using var process = Process.Start(start)!;
         var output = process.StandardOutput.ReadToEndAsync();
         var errors = process.StandardError.ReadToEndAsync();
-        var ended = process.WaitForExit(timeMax);
+        var ended = process.WaitForExit(RunTimeMax);
         if (!ended) process.Kill(entireProcessTree: true);
         process.WaitForExit();
         return (ended ? process.ExitCode : null, output.Result + errors.Result);
     }
 
-    private static string Tail(string output) => string.Join('\n', output.Split('\n', StringSplitOptions.RemoveEmptyEntries)[^Math.Min(8, output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Length)..]);
+    private static string Tail(string output) => string.Join(' ', output.Split('\n', StringSplitOptions.RemoveEmptyEntries).TakeLast(4));
 
     public void Dispose() => Directory.Delete(_root, recursive: true);
 

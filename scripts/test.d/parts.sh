@@ -1,0 +1,82 @@
+# The parts of the tiers. Each can be run alone, and takes at most 30 minutes on 2 idle cores.
+# shellcheck shell=bash disable=SC2034,SC2154 # scripts/test has tier, seed and parts, and reads these tables
+
+all_parts=()
+declare -A tier_of=() about=() worlds_of=()
+declare -A rank=([first]=1 [full]=2 [long]=3)
+
+# part NAME TIER ABOUT: the tier is the lowest that has it.
+part() {
+  all_parts+=("$1")
+  tier_of[$1]=$2 about[$1]=$3
+}
+
+# worlds NAME COUNT WHICH [OPTION…]: fresh worlds of the simulation. No two parts have the same seeds.
+worlds_before=0
+worlds() {
+  part "$1" long "$2 fresh worlds $3"
+  worlds_of[$1]="--seeds $2 --seed $((seed + worlds_before)) ${*:4}"
+  worlds_before=$((worlds_before + $2))
+}
+
+part checks first "style, linters, links of the manual"
+part unit first "unit tests, and the simulation's kept and fixed seeds"
+part integration first "sockets, TLS, nats-server and files"
+part system first "agents as processes"
+part links full "the tests of links on other versions of nats-server"
+part everyday full "seven everyday applications"
+part openstack full "OpenStack"
+part kubernetes full "Kubernetes and Helm; in the long tier also the oldest Kubernetes"
+part package full "the Debian package; in the long tier also the image"
+part endurance long "the soak, histories between far sites, random kills, and what waits out long bounds"
+part arm64 long "the executable for arm64, under qemu"
+part seeds long "unit and integration tests with a fresh seed"
+worlds worlds-1 1500 "of all kinds"
+worlds worlds-2 1500 "of all kinds"
+worlds worlds-slow 500 "on slow lines" --slow 1
+worlds worlds-merging 1500 "of &~" --merges 1
+part fuzzing long "each fuzzing target, from a fresh seed"
+
+# Each planted fault costs a build. More faults make more parts.
+faults_in_part=25
+fault_parts=$((($(cat tests/Mutation/Mutations/*.txt | grep -c '^== ') + faults_in_part - 1) / faults_in_part))
+for number in $(seq $fault_parts); do part "faults-$number" long "planted faults, share $number of $fault_parts"; done
+
+# in_tier PART
+in_tier() { [ "${rank[${tier_of[$1]}]}" -le "${rank[$tier]}" ]; }
+
+# wants PATTERN…: whether this run has such a part.
+wants() {
+  local one pattern
+  for one in "${parts[@]}"; do
+    # shellcheck disable=SC2053 # a pattern
+    for pattern in "$@"; do [[ $one != $pattern ]] || return 0; done
+  done
+  return 1
+}
+
+# Runs each part by itself, with logs of its own, and goes on after one that has failed. Ends the script.
+run_each_part() {
+  local one began status last verdict results=()
+  rm -rf "$logs"
+  mkdir -p "$logs"
+  trap 'exit 130' INT TERM
+  for one in "${parts[@]}"; do
+    say "part $one"
+    began=$SECONDS status=0 verdict=ok
+    CHEOPS_TEST_SEED=$seed bash scripts/test --long "$one" 2>&1 | tee "$logs/$one.txt" || status=$?
+    last=$(tail -1 "$logs/$one.txt")
+    if [[ $last =~ ^([0-9]+)\ passed,\ ([0-9]+)\ failed$ ]] && [[ $status = 0 || ${BASH_REMATCH[2]} != 0 ]]; then
+      passed=$((passed + BASH_REMATCH[1])) failed=$((failed + BASH_REMATCH[2]))
+    else
+      failed=$((failed + 1)) status=1 last="it has ended early: $last"
+    fi
+    [ $status = 0 ] || verdict=FAILED
+    results+=("$(printf '  %-6s  %-15s %3d min  %s' $verdict "$one" $(((SECONDS - began + 59) / 60)) "$last")")
+  done
+  printf '%s\n' "Parts:" "${results[@]}"
+  tell_left_out
+  echo "CHEOPS_TEST_SEED=$seed scripts/test --long PART repeats one. Its output is in ${logs#"$PWD/"}/PART.txt."
+  printf '%d passed, %d failed\n' "$passed" "$failed"
+  exit $((failed != 0 || passed == 0))
+}
