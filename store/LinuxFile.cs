@@ -41,6 +41,23 @@ public static partial class LinuxFile
         while (FSync(directory) != 0) Rethrow("fsync " + path);
     }
 
+    /// <summary>Makes a directory and those above it, unless they exist. Each name that it gives is durable when it returns.</summary>
+    /// <param name="path">The directory.</param>
+    /// <param name="mode">Its mode; null for the usual one, which those above it have too.</param>
+    /// <returns>Its full path.</returns>
+    /// <exception cref="IOException">It cannot be made, or a crash may take it away with all its files.</exception>
+    public static string MakeDirectory(string path, UnixFileMode? mode = null)
+    {
+        path = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
+        if (Directory.Exists(path)) return path;
+
+        var parent = MakeDirectory(Path.GetDirectoryName(path)!);
+        if (mode is { } given) Directory.CreateDirectory(path, given);
+        else Directory.CreateDirectory(path);
+        SyncDirectory(parent);
+        return path;
+    }
+
     /// <summary>
     /// Gives a small file its content, for its owner alone to read: written beside, made durable, renamed, and the name made durable. After a
     /// crash there is all of it or what was there before.

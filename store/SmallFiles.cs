@@ -37,7 +37,7 @@ public sealed class SmallFiles(string? path)
             return;
         }
 
-        if (!Directory.Exists(path)) Directory.CreateDirectory(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        LinuxFile.MakeDirectory(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
         LinuxFile.Replace(Path.Combine(path, name), content);
     }
 

@@ -44,7 +44,7 @@ public sealed class DataDirectory : IDisposable
     {
         try
         {
-            Directory.CreateDirectory(path, OwnerOnly);
+            LinuxFile.MakeDirectory(path, OwnerOnly);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -55,6 +55,8 @@ public sealed class DataDirectory : IDisposable
         var @lock = Lock(path);
         try
         {
+            // The last agent may have been killed between giving a name and making it durable.
+            LinuxFile.SyncDirectory(path);
             var incarnation = ReadIncarnation(path, out var isNew);
             return new DataDirectory(path, @lock, incarnation, isNew);
         }

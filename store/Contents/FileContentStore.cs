@@ -32,7 +32,7 @@ public sealed class FileContentStore : IContentStore
         (_time, _totalMax) = (time, totalMax);
         try
         {
-            _directory = Directory.CreateDirectory(directory).FullName;
+            _directory = LinuxFile.MakeDirectory(directory);
             foreach (var file in new DirectoryInfo(_directory).EnumerateFiles()) Find(file);
             // Whoever gave the last name may have been killed before that was durable.
             LinuxFile.SyncDirectory(_directory);

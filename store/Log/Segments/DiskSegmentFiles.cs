@@ -28,7 +28,7 @@ public sealed class DiskSegmentFiles : ISegmentFiles
     /// <exception cref="IOException">The directory cannot be used.</exception>
     public DiskSegmentFiles(string directory, int segmentSize, string name = "log")
     {
-        _directory = Directory.CreateDirectory(directory).FullName;
+        _directory = LinuxFile.MakeDirectory(directory);
         (_segmentSize, _name) = (segmentSize, name);
         _slots = OpenSlots(Path.Combine(_directory, name + ".commits"));
     }
@@ -53,9 +53,10 @@ public sealed class DiskSegmentFiles : ISegmentFiles
                 // Written, not only allocated: a commit on a disk that has become full must find its blocks.
                 RandomAccess.Write(file, new byte[2 * SlotDistance], 0);
                 LinuxFile.Sync(file);
-                LinuxFile.SyncDirectory(_directory);
             }
 
+            // Whoever named this file or a segment may have been killed before that was durable.
+            LinuxFile.SyncDirectory(_directory);
             return file;
         }
         catch
