@@ -781,8 +781,8 @@ public static class Bounds
     /// <summary>Share of a group's operations, in percent, from which on the site that sends them is given the lead.</summary>
     public const int GroupLeadPercentMin = 67;
 
-    /// <summary>Most groups that a site is a member of.</summary>
-    public const int GroupCountMax = 65_536;
+    /// <summary>Most groups that a site is a member of. The mark of the table's checkpoint names them all.</summary>
+    public const int GroupCountMax = 32_768;
 
     // ---- the replicant table and contents (store/) -----------------------------------------------------------------
 
@@ -893,6 +893,18 @@ public static class Bounds
 
     /// <summary>Sites of one group, its witness among them.</summary>
     public const int GroupSitesMax = 64;
+
+    /// <summary>Sites of a group of <c>&amp;~</c> that is read. 0.2.0 has begun groups of as many sites as a scope could name.</summary>
+    public const int GroupSitesReadMax = PlanSiteCountMax;
+
+    /// <summary>Bytes of a replicant's path. A key of the table has it after the service, and with the id of a replica.</summary>
+    public const int ReplicantPathSizeMax = TableKeySizeMax - 256;
+
+    /// <summary>Incidents that are kept until a person dismisses them. One more stands for all beyond them.</summary>
+    public const int IncidentsMax = 100;
+
+    /// <summary>Replicants that an incident names.</summary>
+    public const int IncidentNamesMax = 10;
 
     /// <summary>Largest weight of a site in a division: computing the shares takes as many steps as all weights together.</summary>
     public const int ShareWeightMax = 100;

@@ -36,7 +36,6 @@ public sealed class GroupHost : IGroupHost
     /// <param name="chance">Numbers the questions of this process differently than those of the one before.</param>
     /// <param name="options">Times; the defaults when null.</param>
     /// <param name="isCopy">Whether the log is a copy of the one that this site wrote, and so perhaps a backup.</param>
-    /// <exception cref="InvalidDataException">The log does not hold what a group needs.</exception>
     public GroupHost(
         IOperationLog log, GroupLogRecovery recovery, IGroupTransport transport, Func<GroupFounding, IGroupMachine> machines,
         LogRetention retention, TimeProvider time, Random chance, GroupOptions? options = null,
@@ -73,6 +72,9 @@ public sealed class GroupHost : IGroupHost
 
     /// <inheritdoc/>
     public ImmutableArray<IReplicaGroup> Groups => [.. _groups.Open];
+
+    /// <inheritdoc/>
+    public IEnumerable<UnreadableGroup> Unreadable => _groups.Unreadable.Values;
 
     /// <summary>Groups that exchange messages now.</summary>
     public int AwakeCount => _groups.Open.Count(g => g.Node.IsAwake);

@@ -160,11 +160,20 @@ public interface IGroupMachine
     ValueTask RestoreAsync(long index, IAsyncEnumerable<ReadOnlyMemory<byte>> pieces, CancellationToken cancellation = default);
 }
 
+/// <summary>A group whose stored data this site cannot read.</summary>
+/// <param name="Id">The group.</param>
+/// <param name="Sites">Its sites; empty when they cannot be read either.</param>
+/// <param name="Reason">What is wrong, for a person.</param>
+public sealed record UnreadableGroup(GroupId Id, ImmutableArray<string> Sites, string Reason);
+
 /// <summary>All groups that this site is a member of, as site or as witness.</summary>
 public interface IGroupHost : IAsyncDisposable
 {
     /// <summary>The groups.</summary>
     ImmutableArray<IReplicaGroup> Groups { get; }
+
+    /// <summary>The groups that the start could not read. For their other members this site is away.</summary>
+    IEnumerable<UnreadableGroup> Unreadable => [];
 
     /// <summary>
     /// Whether the room for the log runs short while it holds much: machines should now make durable what they can, so as to need less

@@ -26,6 +26,9 @@ internal sealed class SiteGroups(GroupSite site, Func<GroupFounding, IGroupMachi
     // Records that this site has accepted, of groups that are not open yet.
     private readonly ConcurrentDictionary<GroupId, FoundingRecord> _accepted = new();
 
+    // Filled before the host takes messages, and never changed afterwards.
+    private readonly Dictionary<GroupId, UnreadableGroup> _unreadable = [];
+
     // Held while a group's founding changes, so that what is accepted is what is recorded.
     private readonly SemaphoreSlim _gate = new(1, 1);
 
@@ -34,6 +37,9 @@ internal sealed class SiteGroups(GroupSite site, Func<GroupFounding, IGroupMachi
 
     /// <summary>Those that are open.</summary>
     public ICollection<ReplicaGroup> Open => _open.Values;
+
+    /// <inheritdoc cref="IGroupHost.Unreadable"/>
+    public IReadOnlyDictionary<GroupId, UnreadableGroup> Unreadable => _unreadable;
 
     /// <summary>A group that is open; null when it is not, or not known.</summary>
     public ReplicaGroup? Find(GroupId id) => _open.GetValueOrDefault(id);
@@ -48,11 +54,27 @@ internal sealed class SiteGroups(GroupSite site, Func<GroupFounding, IGroupMachi
     /// <summary>Whether a site is one of those that hold the replicants: no witness.</summary>
     public static bool IsSite(FoundingRecord record, string site) => record.Founding.Sites.Contains(site);
 
-    /// <summary>Makes a group of what the log holds.</summary>
+    /// <summary>Makes a group of what the log holds. One that cannot be made keeps its records, and takes part in nothing.</summary>
     public void Recover(GroupId id, RecoveredGroup recovered)
     {
-        if (recovered.Founding is not { } record) return;
+        if (recovered is { Founding: null, Problem: null }) return;
         _site.Retention.Keep(id, recovered.OldestPosition);
+        try
+        {
+            if (recovered.Problem is null) Reopen(id, recovered.Founding!, recovered);
+        }
+#pragma warning disable CA1031 // Whatever is wrong with one group, the others go on.
+        catch (Exception e)
+#pragma warning restore CA1031
+        {
+            recovered.Problem = e.Message;
+        }
+
+        if (recovered.Problem is { } problem) _unreadable[id] = new(id, recovered.Founding?.Founding.Sites ?? [], problem);
+    }
+
+    private void Reopen(GroupId id, FoundingRecord record, RecoveredGroup recovered)
+    {
         if (!record.IsOpen)
         {
             _accepted[id] = record;
@@ -208,6 +230,10 @@ internal sealed class SiteGroups(GroupSite site, Func<GroupFounding, IGroupMachi
     private async Task AcceptAsync(FoundingRecord record)
     {
         var founding = record.Founding;
+
+        // To begin it anew with the same data would forget this site's votes and acknowledgements.
+        if (_unreadable.TryGetValue(founding.Id, out var unreadable))
+            throw new GroupException(GroupError.Closed, $"{_site.Name} cannot read its data of this group: {unreadable.Reason}");
         var own = Own(founding.Id);
         // Where its data were not the group's before, it votes only in what has come since.
         var wasThere = own is { IsOpen: true } && own.IncarnationOf(_site.Name) == _site.Post.Incarnation;

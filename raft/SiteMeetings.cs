@@ -195,6 +195,7 @@ internal sealed class SiteMeetings(GroupSite site, SiteGroups groups, GroupFound
     // By asking it also tells: another site may be the witness in place of the one that is there.
     private bool WantsToKnow(ComparedGroup told, string from)
     {
+        if (_groups.Unreadable.ContainsKey(told.Group)) return false;
         if (_groups.Own(told.Group) is not { IsOpen: true } own || (told.Generation < own.Generation && own.IncarnationOf(from) is null)) return true;
         return told.Generation > own.Generation || (told.Generation == own.Generation && told.Yours != own.IncarnationOf(_site.Name));
     }

@@ -33,6 +33,13 @@ groups:
           summary: "Two machines run as {{ $labels.cheops_member }}"
           description: "Stop one of them and delete its data, or give it a name of its own."
 
+      - alert: CheopsIncident
+        expr: cheops_incidents > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Damaged data or interrupted changes at {{ $labels.instance }}: {{ $value }}"
+          description: "Run 'cheops incidents' and 'cheops replicants check --wait', repair what differs, and dismiss each incident."
+
       - alert: CheopsOperationInDoubt
         expr: cheops_operations{state="in_doubt"} > 0
         labels: {severity: critical}

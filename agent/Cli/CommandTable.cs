@@ -26,6 +26,7 @@ internal static class CommandTable
             ReplicantsCommand.Command,
             OperationsCommand.Command,
             ConflictCommands.List,
+            IncidentCommands.List,
             GroupCommands.Groups,
             CheckReplicantsCommand.Command,
             AtRiskCommand.Command,
@@ -52,7 +53,8 @@ internal static class CommandTable
             ResolveCommands.Skip,
             ResolveCommands.Done,
             ConflictCommands.Restore,
-            ConflictCommands.Dismiss),
+            ConflictCommands.Dismiss,
+            IncidentCommands.Dismiss),
         new(
             "Link sites",
             MembershipCommands.Invite,

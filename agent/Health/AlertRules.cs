@@ -25,6 +25,16 @@ internal static class AlertRules
                 "Stop one of them and delete its data, or give it a name of its own.",
                 "cheops sites"),
         },
+        new("CheopsIncident", "incidents", Gauges.Incidents, Breach.Above, 0)
+        {
+            IsCritical = true,
+            Describe = static one => new(
+                $"{Count(one, "incident", "incidents")} may have cost changes{Because(one)}",
+                "Check the replicas, and repair those that differ. The alert stays until each incident is dismissed.",
+                "cheops incidents",
+                "cheops replicants check --wait",
+                "cheops incidents dismiss --all"),
+        },
         new("CheopsOperationInDoubt", "operations", Gauges.Operations, Breach.Above, 0)
         {
             IsCritical = true,

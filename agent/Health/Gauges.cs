@@ -103,7 +103,7 @@ internal static class Gauges
 
     public static readonly Gauge UnavailableGroups = new(
         "cheops_groups_unavailable",
-        "Groups whose replicas here cannot be changed: no quorum, no storage, or this site was removed.",
+        "Groups whose replicas here cannot be changed: no quorum, no storage, unreadable data, or this site was removed.",
         static now =>
         {
             var down = now.Replication.Groups.Where(static group => group.Outage.Length > 0).ToList();
@@ -133,6 +133,11 @@ internal static class Gauges
         "Resources here that rely on a resource of a site that is unreachable.",
         static now => [new(now.Replication.AtRisk)]);
 
+    public static readonly Gauge Incidents = new(
+        "cheops_incidents",
+        "Damaged data and interrupted changes at this site that no person has dismissed yet.",
+        static now => [new(now.Incidents.Length) { Detail = now.Incidents is [var oldest, ..] ? oldest.Summary : "" }]);
+
     public static readonly Gauge DiskFree = new(
         "cheops_disk_free_bytes",
         "Free space on the file system of the data directory.",
@@ -152,7 +157,7 @@ internal static class Gauges
     private static readonly Gauge[] All =
     [
         Ready, LinkUp, ServiceUp, ServiceErrors, Duplicated, ClockOffset, Operations, OldestOperation, LagSeconds, LagEntries, Leaders,
-        Groups, UnavailableGroups, Differing, Conflicts, Contested, AtRisk, DiskFree, DiskSize, CertificateExpiry,
+        Groups, UnavailableGroups, Differing, Conflicts, Contested, AtRisk, Incidents, DiskFree, DiskSize, CertificateExpiry,
     ];
 
     public static void Write(MetricsWriter metrics, Vitals now)

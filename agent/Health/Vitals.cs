@@ -27,6 +27,9 @@ internal sealed record Vitals(string Site, DateTimeOffset At, TimeSpan SilentAft
 
     public IReadOnlyList<CertificateEnd> Certificates { get; init; } = [];
 
+    /// <summary>The open incidents, oldest first.</summary>
+    public ImmutableArray<Incident> Incidents { get; init; } = [];
+
     public ReplicationVitals Replication { get; init; } = new();
 
     public string StateOf(SiteStatus site) => AgentApi.StateOf(site, At, SilentAfter);

@@ -162,7 +162,8 @@ public sealed partial class Agent : IAgent, IAgentStatus
         var commands = _replication.LongCommands;
         var members = new MembersApi(_settings.Site, _members, commands, _settings.Mesh.NatsUrl is not null, _context.Time);
         var ping = new PingApi(this, new LinkMeter(_mesh.Node, _deadlines, _context.Time), _membership.DialingOf);
-        var api = new AgentApi(this, _context.Time, AgentHealth.SilentAfter, status, _replication, members, ping, commands);
+        var incidents = new IncidentsApi(_settings.Site, _replication.Incidents);
+        var api = new AgentApi(this, _context.Time, AgentHealth.SilentAfter, status, incidents, _replication, members, ping, commands);
         return new DashboardHandler(_settings.Site, new ApiHandler(api, new ChangeGuard(_settings.Site, _settings.ApiGroup)));
     }
 

@@ -30,6 +30,7 @@ internal sealed partial class AgentHealth(
         Services = Array.ConvertAll(_services, VitalsOf),
         Disk = DiskOf(context.Data.Path),
         Certificates = [.. _configured, .. members.CertificateEnds()],
+        Incidents = replication.Incidents.All,
         Replication = replication.Opened?.Vitals.Read() ?? new(),
     };
 
@@ -56,6 +57,7 @@ internal sealed partial class AgentHealth(
     {
         try
         {
+            replication.Incidents.KeepUnkept();
             lock (tracker) tracker.Observe(AlertRules.Holding(Read()), context.Time.GetElapsedTime(0));
         }
         catch (IOException e)

@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using System.Security.Cryptography;
 using Cheops.Agent.Api;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Health;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Logging;
 using Cheops.Agent.Membership;
@@ -13,6 +14,7 @@ using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Consensus;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Merging.Storage;
+using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
 using Cheops.Agent.Tracing;
 using Cheops.Agent.Transport;
@@ -47,6 +49,10 @@ internal sealed class AgentReplication(
     /// <summary>What replicates; null while there is nobody to replicate with.</summary>
     public SiteReplication? Opened { get; private set; }
 
+    /// <summary>The site's incidents. They outlive its replication.</summary>
+    public IncidentBook Incidents { get; } =
+        new(context.Data.Read(IncidentBook.FileName), text => context.Data.Keep(IncidentBook.FileName, text), context.Time);
+
     /// <summary>The invited sites: who is gone for good is removed from among them, and from the groups here.</summary>
     public required Members Members { get; init; }
 
@@ -74,7 +80,7 @@ internal sealed class AgentReplication(
         var unreported = mayHaveReplicants ? new UnreportedMark(context.Data, warn) : null;
         _seal ??= CredentialSeal.Open(context.Data.PathOf("sealing.key"));
         _stores ??= await ReplicationStores.OpenAsync(
-            context.Data, context.Time, tell, warn, context.Recovering, () => unreported?.Set());
+            context.Data, context.Time, tell, TellDamage, context.Recovering, () => unreported?.Set());
         mesh.SetData(context.Data.Incarnation, _seal.PublicKey);
         var transport = new MeshGroupTransport(_site, context.Data.Incarnation, mesh, () => Members.Gone)
         {
@@ -94,7 +100,7 @@ internal sealed class AgentReplication(
             Mesh = mesh,
             Table = _stores.Table,
             Journal = _stores.Journal,
-            MergeStorage = new(visit => FasterOperationLog.Open(merge, visit, MergeStorage.Options), Directory.Exists(merge))
+            MergeStorage = new((visit, lost) => FasterOperationLog.Open(merge, visit, MergeStorage.Options, lost), Directory.Exists(merge))
             {
                 Incarnation = context.Data.Incarnation,
                 IsCopy = isCopy,
@@ -122,12 +128,19 @@ internal sealed class AgentReplication(
             Tracer = Tracer,
             Loans = Loans,
             Lent = Lent,
+            Incidents = Incidents,
             Warn = (name, line) => _log.Event(LogLevel.Warning, name, line),
         });
         Opened = opened;
         mesh.HoldsReplicants = () => opened.Index.Any;
         mesh.Partners = () => opened.Administration.Members;
         _api = opened.Api;
+    }
+
+    private void TellDamage(string what)
+    {
+        _log.Event(LogLevel.Warning, nameof(DataDamaged), what);
+        Incidents.Raise(what, what);
     }
 
     // An agent must start on a full disk too.

@@ -35,7 +35,7 @@ internal sealed class ReplicationStores : IAsyncDisposable
     /// <param name="data">The data directory.</param>
     /// <param name="time">The clock.</param>
     /// <param name="tell">Told what was recovered.</param>
-    /// <param name="warn">Told what was found damaged.</param>
+    /// <param name="warn">Told what is found damaged, also after the start.</param>
     /// <param name="step">Called again and again as long as it gets on.</param>
     /// <param name="beforeLoss">Called before a log is begun anew, or loses a part.</param>
     /// <exception cref="IOException">Something cannot be opened; the message says what and what to do.</exception>
@@ -56,6 +56,8 @@ internal sealed class ReplicationStores : IAsyncDisposable
             (log, groups, journal) = OpenLog();
         }
 
+        log.DamageFound = () => warn("a record of the operation log has changed on the disk: restart the agent, which cuts the log there");
+        table.DamageFound = () => warn("the replicant table has changed on the disk: restart the agent, which builds it anew");
         var stores = new ReplicationStores(log, groups, journal, table, new FileContentStore(data.PathOf("contents"), time));
         tell(
             $"recovered {log.Recovery.Records} records of the operation log ({log.DiskBytes >> 20} MiB), groups: {groups.GroupCount}, "
@@ -82,8 +84,14 @@ internal sealed class ReplicationStores : IAsyncDisposable
             beforeLoss?.Invoke();
             if (lost is null && data.IsNew) return;
             var hadLog = lost is not null || Directory.Exists(data.PathOf("table"));
+            if (hadLog)
+            {
+                warn(
+                    $"{lost?.ToString() ?? "the operation log is gone"}; "
+                    + "this site has a new incarnation and votes in no group before the others have let it in again");
+            }
+
             data.Renew();
-            if (hadLog) warn($"{lost?.ToString() ?? "the operation log is gone"}; this site has a new incarnation and votes in no group before the others have let it in again");
         }
     }
 

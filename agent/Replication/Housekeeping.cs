@@ -22,9 +22,12 @@ internal sealed class Housekeeping(ReplicationContext context, IReplicationProto
             {
                 return;
             }
-            catch (Exception e) when (e is IOException or TimeoutException or OperationCanceledException)
+#pragma warning disable CA1031 // Without this timer nothing is retried, transferred or made durable any more.
+            catch (Exception e)
+#pragma warning restore CA1031
             {
-                context.Events.Publish(new HousekeepingFailed(e.Message));
+                var isForeseen = e is IOException or TimeoutException or OperationCanceledException;
+                context.Events.Publish(new HousekeepingFailed(isForeseen ? e.Message : e.ToString()));
             }
         }
     }

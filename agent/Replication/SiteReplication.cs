@@ -60,6 +60,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             Closing = _closing.Token,
         };
         ReplicationLog.Subscribe(context, parts.Warn);
+        context.Events.Subscribe<IncidentNotice>(one => parts.Incidents?.Raise(one.Subject, ReplicationLog.LineFor(one, parts.Site)));
 
         // The index, the way to the services, and execution.
         var groups = new GroupRegistry(context);

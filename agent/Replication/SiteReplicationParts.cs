@@ -1,4 +1,5 @@
 using Cheops.Agent.Api;
+using Cheops.Agent.Health;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Profiles;
@@ -83,6 +84,9 @@ internal sealed class SiteReplicationParts
 
     /// <summary>Runs the long commands, and serves their progress; null where no API does.</summary>
     public LongCommands? LongCommands { get; init; }
+
+    /// <summary>Keeps what may have cost a change; null where only the log tells of it.</summary>
+    public IncidentBook? Incidents { get; init; }
 
     /// <summary>Writes a warning to the log: the name of its event, and its line.</summary>
     public required Action<string, string> Warn { get; init; }

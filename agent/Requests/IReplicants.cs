@@ -17,6 +17,9 @@ internal interface IReplicants
     /// <returns>Null when the request may go on; else why it is not known, for a person.</returns>
     ValueTask<string?> WhyUnknownAsync(string service, ReadOnlyMemory<byte> path, bool isRead);
 
+    /// <summary>Why the replicant that a path names is not served, since its group's data cannot be read; else null.</summary>
+    string? WhyUnreadable(string service, ReadOnlySpan<byte> path) => null;
+
     /// <summary>Whether all is known that was known before the start: asked first, since it costs nothing.</summary>
     bool AreKnown { get; }
 
@@ -58,6 +61,12 @@ internal static class ReplicantsOfRequests
     public static async ValueTask<bool> IsKnownAsync(this IReplicants replicants, Exchange exchange, string service)
     {
         if (replicants.AreKnown || !replicants.Index.MayName(service, exchange.ResourcePath)) return true;
+        if (replicants.WhyUnreadable(service, exchange.ResourcePath) is { } unreadable)
+        {
+            await exchange.RespondAsync(RequestProblems.GroupUnreadable(unreadable));
+            return false;
+        }
+
         if (await replicants.WhyUnknownAsync(service, exchange.ResourcePath.ToArray(), RequestPlanner.IsRead(exchange.Request)) is not { } why) return true;
         await exchange.RespondAsync(RequestProblems.NotKnownYet(why));
         return false;

@@ -98,6 +98,16 @@ internal static class RequestProblems
         RetryAfter = 1,
     };
 
+    public static Problem GroupUnreadable(string detail) => new()
+    {
+        Kind = "group-unreadable",
+        Title = "The site cannot read its data of this replicant's group",
+        Status = 503,
+        Detail = detail,
+        Stage = Stage.Plan,
+        RetrySafe = true,
+    };
+
     public static Problem NoReplicant(string site) => new()
     {
         Kind = "no-replicant",

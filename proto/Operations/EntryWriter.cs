@@ -95,11 +95,21 @@ public ref struct EntryReader(ReadOnlyMemory<byte> bytes)
     /// <summary>Whether something did not fit.</summary>
     public bool Failed { get; private set; }
 
+    /// <summary>Whether it was written by a newer version: the first misfit is an unknown kind or version.</summary>
+    public bool IsNewer { get; private set; }
+
     /// <summary>Whether everything was read and nothing is left.</summary>
     public readonly bool IsWhole => !Failed && _rest.IsEmpty;
 
     /// <summary>Fails the whole unless what was read is valid.</summary>
     public void Require(bool isValid) => Failed |= !isValid;
+
+    /// <summary>Fails the whole, as <see cref="IsNewer"/>, unless a kind or version that was read is known.</summary>
+    public void RequireKnown(bool isKnown)
+    {
+        IsNewer |= !Failed && !isKnown;
+        Require(isKnown);
+    }
 
     /// <summary>Reads one byte.</summary>
     public byte Byte() => Take(1) is { Length: 1 } span ? span[0] : (byte)0;

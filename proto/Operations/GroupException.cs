@@ -42,6 +42,14 @@ public enum GroupError
 public sealed class GroupException(GroupError error, string detail, bool surelyNotCommitted = true, Exception? cause = null)
     : IOException(detail, cause)
 {
+    /// <summary>The refusal to store what its reader would refuse.</summary>
+    /// <param name="limit">The limit that it exceeds; null when that is not known.</param>
+    /// <param name="isOfExecuted">Whether a service may have executed the change already.</param>
+    public static GroupException NotReadable(string? limit, bool isOfExecuted) => new(
+        GroupError.TooLarge,
+        $"it is not recorded, since no site could read it: {limit ?? "an id, a path or a document exceeds the limit of its format"}",
+        surelyNotCommitted: !isOfExecuted);
+
     /// <summary>The kind of error.</summary>
     public GroupError Error { get; } = error;
 

@@ -42,7 +42,7 @@ public sealed record Operation
     /// <summary>The operator whose changes each site accepts alone (<c>&amp;~</c>).</summary>
     public const byte Mergeable = 2;
 
-    private const int MethodSizeMax = 32;
+    private const int MethodSizeMax = 32, ResourceSizeMax = Bounds.ServiceNameLengthMax * 4;
 
     /// <summary>Its id.</summary>
     public required OperationId Id { get; init; }
@@ -112,6 +112,8 @@ public sealed record Operation
         TooLong(Replicant.MetaId, Bounds.LocalIdSizeMax) ? $"the id in its path has more than {Bounds.LocalIdSizeMax} bytes"
         : TooLong(Method, MethodSizeMax) ? $"its method has more than {MethodSizeMax} bytes"
         : TooLong(Target, Bounds.TargetSizeMax) || TooLong(Replicant.Collection, Bounds.TargetSizeMax) ? $"its target has more than {Bounds.TargetSizeMax} bytes"
+        : Kind != OperationKind.Delete && Replicant.ExceededLimit() is { } ofKey ? ofKey
+        : TooLong(Resource, ResourceSizeMax) ? $"the name of its kind in the profile has more than {ResourceSizeMax} bytes"
         : Headers.Length > Bounds.HeadSizeMax ? $"its fields have more than {Bounds.HeadSizeMax} bytes"
         : Body.Length > Bounds.BodyMemorySizeMax ? $"its body, with ids translated, has more than {Bounds.BodyMemorySizeMax} bytes"
         : UserNames.SizeOf(User, UserGroups) > Bounds.RecordedUserSizeMax
@@ -154,7 +156,7 @@ public sealed record Operation
             AtUnixMs = reader.Number(),
             Origin = reader.Text(Bounds.SiteNameLengthMax),
             Replicant = ReplicantKey.Read(ref reader),
-            Resource = reader.Text(Bounds.ServiceNameLengthMax * 4),
+            Resource = reader.Text(ResourceSizeMax),
             Method = reader.Text(MethodSizeMax),
             Target = reader.Text(Bounds.TargetSizeMax),
             Headers = reader.Bytes(Bounds.HeadSizeMax),
@@ -203,7 +205,7 @@ public sealed record Operation
 
     private static ImmutableArray<(string, ReadOnlyMemory<byte>)> ReadCredentials(ref EntryReader reader)
     {
-        var count = reader.Count(Bounds.GroupSitesMax);
+        var count = reader.Count(Bounds.GroupSitesReadMax);
         var credentials = ImmutableArray.CreateBuilder<(string, ReadOnlyMemory<byte>)>(count);
         for (var i = 0; i < count; i++) credentials.Add((reader.Text(Bounds.SiteNameLengthMax), reader.Bytes(Bounds.SealedSizeMax)));
         return credentials.MoveToImmutable();

@@ -1,3 +1,5 @@
+using System.Text;
+
 namespace Cheops.Proto.Operations;
 
 /// <summary>Names a replicant: the same at every site.</summary>
@@ -8,6 +10,13 @@ public sealed record ReplicantKey(string Service, string Collection, string Meta
 {
     /// <inheritdoc/>
     public override string ToString() => $"{Service} {Collection}/{MetaId}";
+
+    /// <summary>What of it is too long for an entry or for the table, for a person; null when it fits.</summary>
+    public string? ExceededLimit() =>
+        Encoding.UTF8.GetByteCount(MetaId) > Bounds.LocalIdSizeMax ? $"the id in its path has more than {Bounds.LocalIdSizeMax} bytes"
+        : Encoding.UTF8.GetByteCount(Collection) + 1 + Uri.EscapeDataString(MetaId).Length > Bounds.ReplicantPathSizeMax
+            ? $"its path has more than {Bounds.ReplicantPathSizeMax} bytes"
+        : null;
 
     internal void Write(EntryWriter writer) => writer.Text(Service).Text(Collection).Text(MetaId);
 

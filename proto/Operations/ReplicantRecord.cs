@@ -123,11 +123,12 @@ public sealed record ReplicantRecord
         var method = reader.Text(32);
         var user = reader.Text(Bounds.UserSizeMax);
         var userGroups = reader.Texts(Bounds.UserSizeMax / sizeof(int), Bounds.UserSizeMax);
-        var count = reader.Count(Bounds.GroupSitesMax);
+        var count = reader.Count(Bounds.GroupSitesReadMax);
         var ids = ImmutableSortedDictionary.CreateBuilder<string, string>(StringComparer.Ordinal);
         for (var i = 0; i < count; i++) ids[reader.Text(Bounds.SiteNameLengthMax)] = reader.Text(Bounds.LocalIdSizeMax);
         var sameness = ImmutableSortedDictionary.CreateBuilder<string, string>(StringComparer.Ordinal);
-        for (var left = version == First ? 0 : reader.Count(Bounds.GroupSitesMax); left > 0; left--) sameness[reader.Text(Bounds.SiteNameLengthMax)] = reader.Text(Bounds.IdentitySizeMax);
+        for (var left = version == First ? 0 : reader.Count(Bounds.GroupSitesReadMax); left > 0; left--)
+            sameness[reader.Text(Bounds.SiteNameLengthMax)] = reader.Text(Bounds.IdentitySizeMax);
         var flags = version == First ? (byte)0 : reader.Byte();
         var earlier = (flags & Before) == 0 ? null : new EarlierReplica(reader.Id(), reader.Text(Bounds.LocalIdSizeMax), reader.Text(Bounds.IdentitySizeMax));
         var shares = version >= WithShares ? reader.Text(Bounds.SharesSizeMax) : "";

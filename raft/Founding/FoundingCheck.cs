@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Cheops.Proto;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Raft.Founding;
@@ -11,7 +10,8 @@ internal static class FoundingCheck
     /// <exception cref="GroupException">It makes no sense.</exception>
     public static GroupFounding Of(string self, ImmutableArray<string> sites, string? witness)
     {
-        if (sites.Length is 0 or > Bounds.GroupSitesMax || !sites.Contains(self))
+        GroupSize.Require(sites.Length);
+        if (!sites.Contains(self))
             throw new GroupException(GroupError.NotMember, $"{self} is none of {string.Join(", ", sites)}");
         if (witness is not null && (sites.Length != 2 || sites.Contains(witness)))
             throw new GroupException(GroupError.NotFounded, "a witness is for two sites, and none of them");

@@ -30,13 +30,14 @@ public sealed class GroupLogRecovery
     /// <param name="position">Its position.</param>
     /// <param name="record">The record without its payload.</param>
     /// <param name="payload">Its payload.</param>
-    /// <exception cref="InvalidDataException">The record is whole, but says what no group can mean.</exception>
+    /// <exception cref="InvalidDataException">The record of the sites that were met is whole, and unsound.</exception>
     public void Visit(long position, in LogRecord record, ReadOnlySpan<byte> payload)
     {
         if (record.Kind > 127) return;
         if ((GroupRecordKind)record.Kind == GroupRecordKind.Met)
         {
-            foreach (var (site, incarnation) in MetSites.Read(payload) ?? throw Unsound(position, record)) Met[site] = incarnation;
+            foreach (var (site, incarnation) in MetSites.Read(payload) ?? throw new InvalidDataException(Unsound(position, record)))
+                Met[site] = incarnation;
             MetPosition = position;
             return;
         }
@@ -46,13 +47,14 @@ public sealed class GroupLogRecovery
             Groups.Add(record.Group, group = new RecoveredGroup { OldestPosition = position });
         }
 
-        if (!Take(group, position, record, payload)) throw Unsound(position, record);
+        if (group.Problem is null && !Take(group, position, record, payload)) group.Problem = Unsound(position, record);
     }
 
     /// <summary>Whether the log lacks entries that machines need: a machine was lost, and what it stood for is let go of.</summary>
     /// <param name="neededFrom">Index from which on a group's machine needs its entries.</param>
     public bool Lacks(Func<GroupId, long> neededFrom) =>
-        Groups.Any(one => neededFrom(one.Key) < Math.Max(one.Value.Entries.First, (one.Value.Begin?.Index ?? 0) + 1));
+        Groups.Where(static one => one.Value.Problem is null)
+            .Any(one => neededFrom(one.Key) < Math.Max(one.Value.Entries.First, (one.Value.Begin?.Index ?? 0) + 1));
 
     private static bool Take(RecoveredGroup group, long position, in LogRecord record, ReadOnlySpan<byte> payload)
     {
@@ -134,6 +136,6 @@ public sealed class GroupLogRecovery
         group.CommitIndex = Math.Max(group.CommitIndex, known);
     }
 
-    private static InvalidDataException Unsound(long position, in LogRecord record) => new(
-        $"the record at position {position} of the operation log, of kind {record.Kind} and index {record.Index}, is whole but unsound");
+    private static string Unsound(long position, in LogRecord record) =>
+        $"the record at position {position} of the operation log, of kind {record.Kind} and index {record.Index}, is whole but unsound";
 }

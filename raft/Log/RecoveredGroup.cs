@@ -8,6 +8,9 @@ internal sealed class RecoveredGroup
     /// <summary>How it was founded; null when that is not known.</summary>
     public FoundingRecord? Founding { get; set; }
 
+    /// <summary>Which of its records says what no group can mean; null when all are sound.</summary>
+    public string? Problem { get; set; }
+
     /// <summary>Where its entries are.</summary>
     public EntryIndex Entries { get; } = new();
 
@@ -36,9 +39,10 @@ internal sealed class RecoveredGroup
     public (long Index, long Term)? Restoring { get; set; }
 
     /// <summary>Puts together what was found, when all of it was.</summary>
-    /// <exception cref="InvalidDataException">Entries are missing that were not let go of.</exception>
+    /// <exception cref="InvalidDataException">A record is unsound, or entries are missing that were not let go of.</exception>
     public void Complete()
     {
+        if (Problem is not null) throw new InvalidDataException(Problem);
         if (Begin is { } begin) BeginAfter(begin.Index, begin.Term);
         for (var index = Math.Max(Again.First, Entries.First); index <= Math.Min(Again.Last, Entries.Last); index++)
         {

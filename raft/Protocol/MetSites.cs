@@ -30,7 +30,7 @@ internal static class MetSites
             var length = bytes[0];
             if (length is 0 or > Bounds.SiteNameLengthMax || bytes.Length < 1 + length + Incarnation.Size) return null;
             var name = bytes[1..(1 + length)];
-            if (!Ascii.IsValid(name) || sites.Count >= Bounds.SiteCountMax) return null;
+            if (!Ascii.IsValid(name)) return null;
             sites.Add(new(Encoding.ASCII.GetString(name), Incarnation.Read(bytes[(1 + length)..])));
             bytes = bytes[(1 + length + Incarnation.Size)..];
         }

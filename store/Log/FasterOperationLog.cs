@@ -109,6 +109,9 @@ public sealed class FasterOperationLog : IOperationLog
     /// <inheritdoc/>
     public LogRecovery Recovery { get; }
 
+    /// <summary>Told when a read finds that a record has changed on the disk since the start.</summary>
+    public Action? DamageFound { get; set; }
+
     /// <inheritdoc/>
     public long Begin => Volatile.Read(ref _durableBegin);
 
@@ -195,6 +198,7 @@ public sealed class FasterOperationLog : IOperationLog
         var (bytes, length) = await _log.ReadAsync(position, token: cancellation);
         if (bytes is not null && LogRecord.Read(bytes.AsMemory(0, length), out var record) == LogRecordStatus.Understood) return record;
         if (position < Begin) throw NoRecord(position);
+        if (_device.ReadFailure is null) DamageFound?.Invoke();
         throw new OperationLogException(
             _device.ReadFailure is null ? OperationLogError.Damaged : OperationLogError.Failed,
             $"the record at position {position} cannot be read: {_device.ReadFailure?.Message ?? "it is not what was written"}",

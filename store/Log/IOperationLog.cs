@@ -104,6 +104,9 @@ public sealed record LogRecovery(long Records, long Begin, long Until, LogDamage
 /// </param>
 public sealed record LogDamage(LogDamageReason Reason, long Position, long RecordsLost)
 {
+    /// <summary>The intact records behind the damage, oldest first (<see cref="OperationLogOptions.ReadsBehindDamage"/>).</summary>
+    public IReadOnlyList<LogRecord> Behind { get; init; } = [];
+
     /// <summary>For a person.</summary>
     public override string ToString() => Reason == LogDamageReason.CommitSlot
         ? $"a commit slot of the operation log is damaged: records from position {Position} on may be lost"

@@ -36,7 +36,10 @@ internal static class LogOpening
             scan.Run(opened.Log, visit);
             if (opened.Device.ReadFailure is { } failure)
                 throw new OperationLogException(OperationLogError.Failed, $"the operation log cannot be read: {failure.Message}", failure);
-            if ((scan.Damage ?? suspect) is { } lost) beforeRepair?.Invoke(lost);
+            var lost = scan.Damage is { } found && options.ReadsBehindDamage
+                ? found with { Behind = tail.ReadIntact(found.Position, at.Until, scan.NextSequence) }
+                : scan.Damage ?? suspect;
+            if (lost is not null) beforeRepair?.Invoke(lost);
         }
         catch
         {
@@ -46,7 +49,9 @@ internal static class LogOpening
 
         if (scan.Damage is null)
         {
-            slots.Keep();
+            // A damaged slot is told of once, also where nothing is appended afterwards.
+            if (suspect is null) slots.Keep();
+            else slots.Rewrite(at);
             return opened with { Recovery = new LogRecovery(scan.Records, at.Begin, at.Until, suspect) };
         }
 
@@ -73,11 +78,13 @@ internal static class LogOpening
                 "both commit slots of the operation log are damaged; move its files away, and this site is brought up anew by the others");
         }
 
-        beforeRepair?.Invoke(null);
-        // Segments of a log that never committed hold nothing that was acknowledged.
-        foreach (var segment in files.List()) files.Remove(segment);
+        // A log has its slots before its first segment, so segments without any have lost them.
+        var segments = files.List();
+        var lost = segments.Count > 0 ? new LogDamage(LogDamageReason.CommitSlot, FirstPosition, 0) : null;
+        beforeRepair?.Invoke(lost);
+        foreach (var segment in segments) files.Remove(segment);
         slots.Rewrite(new LogExtent(1, FirstPosition, FirstPosition, 1, 1));
-        return OpenAt(files, options, slots);
+        return OpenAt(files, options, slots) with { Recovery = new LogRecovery(0, FirstPosition, FirstPosition, lost) };
     }
 
     private static OpenedLog OpenAt(ISegmentFiles files, OperationLogOptions options, CommitSlots slots)

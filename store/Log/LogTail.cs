@@ -79,6 +79,34 @@ internal sealed unsafe class LogTail : IDisposable
         };
     }
 
+    /// <summary>Finds the intact records behind a damaged one. No length is trusted, so each possible place is tried.</summary>
+    /// <param name="from">The position of the damaged record.</param>
+    /// <param name="until">The end of the log.</param>
+    /// <param name="sequence">The sequence of the damaged record.</param>
+    public List<LogRecord> ReadIntact(long from, long until, ulong sequence)
+    {
+        var found = new List<LogRecord>();
+        for (; from < until; from = PageAt(from) + _options.PageSize)
+        {
+            Read(PageAt(from));
+            var rest = Page[(int)(from - PageAt(from))..];
+            while (rest.Length >= LengthSize + LogRecord.HeaderSize)
+            {
+                var length = BinaryPrimitives.ReadInt32LittleEndian(rest);
+                rest = rest[LengthSize..];
+                if (length < LogRecord.HeaderSize || length > rest.Length) continue;
+                if (LogRecord.ReadHeader(rest[..length], out var record) != LogRecordStatus.Understood) continue;
+                if (record.Sequence <= sequence) continue;
+
+                found.Add(record with { Payload = rest[LogRecord.HeaderSize..length].ToArray() });
+                sequence = record.Sequence;
+                rest = rest[((length + 3) & ~3)..];
+            }
+        }
+
+        return found;
+    }
+
     /// <summary>Says that a record cannot be understood here.</summary>
     public static OperationLogException NewerVersion(long position) =>
         new(OperationLogError.Damaged, $"the operation log was written by a newer Cheops (position {position}); start that one");

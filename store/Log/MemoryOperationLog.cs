@@ -72,7 +72,8 @@ public sealed class MemoryOperationLog(bool syncsByItself = true) : IOperationLo
     /// <summary>The power goes: gives the log as the next start finds it, and lets nothing more reach this one.</summary>
     /// <param name="chance">How many of the records that were not durable are there all the same.</param>
     /// <param name="visit">Sees every record that is there.</param>
-    public MemoryOperationLog Crash(Random chance, LogRecordVisitor? visit = null)
+    /// <param name="damage">What the start is to find as lost; null for nothing.</param>
+    public MemoryOperationLog Crash(Random chance, LogRecordVisitor? visit = null, LogDamage? damage = null)
     {
         Fail();
         lock (_gate)
@@ -86,7 +87,7 @@ public sealed class MemoryOperationLog(bool syncsByItself = true) : IOperationLo
                 Begin = Begin,
                 DurableUntil = until,
                 Tail = until,
-                Recovery = new LogRecovery(kept.Length, Begin, until, null),
+                Recovery = new LogRecovery(kept.Length, Begin, until, damage),
                 _nextSequence = kept.Length == 0 ? _nextSequence : kept[^1].Value.Sequence + 1,
             };
             foreach (var (position, record) in kept)

@@ -22,6 +22,9 @@ internal sealed class CheckedSegmentFiles(ISegmentFiles files, long segmentSize)
     private readonly byte[] _copy = GC.AllocateUninitializedArray<byte>(CopySize);
     private int _count = files.List().Count;
 
+    /// <summary>Told when a block is not what was written.</summary>
+    public Action? DamageFound { get; set; }
+
     /// <summary>Bytes of a segment.</summary>
     public long SegmentSize => segmentSize;
 
@@ -72,9 +75,11 @@ internal sealed class CheckedSegmentFiles(ISegmentFiles files, long segmentSize)
         {
             // The block may have been on its way to the disk.
             files.Read(segment, offset, bytes);
-            if (!IsKnown(known, offset, bytes))
-                throw new SegmentDamagedException($"segment {segment} has changed on the disk between {offset} and {offset + bytes.Length}");
+            if (IsKnown(known, offset, bytes)) return;
         }
+
+        DamageFound?.Invoke();
+        throw new SegmentDamagedException($"segment {segment} has changed on the disk between {offset} and {offset + bytes.Length}");
     }
 
     /// <summary>Zeros what is behind a position, up to the end of its page, and forgets what it knew of it.</summary>

@@ -84,6 +84,13 @@ public sealed class FasterReplicantTable : IReplicantTable
     /// <inheritdoc/>
     public string? Damage { get; }
 
+    /// <summary>Told when a read finds that the table has changed on the disk since the start.</summary>
+    public Action? DamageFound
+    {
+        get => _opened.Files.DamageFound;
+        set => _opened.Files.DamageFound = value;
+    }
+
     /// <inheritdoc/>
     public long Count => _writer.Count;
 

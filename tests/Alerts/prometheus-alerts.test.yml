@@ -203,6 +203,21 @@ tests:
               description: "Run 'cheops operations' at that site: it says what the operations wait for."
       - {alertname: CheopsMemberLagging, eval_time: 10m}
 
+  - name: CheopsIncident
+    interval: 1m
+    input_series:
+      - {series: 'cheops_incidents{instance="a:7070"}', values: "0+0x1 1+0x7 0+0x2"}
+    alert_rule_test:
+      - {alertname: CheopsIncident, eval_time: 1m}
+      - alertname: CheopsIncident
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: "a:7070"}
+            exp_annotations:
+              summary: "Damaged data or interrupted changes at a:7070: 1"
+              description: "Run 'cheops incidents' and 'cheops replicants check --wait', repair what differs, and dismiss each incident."
+      - {alertname: CheopsIncident, eval_time: 10m}
+
   - name: CheopsConflicts
     interval: 1m
     input_series:

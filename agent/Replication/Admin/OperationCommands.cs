@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 using Cheops.Agent.Api;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
@@ -79,7 +80,8 @@ internal sealed class OperationCommands(
                     + "what is not decided yet can be skipped");
             }
         }
-        else if (localId.Length > Bounds.LocalIdSizeMax || (how == Resolve.Done && localId.Length == 0 && LacksLocalId(operation, site)))
+        else if (Encoding.UTF8.GetByteCount(localId) > Bounds.LocalIdSizeMax
+            || (how == Resolve.Done && localId.Length == 0 && LacksLocalId(operation, site)))
         {
             var advice = $"tell with localId (--local-id) which id the service at {site} gave it, of at most {Bounds.LocalIdSizeMax} bytes";
             return ApiAnswer.Failure(_site, 422, "local-id", "The id of what was created is needed", advice);

@@ -133,6 +133,7 @@ internal sealed class SiteCommands(
         var (key, resource) = finder.ResourceAt(path, service) ?? throw new CommandException(404, unknown);
 
         ImmutableArray<string> sites = [.. added.AddRange(how.Away).Append(_site).Distinct().Order(StringComparer.Ordinal)];
+        if ((GroupSize.WhyTooLarge(sites.Length) ?? key.ExceededLimit()) is { } limit) throw new CommandException(422, limit);
         await context.Mesh.ReachAllAsync(sites);
         context.RequireTogether(key.Service, sites);
         var group = await groups.ProtocolOf(how.Operator).OpenAsync(sites, cancellation);
@@ -172,6 +173,8 @@ internal sealed class SiteCommands(
     private async Task<Change> AddSiteAsync(ReplicantRecord record, string added, Addition how, CancellationToken cancellation)
     {
         var (group, key) = (groups.Require(record), record.Key);
+        if (!group.Sites.Contains(added) && GroupSize.WhyTooLarge(group.RemainingSites.Length + 1) is { } limit)
+            throw new CommandException(422, limit);
         await context.Mesh.ReachAllAsync([added]);
         context.RequireTogether(key.Service, group.Sites.Add(added));
         var site = group.Sites.Contains(added) ? context.Mesh.Sites.FirstOrDefault(known => known.Name == added) : RequireUp(added);

@@ -21,6 +21,7 @@ internal sealed class HandoverRequests(ProtocolParts parts, GroupRegistry groups
     {
         if (_gate.Find(record.Key) is not { } open || open.Handover.Operator != newOperator || !open.Handover.To.SequenceEqual(to))
         {
+            if (GroupSize.WhyTooLarge(to.Length) is { } limit) throw new CommandException(422, limit);
             var from = groups.Require(record).RemainingSites;
             var staying = from.RemoveAll(site => !to.Contains(site) || !record.LocalIds.ContainsKey(site));
             if (!from.Contains(_context.Site)) throw new CommandException(409, $"{_context.Site} was removed: run this at another site");

@@ -18,7 +18,8 @@ internal sealed class SiteAdministration(GroupRegistry groups, HandoverGate gate
     private IEnumerable<IGroupAdministration> All => groups.Protocols.Select(static protocol => protocol.Administration);
 
     /// <inheritdoc cref="IGroupAdministration.DescribeGroups"/>
-    public IEnumerable<GroupView> DescribeGroups() => All.SelectMany(static one => one.DescribeGroups());
+    public IEnumerable<GroupView> DescribeGroups() =>
+        groups.Unreadable.All.Concat(All.SelectMany(static one => one.DescribeGroups())).DistinctBy(static group => group.Id);
 
     /// <inheritdoc cref="IGroupAdministration.LeadAsync"/>
     public Task LeadAsync(GroupId group, string site, CancellationToken cancellation) => Of(group)!.LeadAsync(group, site, cancellation);

@@ -217,7 +217,9 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
     private ReplicantRecord? Read(ReadOnlySpan<byte> recordKey)
     {
         var value = new ArrayBufferWriter<byte>(256);
-        return table.TryGet(recordKey, value) ? ReplicantRecord.Decode(value.WrittenMemory) : null;
+        return recordKey.Length <= Bounds.TableKeySizeMax && table.TryGet(recordKey, value)
+            ? ReplicantRecord.Decode(value.WrittenMemory)
+            : null;
     }
 
     // ---- look-ups by id ----

@@ -34,6 +34,7 @@ internal sealed class MergeGroup : ISiteGroup
         (Conflicts, Deletions, _upkeep) = (new(parts.Context, Store), new(parts), new(parts));
         _recorder = new(parts, Deletions, _mirror.Release);
         _local = new(parts, _recorder);
+        Salvaged = new(parts, _recorder);
         _runner = new(parts, _local, new RemoteChanges(parts, new RemoteValues(parts), Deletions), _upkeep);
         Partners = new(parts.Context.Mesh, Store);
         Peers = [.. Sites.Remove(parts.Site).Select(site => new PeerSync(parts.Context, Store, Partners, client, site, WakeAll))];
@@ -45,6 +46,8 @@ internal sealed class MergeGroup : ISiteGroup
     public ConflictBook Conflicts { get; }
 
     public Deletions Deletions { get; }
+
+    public SalvagedCreates Salvaged { get; }
 
     public ImmutableArray<PeerSync> Peers { get; }
 
@@ -95,6 +98,7 @@ internal sealed class MergeGroup : ISiteGroup
         }
 
         Roster.Tick();
+        Salvaged.Tick();
         Conflicts.Refresh();
         Deletions.Tick();
         return _mirror.TickAsync(_backlog);
@@ -253,7 +257,15 @@ internal sealed class MergeGroup : ISiteGroup
     // It goes on when the client has stopped waiting.
     private async Task<ExecutionOutcome> MakeAsync(Turn turn, Operation operation)
     {
-        using (turn) return await _local.MakeAsync(turn.Slot, operation);
+        try
+        {
+            using (turn) return await _local.MakeAsync(turn.Slot, operation);
+        }
+        catch (Exception e)
+        {
+            _parts.Context.NoteInterrupted(operation.Replicant, operation.Id, e);
+            throw;
+        }
     }
 
     // A user is to see the changes that have arrived, unless they wait for something.

@@ -36,6 +36,9 @@ internal sealed class MergeProtocol : IReplicationProtocol
     private int _ticks;
     private bool _isStarted;
 
+    // A compaction would drop the frames of a group that is set aside.
+    private bool _mayCompact = true;
+
     public MergeProtocol(ProtocolParts parts, MergeStorage storage, MergeLog log, RequestBuilder requests, DirectSender sender)
     {
         (_parts, _storage, _log, _compactor) = (parts, storage, log, new(log));
@@ -69,12 +72,18 @@ internal sealed class MergeProtocol : IReplicationProtocol
 
     public MergeGroup? FindGroup(GroupId id) => _groups.TryGetValue(id, out var group) ? group : null;
 
-    public Task<ISiteGroup> OpenAsync(ImmutableArray<string> sites, CancellationToken cancellation) =>
-        Task.FromResult<ISiteGroup>(Open(sites));
+    public Task<ISiteGroup> OpenAsync(ImmutableArray<string> sites, CancellationToken cancellation)
+    {
+        GroupSize.Require(sites.Length);
+        return Task.FromResult<ISiteGroup>(Open(sites));
+    }
 
     public Task StartAsync()
     {
-        var isDamaged = _log.Recover(frame => StoreFrames.Replay(frame, id => FindGroup(id)?.Store, sites => Open(sites).Store));
+        var recovery = new MergeRecovery(_parts.Context, id => FindGroup(id)?.Store, sites => Open(sites).Store);
+        var isDamaged = recovery.Run(_log);
+        foreach (var (id, reason) in recovery.Unreadable) SetAside(id, reason);
+        foreach (var ofOne in recovery.Salvaged.GroupBy(static one => one.Group)) FindGroup(ofOne.Key)?.Salvaged.Keep(ofOne);
         foreach (var store in All.Select(static group => group.Store))
         {
             if (!isDamaged && !_storage.IsCopy && store.Incarnation == _storage.Incarnation) continue;
@@ -101,7 +110,7 @@ internal sealed class MergeProtocol : IReplicationProtocol
         }
 
         if (_upkeep.IsCompleted) _upkeep = ReportAsync(TickGroupsAsync());
-        if (_compaction.IsCompleted && _compactor.IsDue) _compaction = ReportAsync(_compactor.CompactAsync(Stores));
+        if (_mayCompact && _compaction.IsCompleted && _compactor.IsDue) _compaction = ReportAsync(_compactor.CompactAsync(Stores));
         return Task.CompletedTask;
 
         IEnumerable<RecordStore> Stores()
@@ -136,8 +145,10 @@ internal sealed class MergeProtocol : IReplicationProtocol
     {
         lock (_gate)
         {
-            if (FindGroup(GroupId.Of(sites.AsSpan(), Operation.Mergeable)) is { } known) return known;
+            var id = GroupId.Of(sites.AsSpan(), Operation.Mergeable);
+            if (FindGroup(id) is { } known) return known;
 
+            _parts.Context.Unreadable.RequireReadable(id);
             var writer = BinaryPrimitives.ReadInt64LittleEndian(_parts.Instance.Operations.Random());
             var store = new RecordStore(_parts.Context.Site, sites, _log, writer) { Incarnation = _storage.Incarnation };
             var steps = new StepParts(_parts, store, _documents, _writer) { IsEqualElsewhereAsync = IsEqualElsewhereAsync };
@@ -150,6 +161,22 @@ internal sealed class MergeProtocol : IReplicationProtocol
 
             All = All.Insert(All.Count(other => other.Id < group.Id), group);
             return _groups[group.Id] = group;
+        }
+    }
+
+    private void SetAside(GroupId id, string reason)
+    {
+        _groups.TryRemove(id, out var group);
+        (All, _mayCompact) = (All.RemoveAll(one => one.Id == id), false);
+        _parts.Context.Unreadable.Add(id, group?.Sites ?? [], Operation.Mergeable, reason);
+
+        // The table may be older than the records. A request for a replicant that it lacks would change this site's replica alone.
+        foreach (var slot in group?.Store.Slots ?? [])
+        {
+            if (slot.Key.MetaId.Length == 0 || _parts.Index.Find(id, slot.Key) is not null) continue;
+
+            var localId = slot.Record.ReplicaOf(_parts.Context.Site)?.Replicant.LocalIds.GetValueOrDefault(_parts.Context.Site);
+            _parts.Index.Expected.Expect(id, slot.Key, localId ?? "");
         }
     }
 

@@ -28,6 +28,8 @@ internal sealed class GroupRegistry(ReplicationContext context) : IGroupProgress
     /// <summary>Adds a protocol before its start. Protocols are built later, because they need the index, which needs this.</summary>
     public void Register(IReplicationProtocol protocol) => _protocols.Add(protocol);
 
+    public UnreadableGroups Unreadable => context.Unreadable;
+
     public IReadOnlyList<IReplicationProtocol> Protocols => _protocols;
 
     /// <summary>The protocol of an operator's replicants.</summary>
@@ -52,9 +54,10 @@ internal sealed class GroupRegistry(ReplicationContext context) : IGroupProgress
     }
 
     /// <summary>The group of a replicant that a command names.</summary>
-    /// <exception cref="CommandException">This site does not know the group yet.</exception>
-    public ISiteGroup Require(ReplicantRecord record) =>
-        Find(record.Group) ?? throw new CommandException(503, $"the group of {record.Key} is not known here yet; try again");
+    /// <exception cref="CommandException">This site does not know the group yet, or cannot read it.</exception>
+    public ISiteGroup Require(ReplicantRecord record) => Unreadable.WhyRefused(record.Group) is { } reason
+        ? throw new CommandException(503, reason)
+        : Find(record.Group) ?? throw new CommandException(503, $"the group of {record.Key} is not known here yet; try again");
 
     /// <inheritdoc cref="IReplicationProtocol.WaitForRecoveryAsync"/>
     public async Task<string?> WaitForRecoveryAsync(string service, ReadOnlyMemory<byte> path, bool isRead)

@@ -63,7 +63,7 @@ internal sealed record Handover(
         var read = new Handover(
             id,
             record,
-            [.. reader.Texts(Bounds.GroupSitesMax, Bounds.SiteNameLengthMax)],
+            [.. reader.Texts(Bounds.GroupSitesReadMax, Bounds.SiteNameLengthMax)],
             [.. reader.Texts(Bounds.GroupSitesMax, Bounds.SiteNameLengthMax)],
             reader.Byte(),
             (MoveOptions)reader.Byte(),

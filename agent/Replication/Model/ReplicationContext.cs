@@ -9,12 +9,15 @@ using Cheops.Agent.Tracing;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
+using Cheops.Store.Log;
 
 namespace Cheops.Agent.Replication.Model;
 
 /// <summary>The surroundings that every part of replication at one site shares.</summary>
 internal sealed class ReplicationContext
 {
+    public ReplicationContext() => Unreadable = new(Events);
+
     /// <summary>This site's name.</summary>
     public required string Site { get; init; }
 
@@ -31,6 +34,8 @@ internal sealed class ReplicationContext
     public Tracer? Tracer { get; init; }
 
     public ReplicationEvents Events { get; } = new();
+
+    public UnreadableGroups Unreadable { get; }
 
     public Transfers Transfers { get; init; } = new();
 
@@ -72,6 +77,23 @@ internal sealed class ReplicationContext
 
     /// <summary>Whether an operation's resource is of a kind that may run to an end, such as a job.</summary>
     public bool IsOfRun(OperationView operation) => ResourceOf(operation.Key, operation.Resource) is { Runs: true };
+
+    /// <summary>Opens an incident for an exception in a change that a service may have executed.</summary>
+    /// <remarks>
+    /// A lost response, a time-out and a site that is away are none: each protocol resolves those, or shows the change as in doubt. The
+    /// message of an unforeseen exception may have a service's text, so only its type is told.
+    /// </remarks>
+    public void NoteInterrupted(ReplicantKey key, OperationId operation, Exception error)
+    {
+        var told = error switch
+        {
+            GroupException { SurelyNotCommitted: false, Error: GroupError.TooLarge } => error.Message,
+            GroupException { SurelyNotCommitted: false, InnerException: OperationLogException } => error.Message,
+            IOException or OperationCanceledException or TimeoutException => null,
+            _ => error.GetType().Name,
+        };
+        if (told is not null && !Closing.IsCancellationRequested) Events.Publish(new ChangeInterrupted(key, operation, told));
+    }
 
     public DeadlineScope DeadlineIn(int ms, CancellationToken cancellation = default) => new(ms, Time, cancellation);
 

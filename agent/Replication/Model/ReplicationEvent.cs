@@ -27,6 +27,22 @@ internal sealed record ReplicaSuspected(ReplicantKey Key) : ReplicationEvent;
 /// <remarks>The name of the type is the line's <c>event</c>, and public.</remarks>
 internal abstract record Notice : ReplicationEvent;
 
+/// <summary>A notice that opens an incident too, since a change may be lost. Notices of one subject share an incident.</summary>
+internal abstract record IncidentNotice(string Subject) : Notice;
+
+/// <summary>Stored data are not what was written.</summary>
+internal sealed record DataDamaged(string What) : IncidentNotice(What);
+
+/// <summary>A group's data cannot be read, so this site serves none of its replicants.</summary>
+internal sealed record GroupUnreadable(GroupId Group, string Outage) : IncidentNotice($"group {Group}");
+
+/// <summary>An exception has interrupted a change that a service may have executed.</summary>
+internal sealed record ChangeInterrupted(ReplicantKey Key, OperationId Operation, string Error) : IncidentNotice($"change {Key}");
+
+/// <summary>The index lacks something of a committed entry.</summary>
+internal sealed record EntryIncomplete(ImmutableArray<string> Sites, long Index, string Reason)
+    : IncidentNotice($"entry {Index} of {string.Join(' ', Sites)}");
+
 /// <summary>An attempt did not succeed, and the operation is retried.</summary>
 internal sealed record OperationWaiting(OperationView Operation, string Reason) : Notice;
 
@@ -117,7 +133,8 @@ internal sealed record ReplicantsCutOff(string Reason, int Count, string Named) 
 internal sealed record WitnessMissing(ImmutableArray<string> Sites) : Notice;
 
 /// <summary>A group's log has an entry that this agent cannot read.</summary>
-internal sealed record EntrySkipped(ImmutableArray<string> Sites, long Index) : Notice;
+internal sealed record EntrySkipped(ImmutableArray<string> Sites, long Index)
+    : IncidentNotice($"entry {Index} of {string.Join(' ', Sites)}");
 
 /// <summary>A group could not record the removal of a site yet.</summary>
 internal sealed record RemovalNotRecorded(ImmutableArray<string> Sites, string Reason) : Notice;

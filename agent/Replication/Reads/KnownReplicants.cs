@@ -20,7 +20,13 @@ internal sealed class KnownReplicants(
     public StartHold? Hold { get; init; }
 
     /// <inheritdoc/>
-    public bool AreKnown => index.Expected.IsRecovered && deletions.IsEmpty;
+    public bool AreKnown => index.Expected.IsRecovered && deletions.IsEmpty && !context.Unreadable.MayHaveAny;
+
+    /// <inheritdoc/>
+    public string? WhyUnreadable(string service, ReadOnlySpan<byte> path) =>
+        context.Unreadable.MayHaveAny && (index.Find(service, path)?.Record?.Group ?? index.ExpectedAt(service, path)?.Group) is { } group
+            ? context.Unreadable.WhyRefused(group)
+            : null;
 
     /// <inheritdoc/>
     public async ValueTask<string?> WhyUnknownAsync(string service, ReadOnlyMemory<byte> path, bool isRead)

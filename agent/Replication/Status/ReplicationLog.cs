@@ -73,6 +73,11 @@ internal static class ReplicationLog
             + "until one is, nothing is changed at either while the other is not reached",
         EntrySkipped e =>
             $"entry {e.Index} of group {Group(e.Sites)} is not understood and was passed over: is this agent older than the others?",
+        EntryIncomplete e => $"entry {e.Index} of group {Group(e.Sites)} is not applied in full at {site}: {e.Reason}",
+        DataDamaged e => e.What,
+        GroupUnreadable e => $"group {e.Group}: {e.Outage}",
+        ChangeInterrupted e =>
+            $"operation {e.Operation} on {e.Key} was interrupted at {site}, whose service may have executed it: {e.Error}",
         RemovalNotRecorded e => $"replication: which sites were removed from {Group(e.Sites)} is not recorded yet: {e.Reason}",
         HousekeepingFailed e => $"replication: {e.Reason}",
         FinalCheckpointFailed e => $"replication: {e.Reason}; the next start applies the log's entries again",

@@ -42,8 +42,9 @@ internal sealed class VitalsReader(
             {
                 counted += group.OpenOperations;
                 Tally(group, members, failed);
-                var outage = _examples.ContainsKey(group.Id) ? group.Outage : "";
-                all.Add(new(string.Join(group.Operator == Operation.Mergeable ? " &~ " : " & ", group.Sites), group.Leader, outage));
+                var outage = _examples.ContainsKey(group.Id) || groups.Unreadable.WhyRefused(group.Id) is not null ? group.Outage : "";
+                var name = string.Join(group.Operator == Operation.Mergeable ? " &~ " : " & ", group.Sites);
+                all.Add(new(name.Length > 0 ? name : group.Id.ToString(), group.Leader, outage));
             }
 
             _failed = failed;

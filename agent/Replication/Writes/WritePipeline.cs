@@ -21,6 +21,7 @@ namespace Cheops.Agent.Replication.Writes;
 /// </summary>
 internal sealed class WritePipeline
 {
+    private readonly ReplicationContext _context;
     private readonly WriteResponder _responder;
     private readonly IBodyStore _bodies;
     private readonly Places _places;
@@ -49,11 +50,12 @@ internal sealed class WritePipeline
         var awaitReplicas = new AwaitReplicas(context);
         var (openGroup, siteBound) = (new OpenGroup(context, parts.Groups), parts.SiteBound);
         var (runs, containers) = (new RunSteps(parts), new ContainerSteps(context, parts.Index));
-        (_responder, _bodies, _places) = (responder, bodies, verbatim.Places);
+        (_context, _responder, _bodies, _places) = (context, responder, bodies, verbatim.Places);
 
         _capture =
         [
             // Route: another site may have to decide. The body is still unread.
+            When(Always, RefuseTooManySites),
             When(w => !w.Sites.Contains(site) && admit.MayApply(w), admit),
             When(RequireOperator.MayApply, requireOperator),
             When(Always, w => w.IsPlanned ? w.Policy.Route(w) : w.Refusal),
@@ -77,6 +79,7 @@ internal sealed class WritePipeline
             When(
                 w => w.Source == SiteSource.Unresolved,
                 new ResolveSites(site, parts.Index, parts.Groups, deletions, parts.Policies, capture)),
+            When(w => !w.IsPlanned, RefuseTooManySites),
             When(w => !w.IsPlanned && admit.MayApply(w), admit),
             When(w => !w.IsPlanned && RequireOperator.MayApply(w), requireOperator),
             When(w => w.Members.Any(member => member.Sites.Length > 1), new RefuseSiteToken()),
@@ -185,7 +188,15 @@ internal sealed class WritePipeline
     {
         write.Places = _places;
         await using var spools = write.Spools = new ResponseSpools(_bodies);
-        using (write) await _responder.RespondAsync(write, RunAsync(write));
+        try
+        {
+            using (write) await _responder.RespondAsync(write, RunAsync(write));
+        }
+        catch (Exception e) when (write.LastOperationId != default)
+        {
+            _context.NoteInterrupted(write.Operation.Replicant, write.LastOperationId, e);
+            throw;
+        }
     }
 
     private async Task<WriteOutcome> RunAsync(WriteContext write)
@@ -205,6 +216,11 @@ internal sealed class WritePipeline
             if (write.Lacks is { } lacks) await lacks.IgnoringErrors();
         }
     }
+
+    private static WriteOutcome? RefuseTooManySites(WriteContext write) =>
+        write.Replicant is null && GroupSize.WhyTooLarge(write.Sites.Length) is { } reason
+            ? ReplicationProblems.NotReplicable(reason)
+            : null;
 
     private static async ValueTask<WriteOutcome?> RefuseUnmetAsync(WriteContext write) => await write.Unmet!;
 

@@ -81,7 +81,7 @@ internal sealed class SteppedSite(int number) : IRequestLog
             Mesh = mesh,
             Table = new MemoryReplicantTable(),
             Journal = new Journal.Recovery().Open(log, retention),
-            MergeStorage = new(_ => new MemoryOperationLog(), Exists: false),
+            MergeStorage = new((_, _) => new MemoryOperationLog(), Exists: false),
             Blobs = new BlobStore(Name, new MemoryContentStore(time), mesh, deadlines, time),
             Service = new PooledReplicaService(Name, services),
             Seal = seal,

@@ -40,7 +40,7 @@ internal sealed class SiteDisk(World world, Random chance)
         var storage = new MergeStorage(Reopen, Exists: _merges is not null);
         return world.Scenario.Seed % 2 == 0 ? storage : storage with { TailSizeMax = 2_000, LogSlack = 4_000 };
 
-        IOperationLog Reopen(LogRecordVisitor visit)
+        IOperationLog Reopen(LogRecordVisitor visit, Action<LogDamage?>? damaged)
         {
             _merges = _merges?.Crash(chance, visit) ?? new MemoryOperationLog(syncsByItself: false);
             Fill(_isFull);

@@ -7,7 +7,7 @@ using Cheops.Agent.Cli.Core;
 
 namespace Cheops.Tests.Unit.Cli;
 
-/// <summary>What <c>conflicts</c> and <c>operations retry --all</c> ask an agent, and what they make of its response.</summary>
+/// <summary>What <c>conflicts</c>, <c>incidents</c> and <c>operations retry --all</c> ask an agent, and make of its response.</summary>
 public sealed class ConflictCommandsTests
 {
     private const string Field = """
@@ -95,6 +95,22 @@ public sealed class ConflictCommandsTests
             """{"site":"B","retried":7,"leftOut":[{"id":"c3","request":"POST /keys","reason":"a user's"}],"more":false,"problems":[]}""");
         Assert.Equal((0, "POST /_cheops/v1/operations/retry?all=1&site=B"), (ran.ExitCode, ran.Request));
         Assert.Matches("^B may use its own credential for 7 .*\nleft out: c3 POST /keys: a user's\n$", ran.Output);
+    }
+
+    [Fact]
+    public async Task Incidents_are_listed_and_dismissed_by_id_or_all()
+    {
+        const string Listed = """{"incidents":[{"id":"a1","at":"2026-03-02T09:20:41Z","summary":"a log is damaged"}]}""";
+        var ran = await RunAsync("incidents", Listed);
+        Assert.Equal((0, "GET /_cheops/v1/incidents"), (ran.ExitCode, ran.Request));
+        Assert.Matches("a1 +2026-03-02 09:20:41Z +a log is damaged", ran.Output);
+        Assert.Equal(
+            new(0, "POST /_cheops/v1/incidents/a1/dismiss", "a1 is dismissed\n", ""),
+            await RunAsync("incidents dismiss a1", """{"ended":["a1"]}"""));
+        Assert.Equal(
+            new(0, "POST /_cheops/v1/incidents/dismiss", "no incidents\n", ""),
+            await RunAsync("incidents dismiss --all", """{"ended":[]}"""));
+        Assert.Equal("", (await RunAsync("incidents dismiss", "")).Request);
     }
 
     private static async Task<Ran> RunAsync(string line, string body, int status = 200)

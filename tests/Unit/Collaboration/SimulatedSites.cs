@@ -4,6 +4,7 @@ using System.Globalization;
 using System.Text;
 using Cheops.Agent.Applications;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Health;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Interception;
@@ -253,6 +254,19 @@ internal sealed class SimulatedSites : IAsyncDisposable
         /// <summary>Makes its next start one without data; it is called when other sites have reported.</summary>
         public Action? NoteReported { get; set; }
 
+        /// <summary>What the next start is told of damage to that log, which is cut already.</summary>
+        public LogDamage? MergeDamage { get; set; }
+
+        public IncidentBook Incidents => field ??= new("", static _ => { }, _all.Time);
+
+        private MemoryOperationLog OpenMergeLog(LogRecordVisitor visit, Action<LogDamage?>? damaged)
+        {
+            (var damage, MergeDamage) = (MergeDamage, null);
+            MergeLog = MergeLog?.Crash(new Random(1), visit, damage) ?? new();
+            if (damage is not null) damaged?.Invoke(damage);
+            return MergeLog;
+        }
+
         /// <summary>The state machines of its groups.</summary>
         public Dictionary<GroupId, Cheops.Raft.IGroupMachine> Machines { get; } = [];
 
@@ -271,7 +285,8 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 Mesh = this,
                 Table = Table,
                 Journal = new Journal.Recovery().Open(OperationLog, new LogRetention()),
-                MergeStorage = new(visit => MergeLog = MergeLog?.Crash(new Random(1), visit) ?? new(), Exists: MergeLog is not null),
+                MergeStorage = new(OpenMergeLog, Exists: MergeLog is not null),
+                Incidents = Incidents,
                 Blobs = contents,
                 LongCommands = LongCommands = new(Name, _all.Time),
                 Tokens = _parts.Tokens,

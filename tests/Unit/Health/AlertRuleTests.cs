@@ -53,6 +53,8 @@ public sealed class AlertRuleTests
         ["CheopsServiceFailing"] = (
             Well with { Services = [new("shop", 3)] }, "the service shop at Site1 has answered its last 3 requests with errors"),
         ["CheopsNotReady"] = (Well with { Readiness = new(true, ["shop"], true) }, "the agent accepts no requests (the agent is draining)"),
+        ["CheopsIncident"] = (
+            Well with { Incidents = [new("a1", Now, "a log is damaged")] }, "1 incident may have cost changes (a log is damaged)"),
         ["CheopsOperationInDoubt"] = (With(Member(one => one.InDoubt.Add(new(7), Ago(1)))), "1 operation is in doubt at Site2"),
         ["CheopsOperationFailed"] = (With(Member(one => one.Failed.Add(new(7), Ago(1)))), "1 operation has failed at Site2"),
         ["CheopsMemberLagging"] = (With(Member(one => one.Pending.Add(new(7), Ago(301)))), "Site2 is 5 minutes behind"),

@@ -20,6 +20,16 @@ public sealed class LinuxFileTests : IDisposable
     }
 
     [Fact]
+    public void A_directory_is_made_with_those_above_it()
+    {
+        const UnixFileMode Own = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
+        var path = Path.Combine(_directory, "above", "data");
+        Assert.Equal(path, LinuxFile.MakeDirectory(path + "/", Own));
+        Assert.Equal(path, LinuxFile.MakeDirectory(path));
+        Assert.Equal(Own, File.GetUnixFileMode(path));
+    }
+
+    [Fact]
     public void A_small_file_is_replaced_as_a_whole_or_not_at_all()
     {
         var path = Path.Combine(_directory, "note");

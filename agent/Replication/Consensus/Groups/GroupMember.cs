@@ -51,7 +51,7 @@ internal sealed class GroupMember(GroupFounding founding, GroupRunnerParts parts
     /// <summary>Proposes an entry once. With <paramref name="drawsLead"/>, it counts in the choice of the site that is to lead.</summary>
     /// <exception cref="GroupException">The entry is not recorded, or not known to be.</exception>
     public async Task ProposeAsync(GroupEntry entry, bool drawsLead, CancellationToken cancellation) =>
-        await (await GroupAsync()).ProposeAsync(Encode(entry), drawsLead, cancellation);
+        await (await GroupAsync()).ProposeAsync(Encode(entry, isOfExecuted: false), drawsLead, cancellation);
 
     /// <summary>Proposes an entry, with backoff, until it is recorded.</summary>
     /// <param name="entry">It may reach the log twice, so it must be idempotent.</param>
@@ -59,7 +59,7 @@ internal sealed class GroupMember(GroupFounding founding, GroupRunnerParts parts
     /// <param name="isReport">Whether the leader may tell a client of it before it is committed.</param>
     public async Task RecordAsync(GroupEntry entry, Func<bool> isRecorded, bool isReport = false)
     {
-        var bytes = Encode(entry);
+        var bytes = Encode(entry, isOfExecuted: true);
         for (var pause = Retries.After(0); ; pause = Retries.After(pause))
         {
             try
@@ -122,10 +122,17 @@ internal sealed class GroupMember(GroupFounding founding, GroupRunnerParts parts
         }
     }
 
-    private ReadOnlyMemory<byte> Encode(GroupEntry entry) =>
-        entry.HasWideUser && GroupReplicas.MembersLacking(founding, parts, PeerFeature.WideUsers) is { Length: > 0 } old
-            ? throw new GroupException(GroupError.TooOld, UserNames.UpgradeFirst(string.Join(" and ", old)))
-            : parts.Shared.Instance.Origins.Sign(entry).Encode(GroupReplicas.EntryVersionOf(founding, parts));
+    private ReadOnlyMemory<byte> Encode(GroupEntry entry, bool isOfExecuted)
+    {
+        if (entry.HasWideUser && GroupReplicas.MembersLacking(founding, parts, PeerFeature.WideUsers) is { Length: > 0 } old)
+            throw new GroupException(GroupError.TooOld, UserNames.UpgradeFirst(string.Join(" and ", old)));
+
+        // Every member would pass over an entry that it cannot read.
+        var bytes = parts.Shared.Instance.Origins.Sign(entry).Encode(GroupReplicas.EntryVersionOf(founding, parts));
+        return GroupEntry.Decode(bytes) is not null
+            ? bytes
+            : throw GroupException.NotReadable((entry as ProposedEntry)?.Operation.ExceededLimit(), isOfExecuted);
+    }
 
     private Task PauseAsync(int ms) => Task.Delay(TimeSpan.FromMilliseconds(ms), parts.Time, parts.Closing);
 }

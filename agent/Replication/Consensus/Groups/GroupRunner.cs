@@ -3,6 +3,7 @@ using Cheops.Agent.Replication.Model;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Raft;
+using Cheops.Store.Table;
 
 namespace Cheops.Agent.Replication.Consensus.Groups;
 
@@ -31,6 +32,9 @@ internal sealed class GroupRunner : IGroupMachine
     // The last entry that the state has. It is ahead of AppliedIndex while the table lacks some of that entry's effects.
     private long _stateIndex;
     private long _replayFrom;
+
+    // The entry that has thrown an exception which no disk explains; 0 for none.
+    private long _failedIndex;
 
     /// <summary>Makes a runner whose log is replayed from the first index that the table's checkpoint does not cover.</summary>
     public GroupRunner(GroupFounding founding, GroupRunnerParts parts, long replayFrom)
@@ -107,13 +111,41 @@ internal sealed class GroupRunner : IGroupMachine
     // ---- entries ----
 
     /// <inheritdoc/>
+    /// <remarks>Raft repeats an entry that has failed. One that fails again blocks its group, and must block no other.</remarks>
     public ValueTask ApplyAsync(long index, ReadOnlyMemory<byte> entry, bool isReplay)
+    {
+        var unreadable = _parts.Shared.Context.Unreadable;
+        try
+        {
+            Apply(index, entry, isReplay);
+            if (_failedIndex == index) unreadable.Remove(_founding.Id);
+            return default;
+        }
+        catch (Exception e) when (e is not IOException && !_parts.Closing.IsCancellationRequested)
+        {
+            if (_failedIndex == index)
+            {
+                unreadable.Add(_founding.Id, _founding.Sites, 0, $"entry {index} fails with {e.GetType().Name}");
+                _start.AbandonReplay();
+            }
+            else
+            {
+                _failedIndex = index;
+                _parts.Events.Publish(new EntryIncomplete(_founding.Sites, index, e.GetType().Name));
+                _parts.Events.Publish(new HousekeepingFailed(e.ToString()));
+            }
+
+            throw;
+        }
+    }
+
+    private void Apply(long index, ReadOnlyMemory<byte> entry, bool isReplay)
     {
         var decoded = GroupEntry.Decode(entry.ToArray());
         lock (_state.Gate)
         {
             // A snapshot that could not be made durable still stands for its entries, should another leader send them.
-            if (index <= AppliedIndex) return default;
+            if (index <= AppliedIndex) return;
             HandleReleased();
 
             // Raft repeats an entry when the table could not take all its effects. The state has it already.
@@ -126,7 +158,6 @@ internal sealed class GroupRunner : IGroupMachine
         }
 
         if (decoded is MovedEntry && !isReplay) ReleaseAtOnce();
-        return default;
     }
 
     public void Reported(string site, ReadOnlyMemory<byte> entry)
@@ -160,7 +191,7 @@ internal sealed class GroupRunner : IGroupMachine
         {
             // The suspicions come first, since the effects begin operations that have to wait for them.
             if (_effectsDone == 0) _lapses.After(index, _effects);
-            for (; _effectsDone < _effects.Count; _effectsDone++) _handler.Handle(_effects[_effectsDone], index);
+            for (; _effectsDone < _effects.Count; _effectsDone++) Handle(_effects[_effectsDone], index);
         }
         catch (IOException) when (_founding.Sites.Contains(_parts.Site))
         {
@@ -174,6 +205,19 @@ internal sealed class GroupRunner : IGroupMachine
 
             foreach (var create in _state.Now.Open.Where(static open => open.Kind == OperationKind.Create)) ExpectCreated(create);
             throw;
+        }
+    }
+
+    // No room on the disk would ever make the table take what is too large for it.
+    private void Handle(Effect effect, long index)
+    {
+        try
+        {
+            _handler.Handle(effect, index);
+        }
+        catch (TableException e) when (e.Error == TableError.TooLarge)
+        {
+            _parts.Events.Publish(new EntryIncomplete(_founding.Sites, index, $"the table of replicants refuses it, since {e.Message}"));
         }
     }
 

@@ -20,6 +20,9 @@ internal sealed class GroupStart(GroupFounding founding, GroupRunnerParts parts,
     /// <summary>Completes when every entry is applied that was known as committed at the start.</summary>
     public Task Replayed => _replayed.Task;
 
+    /// <summary>The replay cannot go on, so the requests of other groups wait for it no longer.</summary>
+    public void AbandonReplay() => _replayed.TrySetResult();
+
     /// <summary>Notes an entry that is not known to be committed. The caller holds the group's lock.</summary>
     public void NoteUncommitted(GroupEntry? entry)
     {

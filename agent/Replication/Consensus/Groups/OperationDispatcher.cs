@@ -224,6 +224,7 @@ internal sealed class OperationDispatcher
             _problems[state.Id] = $"operation {state.Id}: {e.Message}";
             _waits[state.Id] = e.Message;
             _parts.Events.Publish(new AttemptInterrupted(state.View, e));
+            _parts.Shared.Context.NoteInterrupted(state.Key, state.Id, e);
             await Task.Delay(TimeSpan.FromMilliseconds(Bounds.FollowPauseMaxMs), _parts.Time, CancellationToken.None);
         }
 

@@ -35,7 +35,15 @@ internal sealed class ReplicaGroups(string site, IMesh mesh, IReplicantTable tab
     public async Task OpenAsync(Func<Func<GroupFounding, IGroupMachine>, ValueTask<IGroupHost>> openHost, GroupRunnerParts parts)
     {
         _parts = parts;
-        _opened.SetResult(await openHost(RunnerOf));
+        var host = await openHost(RunnerOf);
+        foreach (var (id, sites, reason) in host.Unreadable)
+        {
+            // Its runner would never end its replay, for which the requests of all groups wait.
+            _runners.TryRemove(id, out _);
+            parts.Shared.Context.Unreadable.Add(id, sites, 0, reason);
+        }
+
+        _opened.SetResult(host);
     }
 
     /// <summary>Finds or makes a group's runner.</summary>
@@ -74,7 +82,9 @@ internal sealed class ReplicaGroups(string site, IMesh mesh, IReplicantTable tab
     /// <exception cref="GroupException">The group could not be founded.</exception>
     public async Task<GroupRunner> FoundAsync(ImmutableArray<string> sites, CancellationToken cancellation)
     {
-        if (Find(GroupId.Of(sites.AsSpan())) is { Group: not null } runner) return runner;
+        var id = GroupId.Of(sites.AsSpan());
+        _parts!.Shared.Context.Unreadable.RequireReadable(id);
+        if (Find(id) is { Group: not null } runner) return runner;
         await mesh.WakeAllAsync(sites);
         if (mesh.WhyNotTogether(null, sites) is { } reason) throw new GroupException(GroupError.NotAllowed, reason);
         try
@@ -83,7 +93,7 @@ internal sealed class ReplicaGroups(string site, IMesh mesh, IReplicantTable tab
             if (sites.Length == 2 && group.Founding.Witness is null) events.Publish(new WitnessMissing(sites));
             return RunnerOf(group.Founding);
         }
-        catch (GroupException) when (Find(GroupId.Of(sites.AsSpan())) is { Group: { } told } known && told.Status.Removed.Contains(site))
+        catch (GroupException) when (Find(id) is { Group: { } told } known && told.Status.Removed.Contains(site))
         {
             // The others have just told that the group exists, and that a site of this name was removed from it.
             return known;

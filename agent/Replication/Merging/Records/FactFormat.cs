@@ -9,6 +9,7 @@ namespace Cheops.Agent.Replication.Merging.Records;
 internal static class FactFormat
 {
     private const int SizeMax = Bounds.MergeMessageSizeMax;
+    private const byte LastTag = 5;
 
     public delegate T ItemReader<out T>(ref EntryReader reader);
 
@@ -52,11 +53,16 @@ internal static class FactFormat
         ? writer.Bytes(default)
         : writer.Bytes(new ProposedEntry(request with { Body = default }).Encode().Span).Bytes(request.Body.Span);
 
+    /// <summary>Whether <see cref="ReadRequest"/> would take a request.</summary>
+    public static bool IsReadable(Operation request) => request.Body.Length <= Bounds.OperationResponseSizeMax
+        && GroupEntry.Decode(new ProposedEntry(request with { Body = default }).Encode()) is not null;
+
     /// <remarks>The bytes are copied, so that a request that stays does not hold its whole message in memory.</remarks>
     public static Operation? ReadRequest(ref EntryReader reader)
     {
         if (reader.Bytes(SizeMax) is not { IsEmpty: false } bytes) return null;
 
+        reader.RequireKnown(bytes.Span[0] <= GroupEntry.Newest);
         var request = (GroupEntry.Decode(bytes.ToArray()) as ProposedEntry)?.Operation;
         reader.Require(request is not null);
         return request is null ? null : request with { Body = reader.Bytes(Bounds.OperationResponseSizeMax).ToArray() };
@@ -98,7 +104,9 @@ internal static class FactFormat
 
     private static Fact ReadFact(ref EntryReader reader)
     {
-        Fact? fact = reader.Byte() switch
+        var tag = reader.Byte();
+        reader.RequireKnown(tag <= LastTag);
+        Fact? fact = tag switch
         {
             1 => new Change
             {
@@ -139,8 +147,8 @@ internal static class FactFormat
             _ => null,
         };
 
-        reader.Require(
-            fact is not (null or Change { Kind: > ChangeKind.Deletion } or Change { Kind: <= ChangeKind.Copy, Replicant: null }));
+        reader.RequireKnown(fact is not Change { Kind: > ChangeKind.Deletion });
+        reader.Require(fact is not (null or Change { Kind: <= ChangeKind.Copy, Replicant: null }));
         reader.Require(fact is not Change change || change.Values.All(static value => value.Path.StartsWith('/')));
         fact ??= SiteProgress.None;
         return fact with { Dot = ReadDot(ref reader), Site = ReadSite(ref reader), Request = ReadRequest(ref reader) };
@@ -170,7 +178,12 @@ internal static class FactFormat
     private static EntryWriter Put(this EntryWriter writer, ReplicantRecord? record) =>
         writer.Bytes(record is null ? default : record.Encode().Span);
 
-    private static ReplicantRecord? ReadReplicant(ref EntryReader reader) => ReplicantRecord.Decode(reader.Bytes(SizeMax));
+    private static ReplicantRecord? ReadReplicant(ref EntryReader reader)
+    {
+        var bytes = reader.Bytes(SizeMax);
+        reader.RequireKnown(bytes.Span is not [> ReplicantRecord.Newest, ..]);
+        return ReplicantRecord.Decode(bytes);
+    }
 
     private static string ReadSite(ref EntryReader reader) => reader.Text(Bounds.SiteNameLengthMax);
 

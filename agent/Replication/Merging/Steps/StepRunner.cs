@@ -119,6 +119,7 @@ internal sealed class StepRunner(StepParts parts, LocalChanges local, RemoteChan
         catch (Exception e) when (e is not OperationCanceledException)
         {
             (slot.Waiting, slot.IsStalled) = (e.Message, true);
+            parts.Context.NoteInterrupted(slot.Key, slot.Intent?.Request.Id ?? work.Step?.Change?.Id ?? default, e);
             if (!work.Retry.ShouldReport()) return false;
 
             var reason = e is IOException ? e.Message : e.ToString();

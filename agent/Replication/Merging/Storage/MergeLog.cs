@@ -38,21 +38,37 @@ internal sealed class MergeLog(MergeStorage storage, CredentialSeal seal, Random
     private AesGcm Cipher => _cipher ??= new AesGcm(seal.DeriveKey("cheops merge log 1"), TagSize);
 
     /// <summary>Shows each stored frame, oldest first.</summary>
+    /// <param name="visit">Sees a frame, which is valid during the call.</param>
+    /// <param name="damaged">Told of damage before the log is cut there, with the frames of the whole batches behind it.</param>
     /// <returns>Whether frames may be lost that were durable.</returns>
     /// <exception cref="IOException">The log cannot be opened, or was sealed with another key.</exception>
-    public bool Recover(Action<ReadOnlyMemory<byte>> visit)
+    public bool Recover(Action<ReadOnlyMemory<byte>> visit, Action<LogDamage, List<ReadOnlyMemory<byte>>>? damaged = null)
     {
         if (!storage.Exists) return false;
 
         var batch = new ArrayBufferWriter<byte>();
-        _log = storage.Open((_, in record, payload) =>
+        ulong? next = null;
+        _log = storage.Open((_, in record, payload) => Take(record, payload, visit), damage =>
         {
-            if ((record.Kind & First) != 0) batch.ResetWrittenCount();
-            batch.Write(Unseal(payload));
-            var reader = new EntryReader((record.Kind & Last) == 0 ? default : batch.WrittenMemory);
-            while (reader.Bytes(int.MaxValue) is { IsEmpty: false } frame) visit(frame);
+            if (damage is null) return;
+
+            var behind = new List<ReadOnlyMemory<byte>>();
+            foreach (var record in damage.Behind) Take(record, record.Payload.Span, frame => behind.Add(frame.ToArray()));
+            damaged?.Invoke(damage, behind);
         });
         return _log.Recovery.Damage is not null;
+
+        // A batch counts only with all its pieces.
+        void Take(LogRecord record, ReadOnlySpan<byte> payload, Action<ReadOnlyMemory<byte>> show)
+        {
+            if ((record.Kind & First) != 0) batch.ResetWrittenCount();
+            else if (record.Sequence != next) return;
+
+            next = record.Sequence + 1;
+            batch.Write(Unseal(payload));
+            var reader = new EntryReader((record.Kind & Last) == 0 ? default : batch.WrittenMemory);
+            while (reader.Bytes(int.MaxValue) is { IsEmpty: false } frame) show(frame);
+        }
     }
 
     /// <summary>Appends frames, all to one batch.</summary>
@@ -119,7 +135,7 @@ internal sealed class MergeLog(MergeStorage storage, CredentialSeal seal, Random
 
     private async Task<long> WriteAsync(List<ReadOnlyMemory<byte>> frames)
     {
-        _log ??= storage.Open(static (_, in _, _) => { });
+        _log ??= storage.Open(static (_, in _, _) => { }, null);
         var batch = new EntryWriter(frames.Sum(static frame => sizeof(int) + frame.Length));
         foreach (var frame in frames) batch.Bytes(frame.Span);
 

@@ -4,9 +4,11 @@ using Cheops.Store.Log;
 namespace Cheops.Agent.Replication.Merging.Storage;
 
 /// <summary>Where a site keeps the records of its mergeable replicants.</summary>
-/// <param name="Open">Opens their log, and shows it to a visitor. It is not called before the site has a record.</param>
+/// <param name="Open">
+/// Opens their log, shows it to a visitor, and tells of damage before it cuts the log. It is not called before the site has a record.
+/// </param>
 /// <param name="Exists">Whether an earlier run has opened it.</param>
-internal sealed record MergeStorage(Func<LogRecordVisitor, IOperationLog> Open, bool Exists)
+internal sealed record MergeStorage(Func<LogRecordVisitor, Action<LogDamage?>?, IOperationLog> Open, bool Exists)
 {
     /// <summary>Small pages and segments, since the log is compacted often. They cannot change for a log that exists.</summary>
     public static OperationLogOptions Options { get; } = new()
@@ -16,6 +18,7 @@ internal sealed record MergeStorage(Func<LogRecordVisitor, IOperationLog> Open, 
         SegmentSizeBits = 20,
         InFlightSizeMax = 512 * 1024,
         ReserveSize = 512 * 1024,
+        ReadsBehindDamage = true,
     };
 
     /// <summary>The name of the site's data. Another name than the log knows means that the journal may lack notes.</summary>

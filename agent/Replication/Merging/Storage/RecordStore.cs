@@ -185,9 +185,11 @@ internal sealed class RecordStore(string site, ImmutableArray<string> sites, Mer
     });
 
     /// <summary>Applies a delta whose causes are applied, within a transaction.</summary>
+    /// <exception cref="GroupException">It is this site's own, and exceeds a limit of its readers. Nothing has changed.</exception>
     public void Apply(Delta delta)
     {
         var frame = StoreFrames.OfDelta(Id, delta);
+        if (delta.Dot.Writer == writer && !StoreFrames.IsReadable(frame)) throw GroupException.NotReadable(null, isOfExecuted: true);
         _frames.Add(frame);
         _changed.Add(Replay(delta, frame[StoreFrames.HeadSize..].ToArray()));
     }
@@ -220,8 +222,11 @@ internal sealed class RecordStore(string site, ImmutableArray<string> sites, Mer
     }
 
     /// <summary>Stores the requests that are under way for a replica.</summary>
+    /// <exception cref="GroupException">A new request exceeds a limit of its readers. Nothing has changed.</exception>
     public void SaveUnderWay(RecordSlot slot, Intent? intent, Change? begun) => Transact(() =>
     {
+        if (slot.Intent is null && intent?.Request is { } request && !FactFormat.IsReadable(request))
+            throw GroupException.NotReadable((request with { Body = default }).ExceededLimit(), isOfExecuted: false);
         (slot.Intent, slot.Begun) = (intent, begun);
         _frames.Add(StoreFrames.OfUnderWay(Id, slot));
     });

@@ -31,26 +31,40 @@ internal static class StoreFrames
         Head(UnderWayKind, group).Put(new Delta(slot.Key, slot.Begun is null ? [] : [slot.Begun], [])).Put(slot.Intent?.Request)
             .Text(slot.Intent?.Before?.ToJsonString() ?? "").Small(slot.Intent?.Status ?? 0).Written;
 
+    public static GroupId GroupOf(ReadOnlyMemory<byte> frame) => GroupId.Read(frame.Span[1..]);
+
+    /// <summary>Whether a start could read a frame about a record.</summary>
+    public static bool IsReadable(ReadOnlyMemory<byte> frame) => Read(frame, out _, out _).IsWhole;
+
+    /// <summary>The facts that a frame adds to a record; null when it has none, or cannot be read.</summary>
+    public static Delta? DeltaIn(ReadOnlyMemory<byte> frame) =>
+        frame.Span[0] is DeltaKind or RecordKind && Read(frame, out var delta, out _).IsWhole ? delta : null;
+
     /// <summary>Applies a frame from the log.</summary>
     /// <remarks>
     /// A compaction writes each group and then its records, so the frames before those may be skipped or come to nothing.
     /// </remarks>
     /// <exception cref="IOException">The frame is of a newer version.</exception>
+    /// <exception cref="InvalidDataException">The frame exceeds a limit of its reader. Its record, if it names one, has a slot.</exception>
     public static void Replay(ReadOnlyMemory<byte> frame, Func<GroupId, RecordStore?> find, Func<ImmutableArray<string>, RecordStore> open)
     {
-        var reader = new EntryReader(frame);
-        var (kind, store) = (reader.Byte(), find(new GroupId(reader.Id().Value)));
+        var kind = frame.Span[0];
         if (kind == GroupKind)
         {
-            ReadGroup(ref reader, open(ReadSites(ref reader)));
-            RequireWhole(reader.IsWhole);
+            var ofGroup = new EntryReader(frame[HeadSize..]);
+            var sites = ReadSites(ref ofGroup);
+            if (!ofGroup.Failed) ReadGroup(ref ofGroup, open(sites));
+            RequireKnown(ofGroup);
+            if (ofGroup.Failed) throw new InvalidDataException("its own state in 'merge' exceeds a limit");
             return;
         }
 
-        var delta = FactFormat.ReadDelta(ref reader);
-        var intent = kind == UnderWayKind ? ReadIntent(ref reader) : null;
-        RequireWhole(reader.IsWhole && kind <= UnderWayKind);
-        if (store?.SlotOf(delta.Key) is not { } slot) return;
+        var reader = Read(frame, out var delta, out var intent);
+        RequireKnown(reader);
+        if (find(GroupOf(frame)) is not { } store) return;
+
+        var slot = store.SlotOf(delta.Key);
+        if (reader.Failed) throw new InvalidDataException($"a change of {delta.Key} in 'merge' exceeds a limit");
 
         if (kind == DeltaKind)
         {
@@ -70,7 +84,7 @@ internal static class StoreFrames
     }
 
     public static ImmutableArray<string> ReadSites(ref EntryReader reader) =>
-        [.. reader.Texts(Bounds.GroupSitesMax, Bounds.SiteNameLengthMax)];
+        [.. reader.Texts(Bounds.GroupSitesReadMax, Bounds.SiteNameLengthMax)];
 
     private static EntryWriter Head(byte kind, GroupId group) =>
         new EntryWriter(kind == RecordKind ? 2048 : 1024).Byte(kind).Id(new OperationId(group.Value));
@@ -92,8 +106,19 @@ internal static class StoreFrames
         return request is null ? null : new(request, before.IsEmpty ? null : JsonTree.TryParse(before.Span), status);
     }
 
-    private static void RequireWhole(bool isWhole)
+    private static EntryReader Read(ReadOnlyMemory<byte> frame, out Delta delta, out Intent? intent)
     {
-        if (!isWhole) throw new IOException("the data directory's 'merge' was written by a newer version of Cheops: run that version");
+        var reader = new EntryReader(frame[HeadSize..]);
+        reader.RequireKnown(frame.Span[0] <= UnderWayKind);
+        delta = FactFormat.ReadDelta(ref reader);
+        intent = frame.Span[0] == UnderWayKind ? ReadIntent(ref reader) : null;
+        return reader;
+    }
+
+    // A newer version shows by a kind or a version that is not known here, or by more fields at a frame's end.
+    private static void RequireKnown(EntryReader reader)
+    {
+        if (reader.IsNewer || reader is { Failed: false, IsWhole: false })
+            throw new IOException("the data directory's 'merge' was written by a newer version of Cheops: run that version");
     }
 }

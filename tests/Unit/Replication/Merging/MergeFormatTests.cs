@@ -26,7 +26,7 @@ public sealed class MergeFormatTests : IDisposable
 
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("cheops-unit-");
 
-    private static MergeLog Unwritten => new(new(static _ => new MemoryOperationLog(), Exists: false), null!, null!);
+    private static MergeLog Unwritten => new(new(static (_, _) => new MemoryOperationLog(), Exists: false), null!, null!);
 
     public void Dispose() => _directory.Delete(recursive: true);
 
@@ -71,6 +71,6 @@ public sealed class MergeFormatTests : IDisposable
         Assert.Equal([frame, "last"], read);
 
         MergeLog Open(CredentialSeal seal) =>
-            new(new(visit => FasterOperationLog.Open(path, visit, MergeStorage.Options), Exists: true), seal, Random.Shared.NextBytes);
+            new(new((visit, _) => FasterOperationLog.Open(path, visit, MergeStorage.Options), true), seal, Random.Shared.NextBytes);
     }
 }

@@ -266,6 +266,54 @@ public sealed class FasterOperationLogTests : OperationLogContract, IDisposable
         Assert.Equal((LogDamageReason.Missing, 90L), (Log.Recovery.Damage?.Reason, Log.Recovery.Damage?.RecordsLost));
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(10)]
+    [InlineData(300)]
+    public async Task The_intact_records_behind_the_damage_are_shown_before_the_cut(int offset)
+    {
+        var positions = await FillAsync(150);
+        LetSlotsTell();
+        _disk = _disk.Crash(new Random(1));
+        await Log.DisposeAsync();
+        foreach (var at in (long[])[positions[100] + offset, positions[120] + offset]) _disk.FlipBit((int)(at >> 16), at & 0xFFFF, 1);
+        LogDamage? told = null;
+        Log = FasterOperationLog.Open(_disk, null, Small with { ReadsBehindDamage = true }, lost => told = lost, _time);
+        Assert.Equal(Enumerable.Range(102, 49).Where(index => index != 121), told!.Behind.Select(record => (int)record.Index));
+        Assert.Equal(Record(150, 700).Payload.ToArray(), told.Behind[^1].Payload.ToArray());
+        Assert.Equal(100, Log.Recovery.Records);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Damaged_or_lost_slots_are_told_once(bool areLost)
+    {
+        await FillAsync(100);
+        LetSlotsTell();
+        _disk = _disk.Crash(new Random(1));
+        await Log.DisposeAsync();
+        _disk.FlipSlotBit(0, 20, 3);
+        for (var slot = 0; areLost && slot < 2; slot++) _disk.WriteSlot(slot, new byte[ISegmentFiles.SlotSize]);
+        var told = new List<LogDamageReason?>();
+        Log = Open(null, lost => told.Add(lost?.Reason));
+        _disk = _disk.Crash(new Random(1));
+        await Log.DisposeAsync();
+        Log = Open(null, lost => told.Add(lost?.Reason));
+        Assert.Equal([LogDamageReason.CommitSlot], told);
+    }
+
+    [Fact]
+    public async Task A_record_that_changes_after_the_start_is_told_when_it_is_read()
+    {
+        var (positions, told) = (await FillAsync(500), 0);
+        ((FasterOperationLog)Log).DamageFound = () => told++;
+        await Log.ReadAsync(positions[0]);
+        _disk.FlipBit(0, positions[0] + 300, 1);
+        await Assert.ThrowsAsync<OperationLogException>(async () => await Log.ReadAsync(positions[0]));
+        Assert.Equal(1, told);
+    }
+
     [Fact]
     public async Task A_lost_segment_is_told()
     {

@@ -1,0 +1,66 @@
+using System.Collections.Immutable;
+using Cheops.Agent.Api;
+using Cheops.Agent.Translation.Text;
+using HttpMethod = Cheops.Proto.Http.HttpMethod;
+
+namespace Cheops.Agent.Health;
+
+/// <summary>The routes behind <c>cheops incidents</c> and its <c>dismiss</c>.</summary>
+internal sealed class IncidentsApi(string site, IncidentBook book) : IApiSection
+{
+    public const string Path = "/_cheops/v1/incidents";
+
+    /// <inheritdoc/>
+    public ImmutableArray<string> Paths => [Path];
+
+    /// <inheritdoc/>
+    public ValueTask<ApiAnswer> AnswerAsync(ApiRequest request) => new((request.Method, request.Path[Path.Length..].Split('/')) switch
+    {
+        (HttpMethod.Get or HttpMethod.Head, [""]) => List(),
+        (HttpMethod.Post, _) when !request.MayChange => ApiAnswer.Failure(
+            site, 403, "not-from-elsewhere", "Changes are made on the machine itself", $"run the command at {site}"),
+        (HttpMethod.Post, ["", "dismiss"]) => Dismiss(book.All),
+        (HttpMethod.Post, ["", var id, "dismiss"]) => book.All.RemoveAll(one => one.Id != id) is { IsEmpty: false } found
+            ? Dismiss(found)
+            : ApiAnswer.Failure(
+                site, 404, "no-incident", "There is no such incident here", $"no incident {Shown.Of(id)}; 'cheops incidents' lists them"),
+        _ => ApiAnswer.Failure(
+            site, 404, "not-found", "There is nothing here", $"{Path} takes GET, and POST at /dismiss and /ID/dismiss"),
+    });
+
+    private ApiAnswer List() => ApiAnswer.Json(200, json =>
+    {
+        json.WriteString("site", site);
+        json.WriteStartArray("incidents");
+        foreach (var incident in book.All)
+        {
+            json.WriteStartObject();
+            json.WriteString("id", incident.Id);
+            json.WriteString("at", incident.At);
+            json.WriteString("summary", incident.Summary);
+            json.WriteEndObject();
+        }
+
+        json.WriteEndArray();
+    });
+
+    private ApiAnswer Dismiss(ImmutableArray<Incident> incidents)
+    {
+        try
+        {
+            book.Dismiss(incidents);
+        }
+        catch (IOException e)
+        {
+            var detail = $"the file '{IncidentBook.FileName}' cannot be written: {e.Message}";
+            return ApiAnswer.Failure(site, 507, "disk-full", "There is no room to record it", detail);
+        }
+
+        return ApiAnswer.Json(200, json =>
+        {
+            json.WriteStartArray("ended");
+            foreach (var incident in incidents) json.WriteStringValue(incident.Id);
+            json.WriteEndArray();
+        });
+    }
+}
