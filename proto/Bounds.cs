@@ -1160,10 +1160,13 @@ public static class Bounds
     public const int WarningsSizeMax = 4 * 1024;
 
     /// <summary>
-    /// How long a service may still execute a request after its sender has gone. A request that may have been in flight when the agent
-    /// ended is neither looked up nor sent again until so long after the start.
+    /// How long a service may still execute a request after its connection has broken, a gateway has given up, or the agent has ended.
+    /// Until then the request's replica is neither read nor changed.
     /// </summary>
     public const int AbandonedTimeMaxMs = 5_000;
+
+    /// <summary>How long the journal's note of a change outside any group stays open, for the next such change.</summary>
+    public const int UnorderedNoteKeptMs = 1_000;
 
     /// <summary>How long a deciding site may be unreachable before another site decides.</summary>
     public const int DeciderSilentMaxMs = 5_000;
@@ -1645,8 +1648,11 @@ public static class Bounds
     /// <summary>How often a site insists between two changes of users.</summary>
     public const int MergeInsistedMax = 2;
 
-    /// <summary>How long a request without a response may still take effect, before a read is taken for its outcome.</summary>
-    public const int MergeSettleMs = 2_000;
+    /// <summary>How long a change of <c>&amp;~</c> waits for the name of its token's user.</summary>
+    public const int MergeAuthorWaitMaxMs = 2_000;
+
+    /// <summary>How long a site sends another site's request as it came, before it fits one to its replica.</summary>
+    public const int MergeRepeatMaxMs = 2_000;
 
     /// <summary>Operations of each site that a replicant's backlog names.</summary>
     public const int MergeBacklogMax = 8;

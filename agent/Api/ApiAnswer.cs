@@ -46,7 +46,19 @@ public sealed record ApiAnswer(int Status, string MediaType, ReadOnlyMemory<byte
     /// <summary>A failure.</summary>
     public static ApiAnswer Failure(string site, int status, string kind, string title, string detail, FieldLines? fields = null)
     {
-        var problem = new Problem { Kind = kind, Title = title, Status = status, Detail = detail, Stage = Stage.Parse, RetrySafe = true, Site = site, Service = Service };
+        var problem = new Problem
+        {
+            Kind = kind,
+            Title = title,
+            Status = status,
+            Detail = detail,
+            Stage = Stage.Parse,
+
+            // A command that has failed or run out of time may have taken effect, or still do.
+            RetrySafe = status < 500,
+            Site = site,
+            Service = Service,
+        };
         return new ApiAnswer(status, Problem.MediaType, problem.ToJson(), fields) { Problem = problem };
     }
 }

@@ -70,7 +70,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         var instance = new LocalInstance(
             context, parts.Service, Ids, parts.Seal, parts.Credentials, parts.Random, parts.SiteKeys, workflows, Index.Store.Reliances);
         var requests = new RequestBuilder(context, parts.Blobs, instance.Ids, new OwnerTranslator(parts.Site, parts.Profiles, Index));
-        var sender = new DirectSender(context, instance.Client, requests);
+        var sender = new DirectSender(context, instance.Client, requests, parts.Journal);
         var differences = new DifferenceParts(context, groups, Index, instance, requests, sender);
         var keeper = new OwnFieldKeeper(differences);
         var variants = new ReplicaVariants(new ShareVariant(context), keeper, new CopiedWriters(differences));

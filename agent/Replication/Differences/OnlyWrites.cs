@@ -125,7 +125,7 @@ internal sealed class OnlyWrites(DifferenceParts parts, DifferenceCalls calls, P
 
         if (stored is { IsOverwritten: true }) return Refuse(site, $"{key.MetaId} is still to get its own values back. Try again", 503);
         await parts.SaveAsync(record, fields, was);
-        var reply = await parts.Sender.SendAsync(change, record, write.Spools);
+        var reply = await parts.Sender.ChangeReplicaAsync(change, record, write.Spools);
         if (reply.Kind == ReplyKind.Unreachable || (reply.Response is { } refused && ServiceStatus.IsRefusal(refused.Status)))
         {
             await parts.SaveAsync(record, fields);

@@ -181,7 +181,7 @@ internal sealed class AttemptRunner(
         // service may have normalized the body. A server error that comes a second time goes to the client.
         var isFirstServerError = reply.Response is { Status: >= 500 } && !retry.MayBeExecuted;
         return isIdempotent && context.Time.GetElapsedTime(retry.StartedAt) < TimeSpan.FromMilliseconds(Bounds.OperationWaitMaxMs)
-            && (observed == OutcomeKind.InDoubt || reply.Kind == ReplyKind.Lost || isFirstServerError);
+            && (observed == OutcomeKind.InDoubt || reply.Response is null || isFirstServerError);
     }
 
     // ---- a following site ----

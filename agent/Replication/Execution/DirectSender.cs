@@ -6,9 +6,15 @@ using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Execution;
 
-/// <summary>Sends an operation's request to this site's service outside any group: once, as its user, and without a record.</summary>
-internal sealed class DirectSender(ReplicationContext context, InstanceClient client, RequestBuilder requests)
+/// <summary>Sends an operation's request to this site's service outside any group: once, and as its user.</summary>
+internal sealed class DirectSender(ReplicationContext context, InstanceClient client, RequestBuilder requests, Journal journal)
 {
+    private readonly UnorderedChanges _unordered = new(context, journal, client.InFlight);
+
+    /// <summary>Sends a client's change of a replica, which the replicant's later operations must not overtake.</summary>
+    public Task<ServiceReply> ChangeReplicaAsync(Operation change, ReplicantRecord replicant, ResponseSpools? spools) =>
+        _unordered.SendAsync(change, () => SendAsync(change, replicant, spools));
+
     /// <summary>Sends the request as the client sent it.</summary>
     public Task<ServiceReply> SendAsync(Operation operation, ReplicantRecord? replicant, ResponseSpools? spools) => SendAsync(
         ExecutionJob.Direct(operation, context.Site, replicant), request => request with { Spools = spools }, context.Closing);

@@ -106,6 +106,8 @@ internal sealed class VerbatimRunner(ReplicationContext context, ReplicaReader r
             var isPut = job.Operation.Method == "PUT";
             if (isPut ? stored.Exists && (isUploaded || stored.Hash == HashOf(job.Operation)) : stored.IsAbsent) return Done(job, null);
             isFinal = stored.Exists || stored.IsAbsent || (stored.Reply.Response is { } read && ServiceStatus.IsRefusal(read.Status));
+            if (isFinal && response is null && stored is { Exists: false, IsAbsent: false })
+                return new(ExecutionOutcome.InDoubt($"it has no response, and no read shows its effect: {stored.Reply.Describe()}"));
         }
 
         if (!isFinal)

@@ -59,6 +59,7 @@ internal sealed class ChangeRight(ReplicationContext context, InstanceClient cli
             Task<(InstanceRequest, IAsyncDisposable?)> Build(Caller caller) => Task.FromResult((
                 InstanceRequest.For(user, caller, method, target, added) with
                 {
+                    IsDryRun = true,
                     Body = new MemoryBody(shown.Body),
                     BodySize = shown.Body.Length,
                 },

@@ -34,8 +34,9 @@ internal readonly record struct Caller(ReadOnlyMemory<byte> Headers, bool AsFron
 /// </summary>
 /// <remarks>
 /// Replication has no other way to a service, so these hold for all its requests: the sites that the user's request has passed may write
-/// here, the request has the user's <see cref="ActingHeaders"/>, and it keeps its scope (<see cref="OperationWorkflows"/>). The site's own
-/// credential serves operators' commands, and the agent's own reads, such as of a terminating replica.
+/// here, the request has the user's <see cref="ActingHeaders"/>, it keeps its scope (<see cref="OperationWorkflows"/>), and it waits for
+/// its replicant's <see cref="RequestsInFlight"/>. The site's own credential serves operators' commands, and the agent's own reads, such
+/// as of a terminating replica.
 /// </remarks>
 internal sealed class InstanceClient(
     ReplicationContext context,
@@ -47,6 +48,7 @@ internal sealed class InstanceClient(
     OperationWorkflows? workflows)
 {
     private const string SiteCredentialRefused = "it does not take this site's own credential";
+    private const string StillInFlight = "an earlier request for it has no response, and the service may still execute that";
 
     private static readonly string[] SiteOperationHeaders = ["Host", "Accept", "Content-Type"];
 
@@ -57,6 +59,8 @@ internal sealed class InstanceClient(
 
     /// <summary>Makes the spans of operations; null while tracing is off.</summary>
     public OperationSpans? Spans { get; } = context.Tracer is { } tracer ? new(tracer) : null;
+
+    public RequestsInFlight InFlight { get; } = new(context);
 
     /// <summary>Whether an operation is an operator's or the agent's own. A client's operation has the client's address.</summary>
     public static bool IsSiteOperation(Operation operation) =>
@@ -106,6 +110,12 @@ internal sealed class InstanceClient(
         Func<ReadOnlyMemory<byte>, ValueTask>? receive = null)
     {
         if (WhyNotAllowed(operation) is { } notAllowed) return Refusal(notAllowed);
+        if (InFlight.OverAsync(operation, cancellation) is { IsCompletedSuccessfully: false } over)
+        {
+            await over.IgnoringErrors();
+            if (over.IsCanceled) return new(ReplyKind.Unreachable, null, StillInFlight);
+        }
+
         var (user, name) = (CallerOf(operation), operation.Replicant.Service);
         var ofCopy = operation.IsCopy() ? context.ResourceOf(operation)?.Copy.Headers : null;
         var proxy = context.RulesOf(operation).FrontProxy;
@@ -222,6 +232,7 @@ internal sealed class InstanceClient(
             call?.End(reply.Response?.Status ?? 0, hasReached: reply.Kind != ReplyKind.Unreachable);
             if (reply.Response is { } response) visit?.See(response);
             limiters.Of(request.Service).Report(reply);
+            InFlight.Note(operation, request, reply);
         }
 
         return TrailingSlash.IsAskedFor(reply.Response, request.Target.Span)

@@ -24,6 +24,13 @@ internal static class ServiceStatus
     /// <summary>The application failed while it handled the request, which may have taken effect.</summary>
     public static bool IsServerError(int status) => status is >= 500 and not 503;
 
+    /// <summary>No response came from the service itself: the connection broke, or a gateway gave up. It may still execute it.</summary>
+    public static bool IsAbandoned(this ServiceReply reply) => reply is { Kind: ReplyKind.Lost } or { Response.Status: 502 or 504 };
+
+    /// <summary>Nothing shows that the service has left the request unexecuted.</summary>
+    public static bool MayBeExecuted(this ServiceReply reply) =>
+        reply.Response is { } response ? IsSuccess(response.Status) || IsServerError(response.Status) : reply.Kind == ReplyKind.Lost;
+
     /// <summary>Describes a reply for a person.</summary>
     public static string Describe(this ServiceReply reply) =>
         reply.Response is not { } response ? reply.Detail

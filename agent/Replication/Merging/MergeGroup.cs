@@ -85,6 +85,9 @@ internal sealed class MergeGroup : ISiteGroup
         Conflicts.Refresh(isLogged: false);
         foreach (var slot in Store.Slots) _parts.Shared.Blobs.Retain(slot.Intent?.Request.BodyHash ?? default);
         WakeAll();
+
+        // The log does not say which of the steps that are left the earlier run had begun.
+        foreach (var slot in Store.Slots.Where(static slot => slot.IsWorking)) _parts.Instance.Client.InFlight.NoteEarlierRun(slot.Key);
     });
 
     /// <exception cref="IOException">The log cannot be written.</exception>

@@ -40,7 +40,7 @@ internal sealed class MergePolicy(ReplicationContext context, MergeProtocol prot
     {
         if (tokens is null || write.Operation.Credentials.IsEmpty) return null;
 
-        using var deadline = context.DeadlineIn(Bounds.MergeSettleMs);
+        using var deadline = context.DeadlineIn(Bounds.MergeAuthorWaitMaxMs);
         var name = await tokens.FindNameAsync(write.Request.Profile.Rules.Identity, write.Request.Exchange.Request, deadline.Token);
         if (name.Length > 0 && write.Operation.By(name) is var named && named.ExceededLimit() is null) write.Operation = named;
         return null;

@@ -127,7 +127,9 @@ internal static class ReplicationProblems
         Status = 503,
         Detail = result.Excerpt,
         Stage = Stage.Apply,
-        RetrySafe = true,
+
+        // A result without a status is a person's word, who may have skipped a request that is still in flight.
+        RetrySafe = result.Status != 0,
         Members = [("operation", operation.ToString())],
     };
 

@@ -78,6 +78,7 @@ internal sealed class WriteResponder(
     // An error may tell of a replicant that the request names, is a part of, or only has the name of.
     private ValueTask RejectAsync(WriteContext write, Problem problem)
     {
+        if (write.MayBeExecuted) problem = problem with { RetrySafe = false };
         if (write.EarlyResponse is null && (write.Result is null || !IsAdmitted(write.Progress)))
         {
             if (write.Replicant is not null || write.Source is SiteSource.Owner or SiteSource.RecentDeletion or SiteSource.Collection)

@@ -20,6 +20,7 @@ internal sealed class RestService(World world, string site, int number)
 
     private readonly Dictionary<(string Collection, string Id), string> _given = [];
     private readonly Random _chance = world.ChanceFor($"service of {site}");
+    private readonly Random _gateway = world.ChanceFor($"gateway of {site}");
     private readonly Life _life = world.NewLife($"service of {site}");
     private readonly List<(Mishap Mishap, TaskCompletionSource Ends)> _mishaps = [];
     private readonly Dictionary<string, int> _counts = [];
@@ -150,8 +151,27 @@ internal sealed class RestService(World world, string site, int number)
             case Mishap.Hangs:
                 return await HangAsync(asked, channel, ends.Task);
             default:
-                return null;
+                return Abandon(asked);
         }
+    }
+
+    // The connection breaks, or a gateway gives up. The service behind it may still execute the request, but not for ever.
+    private byte[]? Abandon(Message asked)
+    {
+        if (_gateway.Next(2) == 0) _ = ExecuteLateAsync(asked);
+        return _gateway.Next(4) switch
+        {
+            0 => Encoded((502, """{"error":"bad gateway"}""")),
+            1 => Encoded((504, """{"error":"gateway time-out"}""")),
+            _ => null,
+        };
+    }
+
+    private async Task ExecuteLateAsync(Message asked)
+    {
+        await Task.Delay(TimeSpan.FromMilliseconds(_gateway.Next(Bounds.AbandonedTimeMaxMs * 19 / 20)), world.Clock);
+        world.Tell(site, asked.Field("X-Thing"), $"its service gets to the abandoned {asked.First}");
+        Execute(asked);
     }
 
     // Before it does what it is asked, or after. When whoever asked goes away, it may still do it, but not for ever.

@@ -14,7 +14,7 @@ internal enum Mishap
     Fails,
     /// <summary>It does what it is asked to, and answers 500.</summary>
     FailsAfterwards,
-    /// <summary>It drops the connection and does nothing.</summary>
+    /// <summary>It drops the connection, or its gateway answers 502 or 504. It may still execute the request seconds later.</summary>
     Drops,
     /// <summary>It does what it is asked to, and drops the connection.</summary>
     DropsAfterwards,

@@ -246,7 +246,7 @@ internal sealed class SimulatedSites : IAsyncDisposable
 
         public MemoryReplicantTable Table { get; set; } = new();
 
-        public MemoryOperationLog OperationLog { get; } = new();
+        public MemoryOperationLog OperationLog { get; private set; } = new();
 
         /// <summary>The log of its mergeable replicants; null before it has one.</summary>
         public MemoryOperationLog? MergeLog { get; set; }
@@ -278,13 +278,15 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 parts,
                 machines => new(Host = groups.Join(Name, founding => Machines[founding.Id] = machines(founding))),
                 () => _all.Gone(Name)));
+            var journal = new Journal.Recovery();
+            if (Replication is not null) OperationLog = OperationLog.Crash(new Random(1), journal.Visit);
             Replication = await SiteReplication.OpenAsync(new SiteReplicationParts
             {
                 Site = Name,
                 Profiles = _parts.Profiles,
                 Mesh = this,
                 Table = Table,
-                Journal = new Journal.Recovery().Open(OperationLog, new LogRetention()),
+                Journal = journal.Open(OperationLog, new LogRetention()),
                 MergeStorage = new(OpenMergeLog, Exists: MergeLog is not null),
                 Incidents = Incidents,
                 Blobs = contents,

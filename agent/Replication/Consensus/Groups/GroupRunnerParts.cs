@@ -3,7 +3,6 @@ using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
-using Cheops.Proto;
 
 namespace Cheops.Agent.Replication.Consensus.Groups;
 
@@ -14,9 +13,7 @@ internal sealed record GroupRunnerParts(ProtocolParts Shared, ReplicaGroups Grou
 {
     public GroupNotes Notes { get; } = new(Shared.Table);
 
-    /// <summary>Completes when no service can still execute a request that an earlier run of the agent has sent.</summary>
-    public Task EarlierRunOver { get; } =
-        Task.Delay(TimeSpan.FromMilliseconds(Bounds.AbandonedTimeMaxMs), Shared.Context.Time, Shared.Context.Closing);
+    public RequestsInFlight InFlight => Shared.Instance.Client.InFlight;
 
     public string Site => Shared.Context.Site;
 

@@ -88,6 +88,7 @@ internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder)
     /// <exception cref="IOException">The service cannot be asked now.</exception>
     public async Task SettleAsync(RecordSlot slot, Operation? reader = null)
     {
+        await parts.Instance.Client.InFlight.EarlierRunOverAsync();
         var (intent, replicant) = (slot.Intent!, _store.ReplicantOf(slot));
         var request = intent.Request with { IsOriginProven = true };
         var form = await recorder.FormOfAsync(slot, request);

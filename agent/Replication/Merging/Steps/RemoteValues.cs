@@ -41,7 +41,7 @@ internal sealed class RemoteValues(StepParts parts)
         var isWhole = isOpaque || (change.Kind == ChangeKind.Values && !change.Values.Any(static value => FieldPointer.IsPart(value.Path))
             && RequestForm.BelowOf(parts.Context.ProfileOf(slot.Key), request).Length > 0);
         var mayRepeat = !retry.MayBeExecuted || isOpaque || (isWhole && request.RetrySafety == RetrySafety.Idempotent);
-        var isInStep = attempt.IsInStep && attempt.Age.TotalMilliseconds < Bounds.MergeSettleMs && !retry.MayBeExecuted;
+        var isInStep = attempt.IsInStep && attempt.Age.TotalMilliseconds < Bounds.MergeRepeatMaxMs && !retry.MayBeExecuted;
         var isSent = false;
         if (retry.Accepted is not null || isInStep || (isWhole && mayRepeat && Plan([change]).Values.Count > 0))
         {

@@ -59,9 +59,6 @@ internal sealed class StepRunner(StepParts parts, LocalChanges local, RemoteChan
         {
             while (!TryEnd(slot))
             {
-                // A request whose response is lost may still be under way in the service.
-                if (slot is { Intent: not null, LastTurn.IsCompleted: true, Waiting: null })
-                    await Task.Delay(TimeSpan.FromMilliseconds(Bounds.MergeSettleMs), context.Time, context.Closing);
                 if (await TryStepAsync(work, limiter)) continue;
 
                 await (work.Prerequisite?.OrCancelled(context.Closing) ?? PauseAsync(work, limiter));
@@ -169,6 +166,7 @@ internal sealed class StepRunner(StepParts parts, LocalChanges local, RemoteChan
 
         if (attempt is not null)
         {
+            if (work.Retry.MayBeExecuted) await parts.Instance.Client.InFlight.EarlierRunOverAsync();
             using var traced = attempt.Change.Request is { } request ? parts.Instance.Client.Spans?.Begin(request, decides: false) : null;
             var isOver = await (isTakenOut ? remote.FindBegunAsync(attempt) : remote.CarryOutAsync(attempt));
             if (attempt.Outcome is { } outcome) traced?.Conclude(outcome, isError: outcome is "failed" or "in-doubt");

@@ -144,6 +144,9 @@ internal sealed class WriteContext(PlannedRequest request, AllPlan plan, Operato
     /// <summary>The response of this site's service, where it has executed the write before that was an operation; else null.</summary>
     public BufferedResponse? EarlyResponse { get; set; }
 
+    /// <summary>Whether a service may have executed the request, or a part of it, apart from its operation.</summary>
+    public bool MayBeExecuted { get; set; }
+
     /// <summary>What is left of the adoption of the write's resource, and gives a warning or nothing; null when nothing is left.</summary>
     public Func<Task<string>>? CatchUp { get; set; }
 

@@ -54,7 +54,9 @@ internal sealed class DeleteCollection(
             // Nothing is deleted here while the other sites could not follow.
             foreach (var group in write.Members.Select(member => groups.Find(member.Record!.Group)).OfType<ISiteGroup>().Distinct())
                 await group.BarrierAsync(context.Closing);
-            result = WriteOutcome.Of(await sender.SendAsync(operation, null, write.Spools), site, write.Request.Service);
+            var reply = await sender.SendAsync(operation, null, write.Spools);
+            write.MayBeExecuted |= reply.MayBeExecuted();
+            result = WriteOutcome.Of(reply, site, write.Request.Service);
             if (result is WriteOutcome.Relay { Response.Status: >= 300 and < 500 }) return result;
         }
 
@@ -79,7 +81,9 @@ internal sealed class DeleteCollection(
             using var member = write.ForMember(replicant, policies.Of((ReplicationOperator)record.Operator), deletion);
             await capture.ReissueAsync(member, member.Sites);
             if (await submit(member) is var outcome && !IsSettled(member, outcome)) return outcome;
-            if (member.Progress.Decision == Decision.Accepted) accepted.Add(member);
+            if (member.Progress.Decision != Decision.Accepted) continue;
+            accepted.Add(member);
+            write.MayBeExecuted = true;
         }
 
         await WarnOfRemainingAsync(write, accepted);

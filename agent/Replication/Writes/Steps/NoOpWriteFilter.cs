@@ -55,7 +55,9 @@ internal sealed class NoOpWriteFilter(
 
         // The service gets the real request, so that the client has the application's own response. If another client has changed the
         // replicant meanwhile, that request may have reverted the change at this site alone, and must become an operation after all.
-        if ((await sender.SendAsync(operation, record, write.Spools)).Response is not { Status: < 300 } response) return null;
+        var reply = await sender.ChangeReplicaAsync(operation, record, write.Spools);
+        write.MayBeExecuted |= reply.MayBeExecuted();
+        if (reply.Response is not { Status: < 300 } response) return null;
         if (!recent.Of(key).SequenceEqual(changes) || write.Group.BacklogOf(key).Queue.Length > backlog.Queue.Length) return null;
         if (!HasDryRuns(key) && (await ReadAsync(operation, path) is not { } after || !AreEqual(resource, before, after))) return null;
         return new WriteOutcome.Unchanged(response, lagging.Count > 0 ? same : null);
