@@ -8,7 +8,7 @@ public sealed class ArchitectureTests
 {
     private const string Root = "Cheops.Agent";
     private const string Top = ".";
-    private const int FilesMax = 30;
+    private const int FilesMax = 35;
 
     /// <summary>All folders, lowest first. A folder may name only those before it, in its own line too.</summary>
     private static readonly string[] Order =

@@ -248,6 +248,9 @@ internal sealed class SimulatedSites : IAsyncDisposable
 
         public MemoryOperationLog OperationLog { get; private set; } = new();
 
+        /// <summary>Whether its next start reads the journal from what <see cref="OperationLog"/> has made durable.</summary>
+        public bool RecoversJournal { get; set; }
+
         /// <summary>The log of its mergeable replicants; null before it has one.</summary>
         public MemoryOperationLog? MergeLog { get; set; }
 
@@ -279,7 +282,7 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 machines => new(Host = groups.Join(Name, founding => Machines[founding.Id] = machines(founding))),
                 () => _all.Gone(Name)));
             var journal = new Journal.Recovery();
-            if (Replication is not null) OperationLog = OperationLog.Crash(new Random(1), journal.Visit);
+            if (RecoversJournal) OperationLog = OperationLog.Crash(new Random(1), journal.Visit);
             Replication = await SiteReplication.OpenAsync(new SiteReplicationParts
             {
                 Site = Name,

@@ -14,6 +14,11 @@ public sealed class InFlightTests : MergingSites
     private bool _isAbandoned;
     private bool _isExecuted;
 
+    public InFlightTests()
+    {
+        foreach (var name in Names) Sites[name].RecoversJournal = true;
+    }
+
     public static TheoryData<string, string, int> Abandonments()
     {
         var all = new TheoryData<string, string, int>();

@@ -36,7 +36,7 @@ public sealed class LargeResponseTests
         await using var shops = await StartAsync();
         (shops["Site2"].Bulk, shops["Site2"].LosesNextResponse) = (Bulk, true);
         var id = IdIn(await shops.ChangeAsync("POST", "/v1/keyed", """{"key":"k"}""", "Site1 & Site2"));
-        await shops.Sites.PassAsync(1_000);
+        await shops.Sites.PassAsync(Bounds.AbandonedTimeMaxMs + 1_000);
         Assert.Equal("Site1=applied; Site2=applied", await shops.ReplicasAsync("Site1", $"/v1/keyed/{id}"));
         Assert.Equal(["POST /v1/keyed"], shops["Site2"].Changes);
     }
