@@ -14,6 +14,7 @@ using Cheops.Agent.Replication.Shares;
 using Cheops.Agent.Replication.Status;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Agent.Transport;
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Store.Log;
 using Cheops.Store.Table;
@@ -103,8 +104,19 @@ internal sealed class ExecutionBench : IDisposable
 
     public RetryState Begin(ExecutionJob task) => new(Time.GetTimestamp(), task.MayBeExecuted);
 
-    public Task<AttemptResult> TryAsync(ExecutionJob job, RetryState retry) =>
-        Execution.Attempts.RunAsync(new Attempt(job, new LoneOperation(this, job), retry, CancellationToken.None));
+    /// <summary>Makes one attempt. Time passes only while that waits for a request in flight.</summary>
+    public async Task<AttemptResult> TryAsync(ExecutionJob job, RetryState retry)
+    {
+        var attempt = Execution.Attempts.RunAsync(new Attempt(job, new LoneOperation(this, job), retry, CancellationToken.None));
+        while (!attempt.IsCompleted)
+        {
+            if (!Calls.InFlight.OverAsync(job.Operation, CancellationToken.None).IsCompleted)
+                Time.Advance(TimeSpan.FromMilliseconds(Bounds.AbandonedTimeMaxMs));
+            await Task.Yield();
+        }
+
+        return await attempt;
+    }
 
     public async Task<ExecutionOutcome> CarryOutAsync(ExecutionJob task) => (await TryAsync(task, Begin(task))).Outcome!;
 
