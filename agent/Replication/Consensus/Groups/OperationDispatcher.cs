@@ -175,7 +175,6 @@ internal sealed class OperationDispatcher
 
         // After a crash the commit index is not known, so the end of the log is applied as if it were new. It may have been executed.
         var mayBeExecuted = !_begun.Add(id) || next.Operation.Index <= Math.Max(_seenUntil, _forgottenUntil);
-        if (mayBeExecuted) _parts.InFlight.NoteEarlierRun(next.Operation.Key);
         _ = RunAsync(new Run(this, next.Operation, next.Decides, mayBeExecuted));
     }
 
@@ -192,6 +191,7 @@ internal sealed class OperationDispatcher
             // This site's own result may be committed and not applied yet, and a service may still work on a request of the earlier run.
             // Data from a backup lack the operation too, so even one that is new here waits for the rest of the log, once after a start.
             if (run.MayBeExecuted || !IsAwaited(state.Id)) await _member.CaughtUpAsync();
+            if (run.MayBeExecuted && run.IsNext) _parts.InFlight.NoteEarlierRun(state.Key);
             if (run.MayBeExecuted) await _parts.InFlight.EarlierRunOverAsync();
             if (run.WhyNotAllowed is null) await _parts.Index.Unverified.LookedAtAsync(state.Key).OrCancelled(_parts.Closing);
 
