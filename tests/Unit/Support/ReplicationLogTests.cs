@@ -30,7 +30,7 @@ public sealed class ReplicationLogTests
     private static readonly object[] Samples =
     [
         Change, Change.Id, Change.Key, Change.Sites, "a text", 409, 7L, true, TimeSpan.FromMinutes(1), new IOException("an error"),
-        ImmutableArray.Create(("Site2", 1, 2)), Division.Parse("Site1=1, Site2=1; spec.replicas=4")!,
+        ImmutableArray.Create(("Site2", 1, 2)), Division.Parse("Site1=1, Site2=1; spec.replicas=4")!, new GroupId(7),
     ];
 
     private static Notice SampleOf(Type type)
