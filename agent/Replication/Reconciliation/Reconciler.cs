@@ -12,7 +12,6 @@ using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Agent.Translation.Text;
-using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Proto.Problems;
 

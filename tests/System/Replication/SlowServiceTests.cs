@@ -73,6 +73,20 @@ public sealed class SlowServiceTests
         }
     }
 
+    [Fact]
+    public async Task TheHarnessGivesASlowSiteMoreTimeThanTheProductDoes()
+    {
+        await using var sites = await NumbersSites.StartAsync(2, 2);
+        await sites.CreatedAsync(1, "first");
+        sites.Of(2).Behaviour = async (call, execute) =>
+        {
+            await Task.Delay(2 * Proto.Bounds.ReplicaWaitMaxMs);
+            var (status, body) = execute();
+            await call.AnswerJsonAsync(status, body);
+        };
+        Assert.Equal("Site1=applied; Site2=applied", (await sites.CreateAsync(1, "second")).Fields["Cheops-Replicas"]);
+    }
+
     private static void AssertOperation(Answer told, string decision, params string[] steps)
     {
         Assert.True(told.Status == 200, $"{told.Status}: {told.Body}");
