@@ -11,8 +11,11 @@ internal static class Releases
     /// <summary>It has neither invitations nor any of the other formats of docs/internals/formats.md.</summary>
     public const string First = "cac8c06";
 
+    /// <summary>Version 0.1.0. It has invitations, and knows no admins.</summary>
+    public const string Second = "2735ef0";
+
     /// <summary>Whether a release has what 0.2.0 has brought, such as <c>&amp;&amp;</c>, <c>&amp;~</c> and bundles of frames.</summary>
-    public static bool HasAllOperators(string release) => release is not (First or "2735ef0");
+    public static bool HasAllOperators(string release) => release is not (First or Second);
 
     /// <summary>The repository from which the tests were built.</summary>
     public static string Repository { get; } = Path.GetFullPath(Path.Combine(ThisFile(), "..", "..", ".."));

@@ -76,7 +76,7 @@ public sealed class AdminsTests() : HostsTest(4)
         {
             var settings = SettingsOf(host, ("CHEOPS_NATS_SERVER", Releases.NatsServer));
             await File.WriteAllLinesAsync(FileOf(host), settings.Select(one => $"{one.Key}={one.Value}"));
-            await RunAsync(host, Releases.Executable(Releases.All[^1]), "agent", "--env-file", FileOf(host));
+            await RunAsync(host, Releases.Executable(Releases.Second), "agent", "--env-file", FileOf(host));
         }
 
         await Task.WhenAll(SetAdminsAsync(1, "Site2,Site3"), StartAsync(2), StartReleasedAsync(3), StartAsync(4));

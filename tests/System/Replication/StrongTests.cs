@@ -66,7 +66,8 @@ public sealed class StrongTests
     [Theory]
     [Trait("Needs", "releases")]
     [Trait("Needs", "nats-servers")]
-    [MemberData(nameof(Upgrades.ReleasedAgentTests.All), MemberType = typeof(Upgrades.ReleasedAgentTests))]
+    [InlineData(Releases.First)]
+    [InlineData(Releases.Second)]
     public async Task AReleasedSiteGetsNoReplicaAndServesAsWitness(string release)
     {
         await using var sites = await NumbersSites.StartAsync(3, 2, site =>
