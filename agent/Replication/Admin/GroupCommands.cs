@@ -3,6 +3,7 @@ using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Handovers;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Status;
+using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Text;
 using Cheops.Proto;
 
@@ -39,14 +40,14 @@ internal sealed class GroupCommands(
             return ApiAnswer.Failure(_site, 404, "no-group", "There is no such group here", $"no group {id}; 'cheops groups' lists them");
         if (!found.Sites.Contains(leader)) return ApiRequests.NoMember(_site, leader, found.Sites);
 
-        using var deadline = context.GroupDeadlineIn(Bounds.ApiTimeMaxMs);
+        using var deadline = context.GroupDeadlineIn(Timeouts.ApiMs);
         try
         {
             await administration.LeadAsync(found.Id, leader, deadline.Token);
         }
         catch (OperationCanceledException)
         {
-            var detail = $"{leader} does not lead within {Bounds.ApiTimeMaxMs / 1000} s";
+            var detail = $"{leader} does not lead within {Timeouts.ApiMs / 1000} s";
             return ApiAnswer.Failure(_site, 504, "not-led", "The site does not lead yet", detail);
         }
 

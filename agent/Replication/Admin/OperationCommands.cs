@@ -5,6 +5,7 @@ using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Runs;
 using Cheops.Agent.Replication.Status;
+using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Text;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
@@ -49,7 +50,7 @@ internal sealed class OperationCommands(
     public async Task<ApiAnswer> ResolveAsync(string text, Resolve how, ApiRequest request)
     {
         if (ReadId(text, out var id) is { } error) return error;
-        using var deadline = context.GroupDeadlineIn(Bounds.ApiTimeMaxMs);
+        using var deadline = context.GroupDeadlineIn(Timeouts.ApiMs);
         if (status.FindMove(id) is { } move)
         {
             return how == Resolve.Skip
