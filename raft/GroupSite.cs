@@ -65,6 +65,24 @@ internal sealed class GroupSite : IDisposable
     /// <summary>The incarnation of a site, or the one with which it was met last; unknown for one that was never met.</summary>
     public Incarnation LastIncarnationOf(string site) => IncarnationOf(site) is { IsUnknown: false } now ? now : Met.GetValueOrDefault(site);
 
+    /// <summary>Asks a site whether it has met a third one with the same data, and reaches it. An older version reaches nobody.</summary>
+    /// <returns>Null when it does not answer.</returns>
+    public async Task<(bool HasMet, bool IsReached)?> AskOfAsync(string at, string third, CancellationToken cancellation)
+    {
+        if (!Post.IsUp(at)) return null;
+        try
+        {
+            var question = new GroupFrame { Kind = GroupFrameKind.HasMet };
+            var body = MetSites.ToBytes([new(third, Met.GetValueOrDefault(third))]);
+            var answer = await Post.AskAsync(at, question, body, Options.ElectionTimeMin * 2, cancellation);
+            return answer.Frame.Kind == GroupFrameKind.Reply ? (answer.Frame.A == 1, answer.Frame.B == 1) : null;
+        }
+        catch (Exception e) when (e is TimeoutException or IOException)
+        {
+            return null;
+        }
+    }
+
     /// <summary>Cancelled when the host closes.</summary>
     public CancellationToken Closing { get; }
 

@@ -31,14 +31,15 @@ internal sealed class Witnesses(GroupSite site)
         return null;
 
         async Task<string?> IfKnownThereAsync(string candidate) =>
-            await AskAsync(other, candidate, cancellation) is { } told && (told.HasMet || (told.IsReached && site.Post.IsUp(candidate)))
+            await site.AskOfAsync(other, candidate, cancellation) is { } told
+            && (told.HasMet || (told.IsReached && site.Post.IsUp(candidate)))
                 ? candidate
                 : null;
     }
 
     /// <summary>Whether a site can be the witness of two that are being founded.</summary>
     public async Task<bool> CanAsync(ImmutableArray<string> sites, string candidate, CancellationToken cancellation) =>
-        site.Post.IsUp(candidate) || await AskAsync(OtherOf(sites), candidate, cancellation) is { HasMet: true };
+        site.Post.IsUp(candidate) || await site.AskOfAsync(OtherOf(sites), candidate, cancellation) is { HasMet: true };
 
     // ---- later ----------------------------------------------------------------------------------------------------------
 
@@ -51,7 +52,7 @@ internal sealed class Witnesses(GroupSite site)
         {
             if (!site.Transport.Links(OtherOf(sites), candidate)) continue;
             var incarnation = site.Met.GetValueOrDefault(candidate);
-            if (await AskAsync(OtherOf(sites), candidate, cancellation) is not { HasMet: true, IsReached: true }) continue;
+            if (await site.AskOfAsync(OtherOf(sites), candidate, cancellation) is not { HasMet: true, IsReached: true }) continue;
             if (((IReplicaGroup)group).Witness is { } former && !await IsLetGoAsync(group, former, cancellation)) return null;
             return await group.AddWitnessAsync(candidate, incarnation, cancellation) ? candidate : null;
         }
@@ -65,7 +66,8 @@ internal sealed class Witnesses(GroupSite site)
     // One change after the other: until the next one votes, the two need each other, as they did while neither reached the former one.
     private async Task<bool> IsLetGoAsync(ReplicaGroup group, string former, CancellationToken cancellation)
     {
-        if (site.Post.IsUp(former) || await AskAsync(OtherOf(group.Founding.Sites), former, cancellation) is not { IsReached: false }) return false;
+        if (site.Post.IsUp(former)) return false;
+        if (await site.AskOfAsync(OtherOf(group.Founding.Sites), former, cancellation) is not { IsReached: false }) return false;
         await group.RemoveAsync(former, cancellation);
         return true;
     }
@@ -73,22 +75,6 @@ internal sealed class Witnesses(GroupSite site)
     // ---- what the other one knows ---------------------------------------------------------------------------------------
 
     private string OtherOf(ImmutableArray<string> sites) => sites.First(one => !string.Equals(one, site.Name, StringComparison.Ordinal));
-
-    // Null when it does not answer. One of an older version reaches nobody.
-    private async Task<(bool HasMet, bool IsReached)?> AskAsync(string other, string candidate, CancellationToken cancellation)
-    {
-        if (!site.Post.IsUp(other)) return null;
-        try
-        {
-            var question = new GroupFrame { Kind = GroupFrameKind.HasMet };
-            var answer = await site.Post.AskAsync(other, question, MetSites.ToBytes([new(candidate, site.Met.GetValueOrDefault(candidate))]), site.Options.ElectionTimeMin * 2, cancellation);
-            return answer.Frame.Kind == GroupFrameKind.Reply ? (answer.Frame.A == 1, answer.Frame.B == 1) : null;
-        }
-        catch (Exception e) when (e is TimeoutException or IOException)
-        {
-            return null;
-        }
-    }
 
     /// <summary>Answers whether this site has met another one too, and knows of no other data of it; and whether it reaches it.</summary>
     public async Task AnswerHasMetAsync(string from, GroupMessage question)

@@ -9,7 +9,8 @@ namespace Cheops.Raft.Groups;
 
 /// <summary>
 /// Who leads the group: the site that a person asks for; by itself the one that sends most of the group's operations; a new one, at
-/// once, when the leader is known to be gone. A witness gives the lead to the first site that has what it has.
+/// once, when the leader is known to be gone; the member between, when a site is cut off from the leader. A witness gives the lead to
+/// the first site that has what it has, and reaches what it reaches.
 /// </summary>
 internal sealed class GroupLead(
     GroupSite site, GroupMembers members, GroupNode node, GroupProposals proposals, RosterChanges changes, GroupLog log, LeadChoice choice)
@@ -26,11 +27,13 @@ internal sealed class GroupLead(
     private readonly RosterChanges _changes = changes;
     private readonly GroupLog _log = log;
     private readonly LeadChoice _choice = choice;
+    private readonly MemberLinks _links = new(site, members);
     private long _grantedAt;
     private long _vacatedAt;
     private long _vacantTerm = -1;
     private int _isReplacing;
     private int _isGiving;
+    private int _isTaking;
 
     /// <summary>Whether this term's leader has just gone or is handing over, so that a candidate gets this site's vote at once.</summary>
     public bool IsVacant =>
@@ -56,26 +59,27 @@ internal sealed class GroupLead(
                 if (await _node.EstablishedAsync(node, cancellation) is not null)
                     return await LeadFromHereAsync(node, site, cancellation) ? 1 : 0;
                 if (node.Leader is not { IsRemote: true } leader) return await _node.WaitForLeaderAsync(node, cancellation);
-                return await AskForHandOverAsync(leader.Site, site, cancellation) ? 1 : await _node.PauseAsync(cancellation);
+                return await AskForHandOverAsync(leader.Site, site, isAsked: true, cancellation) ? 1 : await _node.PauseAsync(cancellation);
             },
             cancellation);
     }
 
-    /// <summary>A member passes on that a person has asked.</summary>
+    /// <summary>A member passes on that a person has asked, or wants the lead itself.</summary>
     public async ValueTask AnswerLeadAsync(string from, GroupMessage question)
     {
         var site = Encoding.ASCII.GetString(question.Body.Span);
-        var isDone = _members.Founding.Sites.Contains(site) && _node.Current is { } node
+        var isAsked = question.Frame.A == 0;
+        var isDone = (isAsked ? _members.Founding.Sites.Contains(site) : site == from) && _node.Current is { } node
             && await _node.EstablishedAsync(node, _site.Closing) is not null
-            && await LeadFromHereAsync(node, site, _site.Closing);
+            && await (isAsked ? LeadFromHereAsync(node, site, _site.Closing) : HandOverAsync(node, site, isAsked: false, _site.Closing));
         await _members.ReplyAsync(from, question.Frame, isDone ? 1 : 0);
     }
 
-    private async Task<bool> AskForHandOverAsync(string leader, string site, CancellationToken cancellation)
+    private async Task<bool> AskForHandOverAsync(string leader, string site, bool isAsked, CancellationToken cancellation)
     {
         try
         {
-            var question = new GroupFrame { Kind = GroupFrameKind.Lead };
+            var question = new GroupFrame { Kind = GroupFrameKind.Lead, A = isAsked ? 0 : 1 };
             var answer = await _members.AskAsync(leader, question, Encoding.ASCII.GetBytes(site), 2 * _node.ElectionTime, cancellation);
             return answer.A == 1;
         }
@@ -105,7 +109,7 @@ internal sealed class GroupLead(
             if (await FirstCaughtUpAsync(node, sites, _site.Closing) is not { } site) return;
             // Whatever comes of it, not again at the next tick.
             if (!_members.IsWitness) _choice.Stay(_site.Now);
-            await HandOverAsync(node, site, isAsked: false, _site.Closing);
+            if (!await _links.ServesLessAsync(site)) await HandOverAsync(node, site, isAsked: false, _site.Closing);
         }
         catch (Exception e) when (e is IOException or TimeoutException or InvalidOperationException or OperationCanceledException or QuorumUnreachableException)
         {
@@ -114,6 +118,23 @@ internal sealed class GroupLead(
         finally
         {
             Volatile.Write(ref _isGiving, 0);
+        }
+    }
+
+    /// <summary>A site reaches no leader. A member that follows one takes the lead if it would serve that site and all others.</summary>
+    public async ValueTask TakeLeadForAsync(string leaderless)
+    {
+        if (_node.Current is not { Leader: { IsRemote: true } leader } || leader.Site == leaderless) return;
+        if (!_members.Founding.Sites.Contains(leaderless) || !_members.MayCampaign || !_members.ReachesMajority) return;
+        if (Interlocked.Exchange(ref _isTaking, 1) != 0) return;
+        try
+        {
+            if (await _links.ServesMoreAsync(leader.Site, leaderless))
+                await AskForHandOverAsync(leader.Site, _site.Name, isAsked: false, _site.Closing);
+        }
+        finally
+        {
+            Volatile.Write(ref _isTaking, 0);
         }
     }
 

@@ -87,7 +87,14 @@ internal sealed class GroupMembers
     public bool MayVote => Others.All(other => _site.Met.ContainsKey(other) || IsShutOut(other));
 
     /// <summary>Whether this site may lead. Whoever campaigns in a generation holds the entry with which that began.</summary>
-    public bool MayCampaign => IsAlone || (MayVote && HoldsGeneration(Record));
+    public bool MayCampaign => IsAlone || (MayVote && HoldsGeneration(Record) && !IsOutdated);
+
+    /// <summary>Whether the log has a committed change of the roster that is not applied here.</summary>
+    /// <remarks>
+    /// The others may be two changes further then, and a majority of this site's voters need not share a member with one of theirs.
+    /// A change that is not known as committed does not count: all members may hold it, and one of them has to lead.
+    /// </remarks>
+    public bool IsOutdated => _log.HasCommittedRosterAfter(Record.Generation);
 
     /// <summary>Whether it is no member any more: by decision of a person, or since another site is the witness in its place.</summary>
     public bool IsRemoved => Record.IncarnationOf(_site.Name) is null;

@@ -39,6 +39,10 @@ internal sealed class GroupNode(GroupSite site, GroupMembers members, GroupLog l
     /// <summary>Whether the group exchanges messages.</summary>
     public bool IsAwake => Current is not null;
 
+    /// <summary>Whether this site leads, or follows a leader that it reaches.</summary>
+    public bool HasLeader =>
+        Current is { } node && (node.IsLeader || (node.Leader is { IsRemote: true } leader && _members.IsReachable(leader.Site)));
+
     /// <summary>Whether another member lacks what this one has, and nobody has led since: until then whoever falls asleep leaves it behind.</summary>
     public bool Owes
     {
@@ -60,10 +64,15 @@ internal sealed class GroupNode(GroupSite site, GroupMembers members, GroupLog l
     /// <remarks>A witness leads only where it alone has what was committed, until a site has that from it: sites go first.</remarks>
     public TimeSpan CampaignTime => _members.IsWitness ? 2 * ElectionTime : ElectionTime;
 
+    private string ReasonNotToCampaign => $"{_site.Name} has not applied a change of the members of group {_members.Id} yet; try again";
+
     bool IMemberContext.IsReachable(string site) => _members.IsReachable(site);
 
+    // DotNext campaigns by its own timer, and counts the votes among the voters that its node was started with.
     Task<Protocol.GroupFrame> IMemberContext.AskAsync(string site, Protocol.GroupFrame question, CancellationToken token) =>
-        _members.AskAsync(site, question, default, _site.Options.ElectionTimeMin / 2, token);
+        _members.IsOutdated || !_startedWith.SequenceEqual(_members.Record.Voters)
+            ? Task.FromException<Protocol.GroupFrame>(new IOException(ReasonNotToCampaign))
+            : _members.AskAsync(site, question, default, _site.Options.ElectionTimeMin / 2, token);
 
     /// <summary>What DotNext calls a site.</summary>
     public ClusterMemberId IdOf(string site) => _voters.IdOf(site);
@@ -164,7 +173,7 @@ internal sealed class GroupNode(GroupSite site, GroupMembers members, GroupLog l
     {
         var signal = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         signal = Interlocked.CompareExchange(ref _leaderChanged, signal, null) ?? signal;
-        if (node != Current || node.IsLeader || (node.Leader is { IsRemote: true } leader && _members.IsReachable(leader.Site))) return 0;
+        if (node != Current || HasLeader) return 0;
         await Task.WhenAny(signal.Task, Task.Delay(TimeSpan.FromMilliseconds(100), _site.Time, cancellation));
         cancellation.ThrowIfCancellationRequested();
         return 0;
@@ -237,6 +246,7 @@ internal sealed class GroupNode(GroupSite site, GroupMembers members, GroupLog l
     // A voter alone leads without an election: it needs a term of its own all the same.
     private async Task CampaignAloneAsync()
     {
+        if (_members.IsOutdated) throw new GroupException(GroupError.NoMajority, ReasonNotToCampaign);
         try
         {
             await _log.CampaignAsync(_site.Name);

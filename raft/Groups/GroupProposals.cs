@@ -33,6 +33,7 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
     private readonly Applier _applier = applier;
     private readonly LeadChoice _choice = choice;
     private int _proposing;
+    private long _toldLeaderlessAt;
 
     /// <summary>How many are under way here.</summary>
     public int Count => Volatile.Read(ref _proposing);
@@ -79,6 +80,7 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
     {
         var deadline = new Deadline(_site.Time, _members.ProposeTime);
         Deadline? away = null;
+        Deadline? leaderless = null;
         if (Interlocked.Increment(ref _proposing) > Bounds.GroupProposalsMax)
         {
             Interlocked.Decrement(ref _proposing);
@@ -95,6 +97,8 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
                 if (_site.IsClosing) throw new GroupException(GroupError.Closed, $"the host of group {_members.Id} is closing");
                 away = _members.IsMajorityAway ? away ?? new Deadline(_site.Time, _site.Options.AwayTimeMax) : null;
                 if (away is { IsPast: true }) throw new GroupException(GroupError.NoMajority, WithoutMajority());
+                leaderless = _node.HasLeader ? null : leaderless ?? new Deadline(_site.Time, _node.ElectionTime);
+                if (leaderless is { IsPast: true }) TellLeaderless();
                 if (deadline.IsPast) throw new GroupException(GroupError.NoMajority, $"{string.Join(" & ", _members.Founding.Sites)} have no leader: {NoLeaderReason()}");
             }
         }
@@ -103,6 +107,14 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
             Interlocked.Decrement(ref _proposing);
             _node.Touch();
         }
+    }
+
+    // The others may follow a leader that this site does not reach. They give no vote then, but one of them may take the lead.
+    private void TellLeaderless()
+    {
+        if (_site.Time.GetElapsedTime(Volatile.Read(ref _toldLeaderlessAt)) < _node.ElectionTime / 2) return;
+        Volatile.Write(ref _toldLeaderlessAt, _site.Time.GetTimestamp());
+        foreach (var other in _members.Others) _ = _members.TellAsync(other, new GroupFrame { Kind = GroupFrameKind.Leaderless });
     }
 
     // 0 when the term has passed. The entry need not wait for the term's first one to be committed.

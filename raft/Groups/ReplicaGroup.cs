@@ -250,6 +250,7 @@ internal sealed class ReplicaGroup : IReplicaGroup
         GroupFrameKind.Sleep => _sleep.AnswerSleepAsync(from, question.Frame),
         GroupFrameKind.Grant => _lead.AnswerGrantAsync(from, question.Frame),
         GroupFrameKind.Lead => _lead.AnswerLeadAsync(from, question),
+        GroupFrameKind.Leaderless => _lead.TakeLeadForAsync(from),
         GroupFrameKind.Remove => _changes.AnswerRemoveAsync(from, question),
         GroupFrameKind.Snapshot => _snapshots.AnswerSnapshotAsync(from, question),
         _ => _members.RefuseAsync(from, question.Frame, GroupRefusal.Unable),

@@ -63,6 +63,9 @@ internal sealed class GroupLog
     /// <summary>The roster of the first entry after <paramref name="index"/> that changes the members' incarnations, if any.</summary>
     public FoundingRecord? RosterAfter(long index) => _state.RosterAfter(index);
 
+    /// <summary>Whether the log shows that a change of the roster is committed that comes after a generation.</summary>
+    public bool HasCommittedRosterAfter(int generation) => _state.HasCommittedRosterAfter(generation);
+
     /// <summary>The term of an entry; null when it is not there any more, or not yet.</summary>
     public long? TermOf(long index) => _state.TermOf(index);
 

@@ -73,6 +73,20 @@ internal sealed class GroupLogState
         }
     }
 
+    public bool HasCommittedRosterAfter(int generation)
+    {
+        lock (_gate)
+        {
+            foreach (var (at, roster) in _rosters)
+            {
+                // A leader appends a change only when the one before is committed.
+                if (roster.Generation > (at <= _commitIndex ? generation : generation + 1)) return true;
+            }
+
+            return false;
+        }
+    }
+
     public long? TermOf(long index)
     {
         lock (_gate) return _entries.TermOf(index);

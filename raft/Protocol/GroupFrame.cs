@@ -36,6 +36,8 @@ internal enum GroupFrameKind : byte
 
     /// <summary>A site has reported this entry, which is not committed yet. Not answered.</summary>
     Reported = 20,
+    /// <summary>The sender waits for a leader, and reaches none. Not answered.</summary>
+    Leaderless = 21,
     /// <summary>Remove a site from all groups of the asked.</summary>
     RemoveSite = 15,
     /// <summary>Have you met this site, with these data? Or: do you honour this removal?</summary>

@@ -149,12 +149,27 @@ internal sealed class SimulatedGroup : IReplicaGroup
     private TimeSpan Now => _groups.Time.GetElapsedTime(0);
 
     // Null when this site has to campaign. Groups sleep only where there are lines, since nothing but time would show it.
-    private string? Leader =>
-        Shared.Leader is { } leader && _groups.Reaches(Site, leader) && !(Shared.Hops?.Unused > _groups.IdleTime) ? leader : null;
+    private string? Leader => AwakeLeader is { } leader && _groups.Reaches(Site, leader) ? leader : null;
+
+    private string? AwakeLeader => Shared.Hops?.Unused > _groups.IdleTime ? null : Shared.Leader;
+
+    // Who leads once this site has used the group; null when the others follow a leader that nobody replaces for this site.
+    private string? NextLeader()
+    {
+        if (Leader is { } reached && Founding.Sites.Contains(reached)) return reached;
+        if (Leader is { } witness) return Founding.Sites.FirstOrDefault(site => MaySucceed(site, witness)) ?? witness;
+        if (AwakeLeader is not { } leader || !_groups.HasMajority(Shared, leader)) return Site;
+        return Shared.Voters.FirstOrDefault(voter => _groups.Reaches(Site, voter) && MaySucceed(voter, leader));
+    }
+
+    // By itself the lead goes only to a member that reaches every site that the leader reaches.
+    private bool MaySucceed(string member, string leader) =>
+        Shared.Voters.Contains(member) && _groups.HasMajority(Shared, member) && _groups.Reaches(leader, member)
+        && Founding.Sites.Intersect(Shared.Voters).All(site => _groups.Reaches(member, site) || !_groups.Reaches(leader, site));
 
     private void EnsureLeader()
     {
-        if (Leader is null) Elect(Site);
+        if ((NextLeader() ?? Site) is var next && next != Leader) Elect(next);
         Shared.Hops?.Touch();
     }
 
@@ -183,7 +198,7 @@ internal sealed class SimulatedGroup : IReplicaGroup
     private void ChooseLeader()
     {
         Shared.Choice.Count(Site, Now);
-        if (Shared.Choice.Better(Shared.Leader!, Now) is { } better && Shared.Voters.Contains(better) && !Shared.IsStranger(better) && _groups.Reaches(Shared.Leader!, better)) Elect(better);
+        if (Shared.Choice.Better(Shared.Leader!, Now) is { } better && MaySucceed(better, Shared.Leader!)) Elect(better);
     }
 
     private async ValueTask ReachMajorityAsync(CancellationToken cancellation)
@@ -196,7 +211,7 @@ internal sealed class SimulatedGroup : IReplicaGroup
             lock (_groups.Gate)
             {
                 if (!Shared.Voters.Contains(Site)) throw new GroupException(GroupError.NotMember, $"{Site} was removed");
-                if (_groups.HasMajority(Shared, Site)) return;
+                if (_groups.HasMajority(Shared, Site) && NextLeader() is not null) return;
             }
 
             if (_groups.Time.GetElapsedTime(begun) >= _groups.Faults.ProposeTimeMax)

@@ -182,7 +182,7 @@ public sealed class SimulatedGroups(TimeProvider time, Random chance, SimulatedF
         var there = founding.Sites.Count(s => Reaches(site, s));
         if (there < (founding.Sites.Length == 2 ? 2 : (founding.Sites.Length / 2) + 1)) return null;
         if (founding.Witness is { } witness && !_everThere.Contains(witness)) return null;
-        group = new SharedGroup(founding, new LeadChoice(_options));
+        group = new SharedGroup(founding, _options);
         if (Line is not null) group.Hops = new SimulatedHops(this, group, Line);
         foreach (var voter in founding.Voters) group.Known[voter] = 0;
         _groups.Add(founding.Id, group);
@@ -313,14 +313,15 @@ public sealed class SimulatedGroups(TimeProvider time, Random chance, SimulatedF
 }
 
 /// <summary>What all sites of a simulated group share. Guarded by the gate of its <see cref="SimulatedGroups"/>.</summary>
-internal sealed class SharedGroup(GroupFounding founding, LeadChoice choice)
+internal sealed class SharedGroup(GroupFounding founding, GroupOptions options)
 {
     private readonly List<byte[]?> _entries = [];
+    private readonly Dictionary<string, LeadChoice> _choices = new(StringComparer.Ordinal);
 
     public GroupFounding Founding { get; private set; } = founding;
 
-    /// <summary>Where its lead belongs.</summary>
-    public LeadChoice Choice => choice;
+    /// <summary>Where its lead belongs, as the present leader knows it.</summary>
+    public LeadChoice Choice => _choices.GetValueOrDefault(Leader!) ?? (_choices[Leader!] = new LeadChoice(options));
 
     /// <summary>Null without lines.</summary>
     public SimulatedHops? Hops { get; set; }

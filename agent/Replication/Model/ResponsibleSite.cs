@@ -16,10 +16,20 @@ internal static class ResponsibleSite
 
     /// <summary>
     /// A new division is the coordinator's, so that of two parts of a cut only the one with the majority divides. A coordinator without
-    /// a share, such as a witness, leaves it to the first holder that is up.
+    /// a share, such as a witness, leaves it to the first holder that is up, here or at the coordinator: it may lead for two holders
+    /// that do not hear each other.
     /// </summary>
-    public static string? ForDivision(ImmutableArray<SiteStatus> mesh, string? coordinator, ImmutableArray<string> holders) =>
-        coordinator is not { Length: > 0 } ? null : holders.Contains(coordinator) ? coordinator : mesh.FirstThere(holders);
+    public static string? ForDivision(ImmutableArray<SiteStatus> mesh, string? coordinator, ImmutableArray<string> holders)
+    {
+        if (coordinator is not { Length: > 0 }) return null;
+        if (holders.Contains(coordinator)) return coordinator;
+        return holders.Order(StringComparer.Ordinal).FirstOrDefault(holder => IsUpHere(holder) || IsUpAtCoordinator(holder));
+
+        bool IsUpHere(string holder) => mesh.Named(holder) is { } site && Nearness.IsThere(site);
+
+        bool IsUpAtCoordinator(string holder) =>
+            mesh.Named(coordinator) is { } there && there.RoundTripsFromThere.ContainsKey(holder) && !there.AwayFromThere.Contains(holder);
+    }
 
     /// <summary>A move is completed by the site where it was requested, else by the first candidate that is up.</summary>
     public static string? ForMove(ImmutableArray<SiteStatus> mesh, string self, string origin, IEnumerable<string> candidates) => candidates

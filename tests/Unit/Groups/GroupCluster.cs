@@ -25,8 +25,11 @@ public abstract class GroupCluster : IAsyncDisposable
     /// <summary>Cuts a site off from all others, or mends its links.</summary>
     public abstract void CutOff(string site, bool isCut);
 
+    /// <summary>Cuts the link of two sites, or mends it.</summary>
+    public abstract void Cut(string one, string other, bool isCut);
+
     /// <summary>The clock of its hosts, by which waiting is given up.</summary>
-    protected abstract TimeProvider Time { get; }
+    public abstract TimeProvider Time { get; }
 
     /// <summary>Lets simulated time pass, where it is simulated.</summary>
     public abstract Task PassAsync();

@@ -223,6 +223,60 @@ public abstract partial class GroupContract : IAsyncLifetime
         Assert.Equal(GroupError.NotMember, e.Error);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_member_between_leads_for_a_site_that_is_cut_off_from_the_leader_until_the_cut_ends(bool isWitness)
+    {
+        await using var cluster = MakePatient();
+        await cluster.StartAsync("C");
+        var group = await (isWitness ? cluster.FoundAsync("A", "B") : cluster.FoundAsync("A", "B", "C"));
+        var id = group.Founding.Id;
+        var cutOff = await cluster.FindAsync("B", id);
+        if (isWitness) await cluster.GiveWitnessAsync(id, "C");
+        var between = await cluster.FindAsync("C", id);
+        await cluster.RunAsync(group.LeadAsync("A").AsTask());
+        await cluster.UntilAsync(() => cutOff.Status.Leader == "A" && between.Status.Leader == "A", "all follow A");
+
+        cluster.Cut("A", "B", true);
+        await cluster.ProposeAsync(group, "missed");
+        if (isWitness) await cluster.RunAsync(cutOff.BarrierAsync().AsTask());
+        await cluster.ProposeAsync(cutOff, "from B");
+        Assert.Equal(["missed", "from B"], cluster.Machine("B", id).Entries);
+
+        // A sends nearly all, for longer than a leader takes to look for a better one.
+        var term = between.Status.Term;
+        for (var begun = cluster.Time.GetTimestamp(); cluster.Time.GetElapsedTime(begun) < TimeSpan.FromSeconds(5);)
+            await cluster.SendAsync("A", id);
+        await cluster.RunAsync(cutOff.BarrierAsync().AsTask());
+        Assert.Equal(("C", term), (between.Status.Leader, between.Status.Term));
+        Assert.Equal(cluster.Machine("A", id).Applied, cluster.Machine("B", id).Applied);
+
+        cluster.Cut("A", "B", false);
+        for (var sent = 0; between.Status.Leader is not ("A" or "B"); sent++)
+        {
+            Assert.True(sent < 10_000, "C goes on leading");
+            await cluster.SendAsync("A", id);
+        }
+    }
+
+    [Fact]
+    public async Task The_lead_is_not_taken_for_one_site_where_another_would_lose_its_leader()
+    {
+        await using var cluster = MakePatient();
+        var group = await cluster.FoundAsync("A", "B", "C", "D", "E");
+        var id = group.Founding.Id;
+        foreach (var site in new[] { "B", "C", "D", "E" }) await cluster.FindAsync(site, id);
+        await cluster.RunAsync(group.LeadAsync("A").AsTask());
+
+        // B reaches C and D. Only D reaches every site.
+        foreach (var (one, other) in new[] { ("A", "B"), ("B", "E"), ("C", "E") }) cluster.Cut(one, other, true);
+        await cluster.ProposeAsync(group, "missed");
+        var cutOff = cluster.Host("B").Find(id)!;
+        await cluster.ProposeAsync(cutOff, "from B");
+        Assert.Equal("D", cutOff.Status.Leader);
+    }
+
     [Fact]
     public async Task The_lead_goes_to_the_site_that_clearly_sends_most_unless_it_was_asked_to_be_elsewhere()
     {

@@ -39,8 +39,12 @@ public sealed class ListMachine(List<(long Index, string Entry)>? checkpoint = n
 
     public List<string> Entries => [.. Applied.Select(a => a.Entry)];
 
+    /// <summary>Whether it takes no entries, as with a full disk.</summary>
+    public bool IsFull { get; set; }
+
     public ValueTask ApplyAsync(long index, ReadOnlyMemory<byte> entry, bool isReplay)
     {
+        if (IsFull) throw new IOException("the machine is full");
         lock (_gate)
         {
             Assert.True(_applied.Count == 0 || _applied[^1].Index < index, $"entry {index} after {_applied.LastOrDefault().Index}");

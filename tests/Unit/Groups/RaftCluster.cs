@@ -83,10 +83,12 @@ public sealed class RaftCluster(int seed) : GroupCluster
 
     public override void CutOff(string site, bool isCut) => Network.CutOff(site, isCut);
 
+    public override void Cut(string one, string other, bool isCut) => Network.Cut(one, other, isCut);
+
     protected override string Describe() =>
         string.Join("; ", _hosts.SelectMany(h => h.Value.Groups.Select(g => $"{h.Key}: {g.Status}")));
 
-    protected override TimeProvider Time => TimeProvider.System;
+    public override TimeProvider Time => TimeProvider.System;
 
     // Hosts rely on the heartbeats of links: one comparison can fail, and members can fall asleep without a leader.
     public override Task PassAsync()

@@ -73,6 +73,45 @@ public sealed class RaftElectionTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_member_that_has_not_applied_changes_of_the_members_is_not_elected_by_the_former_ones()
+    {
+        var group = await _cluster.FoundAsync("A", "B", "C", "D", "E");
+        var id = group.Founding.Id;
+        await _cluster.InsistAsync(() => group, "one");
+        var stuck = (ReplicaGroup)await _cluster.FindAsync("C", id);
+        string[] returning = ["D", "E"];
+        foreach (var site in returning) await _cluster.FindAsync(site, id);
+        foreach (var site in returning) await _cluster.RunAsync(((ReplicaGroup)group).RemoveAsync(site, default).AsTask());
+        await _cluster.UntilAsync(() => stuck.Status.Removed.Length == 2, "C counts three voters");
+
+        // C gets the entries that take both back, but applies neither, and is told no roster.
+        _cluster.Machine("C", id).IsFull = true;
+        _cluster.Network.Drops = static (from, to, frame) => frame.Kind == GroupFrameKind.Found && (from == "C" || to == "C");
+        await _cluster.InsistAsync(() => group, "two");
+        foreach (var site in returning) await _cluster.RunAsync(_cluster.Host("A").ReadmitAsync(id, site).AsTask());
+        var other = await _cluster.FindAsync("B", id);
+        await _cluster.UntilAsync(
+            () => new[] { stuck, other }.All(member => member.Status.CommitIndex == group.Status.LastIndex), "B and C have all");
+        Assert.Equal(2, stuck.Status.Removed.Length);
+
+        // B and C are a majority of the former three, and the others are one of the five.
+        foreach (var far in returning.Append("A"))
+        {
+            foreach (var near in new[] { "B", "C" }) _cluster.Network.Cut(near, far, true);
+        }
+
+        await _cluster.InsistAsync(() => group, "three");
+        var refused = await Assert.ThrowsAsync<GroupException>(() => _cluster.ProposeAsync(stuck, "never"));
+        Assert.DoesNotContain("never", _cluster.Machine("B", id).Entries);
+        Assert.Equal(GroupError.NoMajority, refused.Error);
+
+        _cluster.Machine("C", id).IsFull = false;
+        foreach (var site in new[] { "B", "C" }) _cluster.CutOff(site, false);
+        await _cluster.UntilAsync(() => _cluster.Machine("C", id).Entries.Distinct().SequenceEqual(["one", "two", "three"]), "C has all");
+        await _cluster.RunAsync(stuck.LeadAsync("C").AsTask());
+    }
+
+    [Fact]
     public async Task Of_two_that_ask_each_other_for_their_votes_at_once_one_stands()
     {
         // A site rightly asks again when it gets no answer in a quarter of this time. A busy machine must not be the reason.

@@ -39,7 +39,9 @@ public sealed class SimulatedCluster : GroupCluster
 
     public override void CutOff(string site, bool isCut) => _groups.CutOff(site, isCut);
 
-    protected override TimeProvider Time => _time;
+    public override void Cut(string one, string other, bool isCut) => _groups.Cut(one, other, isCut);
+
+    public override TimeProvider Time => _time;
 
     public override Task PassAsync() => SimulatedTime.PassAsync(_time, 1, 1);
 
