@@ -49,6 +49,15 @@ internal sealed class ShareRebalancer
         _queue = context.NewQueue<(GroupId, ReplicantKey)>(
             RebalanceAsync, Backoff.Constant(Bounds.FollowPauseMaxMs), onError: (_, error) => Report(error));
         _notResponsible = new(Bounds.RecentChangesMax, Pause, context.Time);
+        context.Events.Subscribe<OperationDecided>(decided => NoteDivided(decided.Operation));
+    }
+
+    // An operation has the division of the moment when it entered. The scan after a removal finds none that is decided later.
+    private void NoteDivided(OperationView operation)
+    {
+        if (operation is not { Decision: Decision.Accepted, Shares.Length: > 0 }) return;
+        if (operation.Sites.Any(site => operation.StepAt(site) == SiteStep.Removed) && _index.Find(operation.Key) is { } record)
+            _queue.Add((record.Group, record.Key));
     }
 
     public void Tick()
