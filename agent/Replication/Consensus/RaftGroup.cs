@@ -10,7 +10,8 @@ namespace Cheops.Agent.Replication.Consensus;
 
 /// <summary>A Raft group as the layers above the protocol use it.</summary>
 /// <remarks>Views are taken under the group's lock, and no state object leaves.</remarks>
-internal sealed class RaftGroup(string self, GroupRunner runner, MoveRpc moves, SiteReturns returns, Func<GroupRunner, RaftGroup> groupOf)
+internal sealed class RaftGroup(
+    string self, GroupRunner runner, MoveRpc moves, SiteReturns returns, FormerGroups former, Func<GroupRunner, RaftGroup> groupOf)
     : ISiteGroup
 {
     /// <inheritdoc/>
@@ -42,12 +43,19 @@ internal sealed class RaftGroup(string self, GroupRunner runner, MoveRpc moves, 
     public string[] MembersLacking(PeerFeature feature) => runner.Replicas.MembersLacking(feature);
 
     /// <inheritdoc/>
-    public ReplicantBacklog BacklogOf(ReplicantKey key) =>
-        runner.Read(state => new ReplicantBacklog(ViewsOf(state.QueueOf(key)), state.MoveOf(key)?.To ?? [])
+    public ReplicantBacklog BacklogOf(ReplicantKey key)
+    {
+        // A lapse that follows its replicant is recorded here before it ends there, so this order misses none.
+        var failedBefore = former.FailedOf(runner, key);
+        return runner.Read(state => new ReplicantBacklog(ViewsOf(state.QueueOf(key)), state.MoveOf(key)?.To ?? [])
         {
-            Failed = ViewsOf(state.FailedOf(key)),
+            Failed = failedBefore.AddRange(ViewsOf(state.FailedOf(key))),
             HasLeft = state.LastMarkOf(key) is { Kind: MoveMarkKind.Closed } && moves.EndedMergeable(state, key) is null,
         });
+    }
+
+    /// <inheritdoc/>
+    public bool AreFormerGroupsDone(ReplicantKey key) => former.AreDone(runner, key);
 
     /// <inheritdoc/>
     public OperationView? Find(OperationId id) => runner.Read(state => state.TryFind(id, out var operation) ? operation.View : null);
@@ -123,11 +131,11 @@ internal sealed class RaftGroup(string self, GroupRunner runner, MoveRpc moves, 
 
     /// <inheritdoc/>
     public Task ReportLapseAsync(Operation read, ServiceResult found, CancellationToken cancellation) =>
-        runner.Proposer.ProposeAsync(new LapseEntry(read, found), cancellation);
+        runner.Proposer.ReportLapseAsync(read, found, cancellation);
 
     /// <inheritdoc/>
     public Task ResolveAsync(OperationResolution resolution, CancellationToken cancellation) =>
-        runner.Proposer.ResolveAsync(resolution, cancellation);
+        former.Holding(runner, resolution.Id).Proposer.ResolveAsync(resolution, cancellation);
 
     /// <inheritdoc/>
     public Task<bool> TryResolveWaitingAsync(OperationResolution resolution, CancellationToken cancellation) =>

@@ -20,6 +20,7 @@ internal sealed class RaftProtocol : IReplicationProtocol
     private readonly MoveRpc _moveRpc;
     private readonly SiteRemover _remover;
     private readonly SiteReturns _returns;
+    private readonly FormerGroups _former;
     private readonly WitnessSearch _witnesses;
     private readonly Narrowings _narrowings;
     private int _ticks;
@@ -44,6 +45,7 @@ internal sealed class RaftProtocol : IReplicationProtocol
         _moveRpc.Readmit = _returns.ReadmitAsync;
         _acceptCopy = parts.AcceptCopy;
         Mover = new Mover(_parts, _moveRpc, _returns);
+        _former = new FormerGroups(_parts);
         _remover = new SiteRemover(context, Runners, goneSites);
         _witnesses = new WitnessSearch(_parts);
         _narrowings = new Narrowings(_parts, Mover, _returns);
@@ -88,6 +90,7 @@ internal sealed class RaftProtocol : IReplicationProtocol
     public async Task TickAsync()
     {
         Mover.Tick();
+        _former.Tick();
         _witnesses.Tick();
         _remover.Tick();
         _returns.Tick();
@@ -133,7 +136,7 @@ internal sealed class RaftProtocol : IReplicationProtocol
     private RaftGroup GroupOf(GroupRunner runner) =>
         _groups.TryGetValue(runner, out var group)
             ? group
-            : _groups.GetOrAdd(runner, new RaftGroup(_parts.Site, runner, _moveRpc, _returns, GroupOf));
+            : _groups.GetOrAdd(runner, new RaftGroup(_parts.Site, runner, _moveRpc, _returns, _former, GroupOf));
 
     private async Task ReplaceSilentDecidersAsync()
     {

@@ -31,6 +31,9 @@ internal enum Suspicion : byte
 
     /// <summary>The operator has made the replica this site's own, while the group could not be told.</summary>
     Released = 64,
+
+    /// <summary>The replica is missing, and this site has dropped it from its index while the group could not be told.</summary>
+    Untold = 128,
 }
 
 /// <summary>A replica of this site that has to be verified.</summary>
@@ -42,7 +45,7 @@ internal enum Suspicion : byte
 internal sealed record UnverifiedReplica(ReplicantKey Key, GroupId Group, string Resource, string LocalId, Suspicion Suspicion)
 {
     /// <summary>Whether a particular operation is known that the replica may lack.</summary>
-    public bool HasLapsed => (Suspicion & ~(Suspicion.Inherited | Suspicion.ChangedAlone)) != Suspicion.None;
+    public bool HasLapsed => (Suspicion & ~(Suspicion.Inherited | Suspicion.ChangedAlone | Suspicion.Untold)) != Suspicion.None;
 }
 
 /// <summary>The replicas here that the log takes for complete, while this site's data do not show that.</summary>

@@ -105,6 +105,9 @@ internal interface ISiteGroup : IOperationBacklog
     /// <summary>Why a site's replica may differ from what the operations so far have made; null when nothing says so.</summary>
     string? WhyUnfit(ReplicantKey key, string site) => null;
 
+    /// <summary>Whether the group's sites have executed what the groups that a replicant has come from have ordered on it.</summary>
+    bool AreFormerGroupsDone(ReplicantKey key) => true;
+
     /// <summary>Records which sites have a replica of a resource. The other sites execute the copies.</summary>
     Task AdoptAsync(ReplicantRecord record, ImmutableArray<Operation> copies, CancellationToken cancellation);
 

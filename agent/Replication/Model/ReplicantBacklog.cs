@@ -8,7 +8,7 @@ namespace Cheops.Agent.Replication.Model;
 /// <param name="MovingTo">The sites that it is moving to; empty when no move is under way.</param>
 internal readonly record struct ReplicantBacklog(ImmutableArray<OperationView> Queue, ImmutableArray<string> MovingTo)
 {
-    /// <summary>Its operations that have failed at some site, and are not resolved.</summary>
+    /// <summary>Its operations that have failed at some site and are not resolved, with its changes from before a move.</summary>
     public ImmutableArray<OperationView> Failed { get; init; } = [];
 
     /// <summary>Whether a replicant of its name has moved to another group, which keeps the name while the replicant lives.</summary>

@@ -63,7 +63,7 @@ internal sealed class Reconciler(
         if (known is null)
             reader = reader with { Replicant = key with { MetaId = instance.Ids.NewMetaId(key, request.Resource, key.MetaId) } };
         var record = known ?? AdoptedRecord.Of(reader, group.Id, context.ResourceOf(reader), _site, key.MetaId);
-        var failed = group.Open(operation => operation.Key == record.Key && operation.IsDiverged);
+        var failed = group.BacklogOf(record.Key).Failed;
 
         request.Progress?.Watch(reader.Replicant.ToString());
         request.Progress?.Enter(Phase.Comparing);

@@ -29,9 +29,6 @@ internal sealed class ReplicaVerifier
     private readonly WorkQueue<ReplicantKey> _lapsed;
     private readonly WorkQueue<ReplicantKey> _others;
     private readonly ConcurrentDictionary<ReplicantKey, bool> _foundWrong = new();
-
-    // The replicas that this site has dropped from its index, and whose groups are still to be told.
-    private readonly ConcurrentDictionary<ReplicantKey, bool> _untold = new();
     private int _added;
 
     /// <summary>Makes the verifier. <paramref name="restoreShare"/> has all sites execute their shares of a divided replicant.</summary>
@@ -71,6 +68,9 @@ internal sealed class ReplicaVerifier
         if (_groups.Find(_index.Find(key)?.Group ?? known.Group) is not { IsReady: true } group || !group.RemainingSites.Contains(Site))
             return WorkResult.Poll;
 
+        // The next group is the one to tell. Only operations that wait here need a look before the move has ended.
+        if (IsLeaving(group, _index.Find(key)) && _index.Unverified.LookedAtAsync(key).IsCompleted) return WorkResult.Poll;
+
         // Nothing can be compared or recorded while the sites do not allow each other.
         if (_context.Mesh.WhyNotTogether(key.Service, group.RemainingSites) is not null) return WorkResult.Poll;
 
@@ -84,27 +84,32 @@ internal sealed class ReplicaVerifier
         if (replica.Suspicion.HasFlag(Suspicion.Released) && replica.Group != group.Id)
             return _index.Unverified.Remove(replica) ? WorkResult.Done : WorkResult.Poll;
 
-        // An operation that is under way makes replicas differ for a moment.
-        var isUntold = record is not null && !record.LocalIds.ContainsKey(Site) && _untold.ContainsKey(key);
+        var isUntold = record is not null && !record.LocalIds.ContainsKey(Site) && replica.Suspicion.HasFlag(Suspicion.Untold);
         if (isUntold) _index.Unverified.NoteLookedAt(replica);
-        if ((!replica.HasLapsed || isUntold) && !group.BacklogOf(key).IsSettled) return WorkResult.Retry;
+        if ((!replica.HasLapsed || isUntold) && !IsSettled()) return WorkResult.Retry;
         var found = replica.Suspicion.HasFlag(Suspicion.Released) && record is not null
             ? new ServiceResult(ServiceResult.NoReplica, "", $"the operator of {Site} has made the replica that site's own")
             : record?.LocalIds.GetValueOrDefault(Site) is { } localId ? await CompareAsync(group, replica, record, localId)
             : isUntold ? NoReplica("its service does not have the replica")
             : await FindDeletedAsync(replica);
-        if (found is not null && !replica.HasLapsed && (!group.BacklogOf(key).IsSettled || _foundWrong.TryAdd(key, true)))
-            return WorkResult.Retry;
+        if (found is not null && !replica.HasLapsed && (!IsSettled() || _foundWrong.TryAdd(key, true))) return WorkResult.Retry;
         if (found is not null && !await TryReportAsync(group, replica, found)) return WorkResult.Retry;
 
-        // The comparison leaves shares out. The operation that restores this site's share must not wait for this verification.
+        // The opening may have been made before the report, so the replica is looked at again in the next group.
         _index.Unverified.NoteLookedAt(replica);
+        if (IsLeaving(group, record)) return WorkResult.Poll;
+
+        // The comparison leaves shares out. The operation that restores this site's share must not wait for this verification.
         if (replica.HasLapsed && found?.Status != ServiceResult.NoReplica && record is { Shares.Length: > 0 }) await _restoreShare(record);
 
         _foundWrong.TryRemove(key, out _);
-        _untold.TryRemove(key, out _);
         return _index.Unverified.Remove(replica) ? WorkResult.Done : WorkResult.Poll;
+
+        // An operation that is under way makes replicas differ for a moment, whichever group has ordered it.
+        bool IsSettled() => group.BacklogOf(key).IsSettled && !IsLeaving(group, record) && group.AreFormerGroupsDone(key);
     }
+
+    private static bool IsLeaving(ISiteGroup group, ReplicantRecord? record) => record is not null && group.BacklogOf(record.Key).HasLeft;
 
     // Null when nothing is wrong with the replica, as far as that has to be shown.
     private async Task<ServiceResult?> CompareAsync(ISiteGroup group, UnverifiedReplica replica, ReplicantRecord record, string localId)
@@ -193,9 +198,10 @@ internal sealed class ReplicaVerifier
         }
 
         // The group learns of a missing replica with its next operation.
+        var isNews = isMissing ? !replica.Suspicion.HasFlag(Suspicion.Untold) : !_index.Unverified.LookedAtAsync(replica.Key).IsCompleted;
+        if (isMissing && isNews) _index.Unverified.Add(replica with { Suspicion = Suspicion.Untold });
         if (isMissing) _index.DropReplica(group.Id, replica.Key, Site, static _ => false);
-        if (isMissing ? _untold.TryAdd(replica.Key, true) : !_index.Unverified.LookedAtAsync(replica.Key).IsCompleted)
-            _context.Events.Publish(new ReplicaLapsed(replica.Key, found.Excerpt));
+        if (isNews) _context.Events.Publish(new ReplicaLapsed(replica.Key, found.Excerpt));
         _index.Unverified.NoteLookedAt(replica);
 
         // Just after a start, a member that has not been heard yet passes for an old one.

@@ -1,4 +1,6 @@
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Replication.Consensus.Groups;
+using Cheops.Proto.Operations;
 using static Cheops.Tests.Unit.Replication.RestorableShops;
 
 namespace Cheops.Tests.Unit.Replication;
@@ -86,6 +88,28 @@ public sealed class RejoinedSiteTests
     }
 
     [Fact]
+    public async Task A_removal_that_is_recorded_again_after_the_return_swallows_no_report()
+    {
+        await using var shops = await StartAsync();
+        await shops.ChangeAsync("POST", "/v1/names", """{"name":"old"}""", All);
+        var data = await shops.StopAsync("Site2");
+        await RemoveAsync(shops);
+
+        // No comparison shows that an action is lacking.
+        await shops.ChangeAsync("POST", $"{Old}/act", "{}");
+        var (looked, release) = shops.Hold("Site2", $"GET {Old}");
+        await shops.StartAsync("Site2", data);
+        await shops.ChangeAsync("POST", "/v1/names", """{"name":"new"}""", All);
+        await shops.Sites.UntilAsync("Site2 looks at its replica", () => looked.IsCompleted);
+
+        var late = ((GroupRunner)shops.Sites["Site3"].Machines.Values.Single()).Proposer.ProposeAsync(new RemovedEntry("Site2"), default);
+        await shops.Sites.UntilAsync("the removal is recorded", () => late.IsCompletedSuccessfully);
+        release();
+        await shops.Sites.PassAsync(10_000);
+        Assert.Equal("Site1=applied; Site2=behind; Site3=applied", await shops.ReplicasAsync("Site1", Old));
+    }
+
+    [Fact]
     public async Task A_machine_with_its_old_data_keeps_its_replicas_and_is_behind_on_what_it_missed()
     {
         await using var shops = await StartAsync();
@@ -147,6 +171,27 @@ public sealed class RejoinedSiteTests
         await shops.Sites.UntilAsync(
             "each has a third",
             () => shops["Site2"].Held.ContainsKey(Herd) && All.Split(" & ").All(site => shops[site].ValueOf(Herd, "heads") == "2"));
+    }
+
+    [Fact]
+    public async Task A_create_that_is_decided_after_a_removal_leaves_the_removed_site_no_share()
+    {
+        const string Herd = "/v1/herds/h";
+        await using var shops = await StartAsync();
+        await shops.ChangeAsync("POST", "/v1/names", """{"name":"old"}""", All);
+        var data = await shops.StopAsync("Site2");
+        var (asked, release) = shops.Hold("Site1", "POST");
+        const string Fields = "Scope: Site1 % Site2 % Site3\r\nContent-Type: application/json\r\n";
+        var made = shops.Sites["Site1"].AskAsync("shop", "POST", "/v1/herds", Fields, """{"name":"h","heads":6}""");
+        await shops.Sites.UntilAsync("Site1 decides", () => asked.IsCompleted);
+        await RemoveAsync(shops);
+        await shops.Sites.PassAsync(3_000);
+
+        release();
+        Assert.Equal(201, Status(await shops.Sites.WithTimeAsync(made)));
+        await shops.Sites.PassAsync(5_000);
+        Assert.Equal(("3", "3"), (shops["Site1"].ValueOf(Herd, "heads"), shops["Site3"].ValueOf(Herd, "heads")));
+        await shops.StartAsync("Site2", data);
     }
 
     [Theory]

@@ -84,6 +84,29 @@ internal sealed class RestorableShops : IAsyncDisposable
     public Task<(int Status, string Body)> AddSiteAsync(string site, string path, string added) =>
         CommandAsync(site, $"replicants/{Uri.EscapeDataString(path)}/sites", ("add", added));
 
+    /// <summary>Lets a site's shop answer the requests of a method only when the result is called.</summary>
+    /// <returns>The task completes when the first of them has come.</returns>
+    public (Task Asked, Action Release) Hold(string site, string method)
+    {
+        var (asked, released) = (new TaskCompletionSource(), new TaskCompletionSource());
+        Sites[site].Services["shop"] = async request =>
+        {
+            if (!request.FirstLine.StartsWith(method, StringComparison.Ordinal)) return await _shops[site].AnswerAsync(request);
+            asked.TrySetResult();
+            await released.Task;
+            return await _shops[site].AnswerAsync(request);
+        };
+        return (asked.Task, released.SetResult);
+    }
+
+    /// <summary>Takes a site from a replicant's sites, and leaves it its replica.</summary>
+    public async Task LeaveOutAsync(string site, string path, string left)
+    {
+        var command = $"replicants/{Uri.EscapeDataString(path)}/sites";
+        var (status, body) = await CommandAsync(site, command, ("remove", left), ("replica", "keep"));
+        Assert.True(status < 300, body);
+    }
+
     /// <summary>Stops an agent in order.</summary>
     /// <returns>Its data, which <see cref="StartAsync(string, Data)"/> takes any number of times.</returns>
     public async Task<Data> StopAsync(string site)
@@ -129,11 +152,15 @@ internal sealed class RestorableShops : IAsyncDisposable
 
         public bool LosesNextResponse { get; set; }
 
+        /// <summary>A method whose requests get 503; empty for none.</summary>
+        public string BusyFor { get; set; } = "";
+
         public string ValueOf(string path, string member) => JsonNode.Parse(Held[path])![member]!.ToString();
 
         public Task<string?> AnswerAsync(Asked asked)
         {
             var (method, path) = (asked.FirstLine.Split(' ')[0], asked.FirstLine.Split(' ')[1].Split('?')[0]);
+            if (method == BusyFor) return Task.FromResult<string?>(SimulatedSites.Answer(503, "{}"));
             if (path.EndsWith(".json", StringComparison.Ordinal)) path = path[..^5];
             var (status, body) = asked.FirstLine.Contains("?tagging", StringComparison.Ordinal) ? (200, "{}")
                 : asked.Content.Contains($"refused by {firstId}", StringComparison.Ordinal) ? (400, "{}")

@@ -1,3 +1,4 @@
+using Cheops.Proto.Operations;
 using static Cheops.Tests.Unit.Replication.RestorableShops;
 
 namespace Cheops.Tests.Unit.Replication;
@@ -138,6 +139,106 @@ public sealed class RestoredSiteTests
         await shops.StartAsync("Site3", null);
         await shops.Sites.PassAsync(5_000);
         Assert.Equal("Site1=applied; Site2=applied; Site3=missing", await shops.ReplicasAsync("Site1", X));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_loss_that_is_found_before_the_others_are_heard_is_told_to_them_later(bool restarts)
+    {
+        await using var shops = await StartAsync();
+        await shops.ChangeAsync("POST", "/v1/names", """{"name":"first"}""", All);
+        await shops.Sites.PassAsync(2_000);
+        await RestoreAroundAsync(
+            shops,
+            () => shops.ChangeAsync("POST", "/v1/names", """{"name":"x"}""", All),
+            () => Task.FromResult(shops.Sites.EntryVersion = 0));
+        Assert.Equal(Complete, await shops.ReplicasAsync("Site1", X));
+        if (restarts)
+        {
+            // A checkpoint makes the dropped replica durable, so that no replay raises the suspicion again.
+            await shops.ChangeAsync("PATCH", "/v1/names/first", """{"n":1}""");
+            await shops.Sites["Site3"].Replication!.Protocol.CheckpointAsync();
+            await shops.StartAsync("Site3", await shops.StopAsync("Site3"));
+        }
+
+        shops.Sites.EntryVersion = GroupEntry.Newest;
+        await shops.Sites.PassAsync(5_000);
+        Assert.Equal("Site1=applied; Site2=applied; Site3=missing", await shops.ReplicasAsync("Site1", X));
+    }
+
+    [Fact]
+    public async Task A_replica_that_is_behind_stays_so_through_moves_also_for_a_site_that_was_not_there()
+    {
+        await using var shops = await StartAsync();
+        await shops.ChangeAsync("POST", "/v1/names", """{"name":"x","n":0}""", "Site1 & Site3");
+        await RestoreAroundAsync(shops, () => shops.ChangeAsync("PATCH", X, """{"n":5}"""));
+        await shops.AddSiteAsync("Site1", X, "Site2");
+        await shops.Sites.PassAsync(3_000);
+        foreach (var site in All.Split(" & ")) Assert.Equal(Behind, await shops.ReplicasAsync(site, X));
+
+        await shops.LeaveOutAsync("Site2", X, "Site1");
+        Assert.Equal("Site2=applied; Site3=behind", await shops.ReplicasAsync("Site2", X));
+        await shops.Sites.PassAsync(3_000);
+        Assert.Equal(200, (await shops.RepairAsync("Site2", X)).Status);
+        await shops.Sites.PassAsync(3_000);
+        Assert.Equal(("5", "Site2=applied; Site3=applied"), (shops["Site3"].ValueOf(X, "n"), await shops.ReplicasAsync("Site3", X)));
+        Assert.All(shops.Sites["Site3"].Replication!.Protocol.Groups, group => Assert.Equal(0, group.OpenCount));
+    }
+
+    [Theory]
+    [InlineData(false, "behind")]
+    [InlineData(true, "missing")]
+    public async Task What_is_found_while_the_replicant_moves_is_told_in_the_new_group(bool isCreateLost, string state)
+    {
+        await using var shops = await StartAsync();
+        await shops.ChangeAsync("POST", "/v1/names", isCreateLost ? """{"name":"first"}""" : """{"name":"x"}""", All);
+        var (agent, shop) = (await shops.StopAsync("Site3"), shops["Site3"].Held);
+        await shops.StartAsync("Site3", agent);
+        if (isCreateLost) await shops.ChangeAsync("POST", "/v1/names", """{"name":"x"}""", All);
+        else await shops.ChangeAsync("PATCH", X, """{"n":5}""");
+        await shops.StopAsync("Site3");
+        shops["Site3"].Held = shop;
+        var (looked, release) = shops.Hold("Site3", "GET");
+        await shops.StartAsync("Site3", agent);
+
+        await shops.Sites.UntilAsync("Site3 looks at its replica", () => looked.IsCompleted);
+        await shops.LeaveOutAsync("Site1", X, "Site2");
+        release();
+        await shops.Sites.PassAsync(5_000);
+        Assert.Equal($"Site1=applied; Site3={state}", await shops.ReplicasAsync("Site1", X));
+    }
+
+    [Fact]
+    public async Task A_site_without_its_data_is_not_behind_for_a_change_that_it_has_left_in_a_former_group()
+    {
+        await using var shops = await StartAsync();
+        await shops.ChangeAsync("POST", "/v1/names", """{"name":"x","n":0}""", All);
+        shops["Site3"].BusyFor = "PUT";
+        await shops.ChangeAsync("PUT", X, """{"name":"x","n":5}""");
+        await shops.LeaveOutAsync("Site1", X, "Site2");
+        await shops.StopAsync("Site3");
+        await shops.StartAsync("Site3", null);
+        await shops.Sites.PassAsync(15_000);
+
+        shops["Site3"].BusyFor = "";
+        await shops.Sites.UntilAsync("Site3 has the change", () => shops["Site3"].ValueOf(X, "n") == "5");
+        await shops.Sites.UntilAsync("it is verified", () => shops.Sites["Site3"].Replication!.Index.Unverified.All().Length == 0);
+        Assert.Equal("Site1=applied; Site3=applied", await shops.ReplicasAsync("Site1", X));
+    }
+
+    [Fact]
+    public async Task A_change_that_has_failed_before_a_move_is_told_until_a_repair()
+    {
+        await using var shops = await StartAsync();
+        await shops.ChangeAsync("POST", "/v1/names", """{"name":"x","n":0}""", All);
+        await shops.ChangeAsync("PATCH", X, """{"n":"refused by 300"}""");
+        await shops.LeaveOutAsync("Site1", X, "Site2");
+        Assert.Equal("Site1=applied; Site3=failed", await shops.ReplicasAsync("Site1", X));
+
+        await shops.ChangeAsync("PATCH", X, """{"n":1}""");
+        Assert.Equal(200, (await shops.RepairAsync("Site1", X)).Status);
+        Assert.Equal("Site1=applied; Site3=applied", await shops.ReplicasAsync("Site1", X));
     }
 
     [Fact]

@@ -64,6 +64,16 @@ internal sealed class GroupProposer(
         return member.ProposeAsync(entry, drawsLead: false, cancellation);
     }
 
+    /// <inheritdoc cref="ISiteGroup.ReportLapseAsync"/>
+    public async Task ReportLapseAsync(Operation read, ServiceResult found, CancellationToken cancellation)
+    {
+        await ProposeAsync(new LapseEntry(read, found), cancellation);
+
+        // The entry counts for nothing behind a removal of its site, which a former leader may record late.
+        if (ViewOf(read.Id) is null)
+            throw new GroupException(GroupError.NotMember, $"{read.Origin} counts as removed from group {founding.Id}");
+    }
+
     /// <inheritdoc cref="ISiteGroup.ResolveAsync"/>
     public Task ResolveAsync(OperationResolution resolution, CancellationToken cancellation)
     {

@@ -60,6 +60,9 @@ internal sealed class LapseDetector(GroupFounding founding, GroupRunnerParts par
         {
             if (effect is SiteReturned { KeepsReplicas: true } returned && returned.Site == _site) SuspectAll(Suspicion.None);
 
+            // The opening may bring an id that this site has found wrong since, so the operations wait for a look again.
+            if (effect is ReplicantOpened opened && Unverified.Find(opened.Record.Key) is { } suspected) Unverified.Add(suspected);
+
             // The site has missed the change while it was removed.
             if (effect is StepChanged { Operation.View: { Kind: OperationKind.Update, Decision: Decision.Accepted } missed }
                 && missed.StepAt(_site) == SiteStep.Removed)

@@ -60,6 +60,9 @@ public sealed class GroupState
     /// <summary>The number of operations that are unfinished or have diverged.</summary>
     public int OpenCount => _queues.OpenCount;
 
+    /// <summary>The operations that have finished at all sites, and have failed at one at some time.</summary>
+    public IEnumerable<OperationState> Diverged => _queues.Diverged;
+
     /// <summary>The operations that have finished last, oldest first.</summary>
     public IEnumerable<OperationState> RecentlyFinished => _queues.RecentlyFinished;
 
@@ -264,6 +267,9 @@ public sealed class GroupState
 
     /// <summary>A replicant's last arrival; null for none.</summary>
     public MoveMark? LastOpeningOf(ReplicantKey key) => _history.OpenedBefore(key, long.MaxValue);
+
+    /// <inheritdoc cref="MoveHistory.OpenedBefore(ReplicantKey, long)"/>
+    public MoveMark? OpeningBefore(ReplicantKey key, long index) => _history.OpenedBefore(key, index);
 
     /// <summary>The mark of the opening entry that has settled a move in this group; null while there is none.</summary>
     public MoveMark? SettledOf(ReplicantKey key, OperationId move) => _history.SettledBefore(key, move, long.MaxValue);

@@ -27,6 +27,8 @@ internal sealed class OperationQueues
 
     public IEnumerable<OperationState> RecentlyFinished => _finished;
 
+    public IEnumerable<OperationState> Diverged => _diverged.Values.SelectMany(static operations => operations);
+
     /// <summary>The first operation of each queue.</summary>
     public IEnumerable<OperationState> Heads => _queues.Values.Select(static queue => queue[0]);
 
