@@ -26,7 +26,16 @@ internal sealed class CreateLookup(
         if (job.View.Key.MetaId.Length > 0)
         {
             var item = FinalResponse(job.Operation, await replicas.ReadItemAsync(job, cancellation));
-            if (item.Status == 200) return MayHaveMade(job, item) is { } isMade ? new(isMade, isMade ? item : null) : default;
+            if (item.Status == 200)
+            {
+                return MayHaveMade(job, item) switch
+                {
+                    true => new(true, item),
+                    false when IsRuledOut(job, item) => new(false),
+                    _ => default,
+                };
+            }
+
             if (context.ResourceOf(job.Operation)?.IdChosenBy == IdChooser.Client) return new(false);
         }
 
@@ -64,21 +73,28 @@ internal sealed class CreateLookup(
         };
     }
 
+    // A service may store other values than it was sent, so only its age rules a resource out. Other content suffices at a following site
+    // with unique names: its service would refuse the repeated create, which is then shown as failed.
+    private bool IsRuledOut(ExecutionJob job, BufferedResponse other) => (!job.Decides && !SharesNames(job.Operation))
+        || ResourceIdentity.CreatedAt(context.ResourceOf(job.Operation), other.Body.Span) is not null;
+
     private async Task<OutcomeEvidence> FindByKeyAsync(ExecutionJob job, CancellationToken cancellation)
     {
         var operation = job.Operation;
         if (await ListAsync(job, cancellation) is not { } listed) return default;
         var candidates = new List<(string Id, BufferedResponse Item, bool? IsMade)>();
+        var areOthersRuledOut = true;
         foreach (var id in listed.Where(id => job.Namesakes?.Contains(id) != true))
         {
             var item = FinalResponse(operation, await replicas.ReadAsync(operation, operation.Replicant.ItemPath(id), cancellation));
             if (item.Status != 200) throw CannotBeAsked(operation, new ServiceReply(ReplyKind.Responded, item, ""));
             if (MayHaveMade(job, item) is not false and var isMade) candidates.Add((id, item, isMade));
+            else areOthersRuledOut &= IsRuledOut(job, item);
         }
 
         return candidates switch
         {
-            [] => new(false),
+            [] when areOthersRuledOut => new(false),
             [var (id, item, isMade)] when job.Namesakes is not null || (isMade == true && !SharesNames(operation)) => new(true, item, id),
             _ => default,
         };

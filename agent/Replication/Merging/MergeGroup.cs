@@ -230,6 +230,8 @@ internal sealed class MergeGroup : ISiteGroup
 
     public Task BarrierAsync(CancellationToken cancellation) => Task.CompletedTask;
 
+    public Task RequireWritableAsync(CancellationToken cancellation) => RequireRoomAsync();
+
     public Task<bool> HasAllOfAsync(string site, CancellationToken cancellation) => Task.FromResult(
         Peers.FirstOrDefault(peer => peer.Site == site) is not { } known || Partners.WhyApart(site) is not null
         || (Store.Read(() => known.WasCaughtUpWith) && !IsIndexBehind));

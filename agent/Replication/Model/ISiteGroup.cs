@@ -92,6 +92,9 @@ internal interface ISiteGroup : IOperationBacklog
     /// <summary>Completes when this site knows everything that the group had ordered at the time of the call.</summary>
     Task BarrierAsync(CancellationToken cancellation);
 
+    /// <summary>Completes if the group could record a change now. A change that this site's service gets first must ask before.</summary>
+    Task RequireWritableAsync(CancellationToken cancellation) => BarrierAsync(cancellation);
+
     /// <summary>Whether the index has all replicants of the group that another site knew of when it linked.</summary>
     async Task<bool> HasAllOfAsync(string site, CancellationToken cancellation)
     {

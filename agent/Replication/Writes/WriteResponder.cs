@@ -42,6 +42,9 @@ internal sealed class WriteResponder(
         }
         catch (Exception e) when (ProblemOf(e, write.LastOperationId, write.WaitMs) is { } problem)
         {
+            // No group has the change that this site's service has got, so none would resolve it.
+            if (write.EarlyResponse is not null || write.MayBeExecuted)
+                context.Events.Publish(new ChangeInterrupted(write.Operation.Replicant, write.Operation.Id, problem.Kind));
             outcome = new WriteOutcome.Reject(problem);
         }
         catch (IOException)

@@ -1,3 +1,4 @@
+using Cheops.Agent.Replication.Model;
 using Cheops.Proto;
 using Cheops.Tests.Unit.Collaboration;
 using Cheops.Tests.Unit.Replication.Merging;
@@ -7,6 +8,8 @@ namespace Cheops.Tests.Unit.Replication;
 /// <summary>A service executes a request seconds after its connection broke, its gateway gave up, or its agent ended.</summary>
 public sealed class InFlightTests : MergingSites
 {
+    private const string Items = """ "items": { "collection": "/v1/items", "naturalKey": ["name"] } """;
+    private const string Other = "/v1/things/b";
     private const int LateMs = Bounds.AbandonedTimeMaxMs - 100;
     private const int NoResponse = 0;
     private const int Hangs = -1;
@@ -127,7 +130,7 @@ public sealed class InFlightTests : MergingSites
         var abandoned = Sites["Site1"].AskAsync(Service, "PUT", Item, Json, Price(2));
         await Sites.UntilAsync("the gateway has given up", () => _isAbandoned);
 
-        var other = await Sites.WithTimeAsync(Sites["Site1"].AskAsync(Service, "PUT", "/v1/things/b", Json + ScopeOf("&"), Price(1)));
+        var other = await Sites.WithTimeAsync(Sites["Site1"].AskAsync(Service, "PUT", Other, Json + ScopeOf("&"), Price(1)));
         Assert.InRange(PairOfSites.StatusOf(other), 200, 201);
         Assert.False(_isExecuted);
         await Sites.WithTimeAsync(abandoned);
@@ -141,8 +144,7 @@ public sealed class InFlightTests : MergingSites
     public async Task An_abandoned_create_is_made_once_at_each_site(string site, int status)
     {
         var shops = new Dictionary<string, NumberedShop> { ["Site1"] = new(100), ["Site2"] = new(200) };
-        await using var pair = await PairOfSites.StartAsync(
-            """ "items": { "collection": "/v1/items", "naturalKey": ["name"] } """, static _ => null, static _ => null);
+        await using var pair = await PairOfSites.StartAsync(Items, static _ => null, static _ => null);
         foreach (var (name, shop) in shops) pair.Sites[name].Services["app"] = shop.AnswerAsync;
         Abandon(pair.Sites, site, "app", "POST", status);
 
@@ -150,6 +152,34 @@ public sealed class InFlightTests : MergingSites
         await pair.Sites.PassAsync(3 * Bounds.AbandonedTimeMaxMs);
         Assert.DoesNotContain("\"retrySafe\":true", response.Content, StringComparison.Ordinal);
         Assert.All(shops.Values, shop => Assert.Single(shop.Ids("items")));
+    }
+
+    [Fact]
+    public async Task An_abandoned_create_that_the_service_has_normalized_is_in_doubt()
+    {
+        var shop = new NumberedShop(100);
+        await using var pair = await PairOfSites.StartAsync(Items, static _ => null, static _ => null);
+        pair.Sites["Site1"].Services["app"] = asked => shop.AnswerAsync(asked with { Body = asked.Body.ToLowerInvariant() });
+        pair.Sites["Site2"].Services["app"] = new NumberedShop(200).AnswerAsync;
+        Abandon(pair.Sites, "Site1", "app", "POST", NoResponse);
+
+        var response = await pair.AskAsync("POST", "/v1/items", Json + Both, """{"name":"tea","origin":"Assam"}""");
+        Assert.Single(shop.Ids("items"));
+        Assert.Contains("\"retrySafe\":false", response.Content, StringComparison.Ordinal);
+        var open = pair.Sites["Site1"].Replication!.Groups.Single().Read(static state => state.Open.Single().View);
+        Assert.Equal(SiteStep.InDoubt, open.StepAt("Site1"));
+    }
+
+    [Fact]
+    public async Task A_change_that_would_replicate_a_resource_is_not_executed_while_it_could_not_be_recorded()
+    {
+        await CreateAsync("&~");
+        Stores["Site1"].Documents[Other] = Parse(Price(1));
+        Sites["Site1"].MergeLog!.Capacity = 0;
+        Assert.Equal(507, await PutAsync("Site1", 2));
+
+        var refused = await Sites.WithTimeAsync(Sites["Site1"].AskAsync(Service, "PATCH", Other, Json + ScopeOf("&~"), Price(2)));
+        Assert.Equal((507, 1), (PairOfSites.StatusOf(refused), (int)Stores["Site1"].Documents[Other]["price"]!));
     }
 
     private static string Price(int price) => $$"""{"price":{{price}}}""";

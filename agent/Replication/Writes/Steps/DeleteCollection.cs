@@ -53,7 +53,7 @@ internal sealed class DeleteCollection(
 
             // Nothing is deleted here while the other sites could not follow.
             foreach (var group in write.Members.Select(member => groups.Find(member.Record!.Group)).OfType<ISiteGroup>().Distinct())
-                await group.BarrierAsync(context.Closing);
+                await group.RequireWritableAsync(context.Closing);
             var reply = await sender.SendAsync(operation, null, write.Spools);
             write.MayBeExecuted |= reply.MayBeExecuted();
             result = WriteOutcome.Of(reply, site, write.Request.Service);

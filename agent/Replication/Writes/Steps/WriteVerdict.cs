@@ -55,7 +55,7 @@ internal sealed class WriteVerdict(
     public async Task<bool> ExecuteAsync()
     {
         // Nothing is changed here while the other sites could not follow.
-        await write.Group.BarrierAsync(write.Cancellation);
+        await write.Group.RequireWritableAsync(write.Cancellation);
         var reply = await sender.SendAsync(write.Operation, null, write.Spools);
         if (reply.Response is not { } response || !ServiceStatus.IsSuccess(response.Status))
             return End(WriteOutcome.Of(reply, context.Site, write.Request.Service));
