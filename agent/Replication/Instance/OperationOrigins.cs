@@ -28,10 +28,12 @@ internal sealed class OperationOrigins(ReplicationContext context, ISiteSigner s
         _ => entry,
     };
 
-    /// <summary>An operation from a log, ready to be executed here. The signature is checked only where the origin matters.</summary>
-    public Operation Admit(Operation operation) => context.Mesh.Policy.Prefixed.Contains(operation.Replicant.Service)
-        ? Prove(operation)
-        : operation with { IsOriginProven = true };
+    /// <summary>An operation, ready to be executed here. The signature is checked only where the origin matters.</summary>
+    /// <remarks>An operation that this agent has made, and that no log has held, is proven without one.</remarks>
+    public Operation Admit(Operation operation) =>
+        !operation.IsOriginProven && context.Mesh.Policy.Prefixed.Contains(operation.Replicant.Service)
+            ? Prove(operation)
+            : operation with { IsOriginProven = true };
 
     /// <summary>An operation from a log, as the template of operations that this site makes and signs for the same user.</summary>
     public Operation TakeOver(Operation operation)
