@@ -30,7 +30,7 @@ internal enum ChangeKind : byte
 
     Values,
 
-    /// <summary>A site's present values, by which it ends a difference. Its request only names the user.</summary>
+    /// <summary>A site's present values, by which it ends a difference. Its request writes those that have no author.</summary>
     Insistence,
 
     Action,

@@ -63,6 +63,9 @@ internal sealed class MergeRecord(ReplicantKey key, Action<Fact?, Fact?>? onChan
     public bool IsWhole(SiteProgress progress) =>
         progress.Deviation == Deviation.None && progress.Setbacks.All(setback => Find(setback.Change) is null);
 
+    /// <summary>Whether a site has denied a user the right to a request that has changed fields without setting them.</summary>
+    public bool IsForbiddenAction(Setback setback) => setback.Result.Status == 403 && Find(setback.Change) is { Touched.IsEmpty: false };
+
     /// <summary>A site's replica, unless all that it stands for was deleted.</summary>
     public Replica? LiveReplicaOf(string site) => ReplicaOf(site) is { } replica && replica.Creates.Any(IsLive) ? replica : null;
 

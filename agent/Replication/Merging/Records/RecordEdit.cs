@@ -96,9 +96,9 @@ internal sealed class RecordEdit(MergeRecord record, string site, Dot last)
             Observed = [],
         };
 
-        // Only the last of very many actions that were left out are told as such.
+        // Only the last of very many actions that were left out are told as such. One that was forbidden must stay known.
         bool IsForgotten(Setback one) => one.Kind == SetbackKind.Skipped && Progress.Setbacks.Length > Bounds.MergeReplacedKept
-            && record.Find(one.Change) is { Values.IsEmpty: true };
+            && record.Find(one.Change) is { Values.IsEmpty: true } && one != Progress.Setbacks.FirstOrDefault(record.IsForbiddenAction);
     }
 
     /// <summary>The delta; null when nothing was edited.</summary>

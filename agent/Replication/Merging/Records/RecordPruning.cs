@@ -14,6 +14,7 @@ internal static class RecordPruning
         var progresses = ImmutableArray.CreateRange(sites, record.ProgressOf);
         var isCompared = progresses.Any(static progress => progress.Deviates(Deviation.Reordered | Deviation.Stale));
         List<Change>? deletions = null;
+        bool? needsAuthors = null;
         for (var next = record.Chains.Count - 1; next >= 0; next--)
         {
             var (chain, passed) = (record.Chains[next], long.MaxValue);
@@ -25,6 +26,10 @@ internal static class RecordPruning
                 var change = chain[at];
                 if ((change.Request is null && IsNeeded(change) && !change.Values.Any(IsRemoval)) || !IsDone(change)) continue;
 
+                // A site may have passed a change without its service's verdict, and may still be sent its values (ValueAuthors).
+                if (change.Kind is ChangeKind.Create or ChangeKind.Values && (needsAuthors ??= NeedsAuthors())) continue;
+                if (isCompared && progresses.Any(one => one.SetbackOf(change.Dot) is { } own && record.IsForbiddenAction(own))) continue;
+
                 // Its site must still see that the deletion's user did not know it.
                 deletions ??= [.. record.Edits.Where(edit => edit.Kind == ChangeKind.Deletion && !IsDone(edit))];
                 if (deletions.TrueForAll(deletion => deletion.Basis.Covers(change.Dot))) Settle(record, change);
@@ -35,6 +40,9 @@ internal static class RecordPruning
             record.Clear();
 
         bool IsDone(Change change) => progresses.All(progress => progress.IsPast(change));
+
+        bool NeedsAuthors() => progresses.Any(progress => progress.Deviates(Deviation.Stale) || record.Edits.Any(edit =>
+            !progress.IsPast(edit) || (!progress.Holds(edit) && !edit.Values.IsEmpty && record.ReplicaOf(progress.Site) is not null)));
     }
 
     private static bool IsNeeded(Change change) => change.Kind == ChangeKind.Create || !change.Values.IsEmpty;

@@ -53,6 +53,20 @@ internal static class WritePlans
         return Plan(record, progress, values, merged.Base?.Manager ?? "");
     }
 
+    /// <summary>The part of a write that one user makes.</summary>
+    /// <param name="record">The record.</param>
+    /// <param name="site">The site.</param>
+    /// <param name="write">The whole write.</param>
+    /// <param name="others">Its values that other users are still to write.</param>
+    /// <param name="manager">The manager of the user's request.</param>
+    public static ValueWrite Without(MergeRecord record, string site, ValueWrite write, List<Field> others, string manager)
+    {
+        var values = write.Values.FindAll(value => !others.Contains(value));
+        var awaited = others.Select(static other => other.Path).Concat(write.Awaited).Where(path =>
+            values.Exists(value => value is { Kind: FieldKind.Element, Content: not null } && FieldPointer.IsBelow(path, value.Path)));
+        return Plan(record, record.ProgressOf(site), values, manager) with { Awaited = [.. awaited] };
+    }
+
     /// <summary>
     /// The present values by which a site answers a change that its service refuses. There are none unless the change did not know one of
     /// the site's own, since any other refusal is no matter of merging.

@@ -1,6 +1,5 @@
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Index;
-using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Merging.Documents;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;
@@ -123,23 +122,8 @@ internal sealed class RemoteValues(StepParts parts)
     }
 
     // Null when another resource has the replica's name.
-    private async Task<WriteResult?> FitAsync(ChangeAttempt attempt, Operation request, Func<Document, ValueWrite> plan)
-    {
-        request = parts.Documents.Admit(request, attempt.Slot.Key);
-        using var fallback = attempt.AllowFallback(request);
-        var read = (await parts.Documents.ReadAsync(attempt.Replicant!, request)).Final();
-        if (read.IsAnother) return null;
-        if (read.Document is null) return read.Reply.Response is { Status: >= 400 } refusal ? new(refusal) : new(null, "its whole content");
-
-        var references = parts.Instance.References;
-        if (await references.CompareAsync(request, isQuiet: false, ReadOptions.WithFallback, parts.Context.Closing) is { } other)
-            return new(null, $"what it refers to: {other.Reason}");
-
-        var form = await parts.Documents.FormOfAsync(request, _store.Remaining);
-        return attempt.Replicant!.IsUnconfirmedAt(_site)
-            ? new()
-            : await parts.Writer.WriteAsync(form, attempt.Replicant!, read, plan(read.Document));
-    }
+    private Task<WriteResult?> FitAsync(ChangeAttempt attempt, Operation request, Func<Document, ValueWrite> plan) =>
+        new FittedWriter(parts, attempt.Slot, attempt.Replicant!, attempt.AllowFallback).WriteAsync(request, plan);
 
     private async Task<bool> JudgeAsync(ChangeAttempt attempt, WriteResult? result, List<Field> written)
     {

@@ -61,22 +61,20 @@ internal sealed class ReplicaUpkeep(StepParts parts)
     public async Task RebaseAsync(RecordSlot slot)
     {
         var replicant = _store.ReplicantOf(slot)!;
-        var request = UserOf(slot) ?? parts.Documents.AsOperator(replicant);
-        var (read, result) = ((await parts.Documents.ReadAsync(replicant, request)).Final(), new WriteResult(null, "its content"));
-        if (read.Document is { } document)
-        {
-            await _store.SyncAsync();
-            var form = await parts.Documents.FormOfAsync(request, _store.Remaining);
-            var write = _store.Read(() => WritePlans.OfDocument(slot.Record, _site, form.Shape, document, keepsActions: true));
-            result = replicant.IsUnconfirmedAt(_site) ? new() : await parts.Writer.WriteAsync(form, replicant, read, write);
-        }
+        var request = _store.Read(() => NewestIn(slot.Record)) ?? parts.Documents.AsOperator(replicant);
+        var shape = parts.Documents.ShapeOf(slot.Key, request.Resource);
+        await _store.SyncAsync();
+        var result = await new FittedWriter(parts, slot, replicant, null).WriteAsync(
+            request, replica => _store.Read(() => WritePlans.OfDocument(slot.Record, _site, shape, replica, keepsActions: true)));
+        var isGone = result is not { IsDone: true }
+            && (await parts.Documents.ReadAsync(replicant, parts.Documents.Admit(request, slot.Key))).Final().IsGone;
 
         _store.Edit(slot.Key, edit =>
         {
             edit.Unmark(Deviation.Stale);
             var reason = $"the replica at {_site} lacks changes; {slot.Key.Advice("repair")} at another site brings them";
-            if (read.IsGone) edit.Replica = null;
-            else if (!result.IsDone && edit.Record.Base is { } create)
+            if (isGone) edit.Replica = null;
+            else if (result is not { IsDone: true } && edit.Record.Base is { } create)
                 edit.Pass(create, new(create.Dot, SetbackKind.Failed, new(409, "", reason)));
         });
     }

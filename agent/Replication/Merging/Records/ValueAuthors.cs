@@ -1,0 +1,58 @@
+using System.Text;
+using Cheops.Agent.Replication.Merging.Documents;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Merging.Records;
+
+/// <summary>
+/// Says whose rights a site's service is to judge before its replica gets a value. An insistence has no author, since it only repeats what
+/// users have written at its site. So it is never trusted, whichever release has sent it.
+/// </summary>
+/// <param name="record">The record.</param>
+/// <param name="site">The site.</param>
+/// <param name="formOf">Reads a recorded request.</param>
+internal sealed class ValueAuthors(MergeRecord record, string site, Func<Operation, RequestForm> formOf)
+{
+    private readonly MergedDocument _merged = new(record);
+    private readonly Dictionary<Dot, RequestForm> _forms = [];
+
+    /// <summary>The change with whose request a value is written; null when the site has accepted the value before.</summary>
+    /// <remarks><see cref="RecordPruning"/> keeps the requests as long as a site may need them for this.</remarks>
+    public Change? Of(Field value)
+    {
+        var winner = _merged.At(value.Path)?.Change ?? _merged.Base;
+        var author = winner is { Kind: ChangeKind.Insistence } ? Behind(winner, value) : winner;
+        return author is { Request: not null } && !IsAccepted(author) ? author : null;
+    }
+
+    /// <summary>Whether an insistence may have a value from an action that the site has forbidden. No request writes that alone.</summary>
+    public bool IsOfForbiddenAction(Field value) => _merged.At(value.Path)?.Change.Kind == ChangeKind.Insistence
+        && record.ProgressOf(site).Setbacks.Any(record.IsForbiddenAction)
+        && record.Touched.Exists(path => FieldPointer.IsWithin(value.Path, path));
+
+    private bool IsAccepted(Change change) => change.Site == site || record.ReplicaOf(site)?.Creates.FirstOrDefault() == change.Dot;
+
+    // A change that the insisting site could not take has taken the value out of the record. Then only its author's request has it.
+    private Change? Behind(Change insistence, Field value)
+    {
+        var known = record.Edits.Where(one => one.Kind is ChangeKind.Create or ChangeKind.Values && insistence.IsAfter(one)).ToList();
+        return known.FindLast(change => change.Values.Any(one => one.Path == value.Path && Field.AreSame(one.Content, value.Content)))
+            ?? known.Find(change => change.Request is not null && insistence.Basis.Covers(change.Dot) && Asks(FormOf(change), value));
+    }
+
+    private RequestForm FormOf(Change change) =>
+        _forms.TryGetValue(change.Dot, out var form) ? form : _forms[change.Dot] = formOf(change.Request!);
+
+    private static bool Asks(RequestForm form, Field value)
+    {
+        if (form.Sent is { Fields: var sent })
+        {
+            var isWhole = form.Request.Method != "PATCH" || form.IsApply;
+            return sent.Shows(value) && (value.Content is not null || isWhole || sent.Has(value.Path));
+        }
+
+        // A JSON patch, a form or a binary body is no document, but has the content, or names the field that it removes.
+        var text = value is { Kind: FieldKind.Leaf, Content: { } content } ? content.Trim('"') : FieldPointer.LastName(value.Path);
+        return form.Request.Body.Span.IndexOf(Encoding.UTF8.GetBytes(text)) >= 0;
+    }
+}
