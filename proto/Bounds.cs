@@ -1007,6 +1007,12 @@ public static class Bounds
     /// <summary>Longest pause between two looks for a resource for want of which a change has failed.</summary>
     public const int NeedPauseMaxMs = 15_000;
 
+    /// <summary>How long a refused <c>deep</c> request waits for the deletion of each copy that was made for it.</summary>
+    public const int NeedWithdrawalWaitMaxMs = 3_000;
+
+    /// <summary>How long after its start an agent holds an ordered change for the sealing keys of sites that it has not heard.</summary>
+    public const int SealingKeysWaitMaxMs = 5_000;
+
     /// <summary>How long lookups of needs use the short timeout for a site's service, after the long one has expired.</summary>
     public const int LookupPatiencePauseMs = 300_000;
 

@@ -73,7 +73,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         var sender = new DirectSender(context, instance.Client, requests, parts.Journal);
         var differences = new DifferenceParts(context, groups, Index, instance, requests, sender);
         var keeper = new OwnFieldKeeper(differences);
-        var variants = new ReplicaVariants(new ShareVariant(context), keeper, new CopiedWriters(differences));
+        var variants = new ReplicaVariants(new ShareVariant(context, groups), keeper, new CopiedWriters(differences));
         var differenceCalls = new DifferenceCalls(differences, keeper);
         instance.Contents.OwnFields = keeper;
         var probe = new ReplicaProbe(context, new ReplicaComparer(context, groups, Index, instance, variants));
@@ -121,7 +121,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         // Operators, writes and reads.
         var divider = new ShareDivider(context, groups, instance.Operations);
         var reporter = new LocalShareReporter(context, groups, Index, instance, divider);
-        var credentials = new SealedCredentials(context, instance.Signer, parts.SiteKeys);
+        var credentials = instance.Credentials;
         _current = new CurrentReplicas(context, groups, Protocol, Index, Ids);
         var only = new OnlyWrites(differences, differenceCalls, versions);
         _writes = new WriteParts
@@ -177,7 +177,8 @@ internal sealed class SiteReplication : IAsyncDisposable
         var (outcomes, gone) = (new RepairOutcomes(context, Index, reconciler), new GoneReplicants(groups, Index, checks));
         var siteCommands = new SiteCommands(context, groups, administration, finder, Index, checks, reconciler, outcomes);
         var needs = new NeedFinder(context, groups, Index, instance, probe, preflight, checks);
-        var carrier = new NeedCarrier(context, groups, instance, needs, siteCommands);
+        var withdrawal = new NeedWithdrawal(context, groups, administration, Index, instance, needs);
+        var carrier = new NeedCarrier(context, groups, instance, needs, siteCommands, withdrawal);
         _needs = new CheckNeeds(context, instance, credentials, dryRuns, needs, carrier);
         Api = new ReplicationApi(
             parts.Site,

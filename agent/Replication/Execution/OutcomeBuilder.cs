@@ -69,6 +69,7 @@ internal sealed class OutcomeBuilder(ReplicationContext context, ReplicaIds ids,
     private async Task<bool> IsTerminatingAsync(ExecutionJob job, BufferedResponse response)
     {
         if (job.Operation.Kind != OperationKind.Delete || job.Replicant is null || response.Status >= 400) return false;
+        if (job.Operation.SparesResourceAt(context.Site)) return false;
         if (Termination.IsGone(context.RulesOf(job.Operation).Resources, response.Body)) return false;
 
         // Some services respond with the last state of a resource that is gone, so a read has the last word. A query may name a part.

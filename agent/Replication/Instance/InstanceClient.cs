@@ -274,7 +274,7 @@ internal sealed class InstanceClient(
 
         foreach (var (recipient, @sealed) in operation.Credentials)
         {
-            if (recipient == context.Site) return Parse(seal.Open(@sealed, operation.Id));
+            if (recipient == context.Site) return Parse(SealedCredentials.WithoutUnsealed(seal.Open(@sealed, operation.Id)));
         }
 
         return default;

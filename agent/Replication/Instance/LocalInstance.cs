@@ -20,7 +20,9 @@ internal sealed class LocalInstance
         Reliances? reliances = null)
     {
         (Workflows, Reliances) = (workflows, reliances);
-        Signer = new SiteSigner(context.Site, seal, context.Mesh, keys ?? SiteKeys.InMemory());
+        keys ??= SiteKeys.InMemory();
+        Signer = new SiteSigner(context.Site, seal, context.Mesh, keys);
+        Credentials = new SealedCredentials(context, seal, Signer, keys);
         Users = new ForeignUsers(context.Site, context.Mesh, Signer);
         Origins = new OperationOrigins(context, Signer);
         Translation = translation;
@@ -42,6 +44,8 @@ internal sealed class LocalInstance
     public Reliances? Reliances { get; }
 
     public SiteSigner Signer { get; }
+
+    public SealedCredentials Credentials { get; }
 
     public ForeignUsers Users { get; }
 

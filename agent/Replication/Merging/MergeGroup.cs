@@ -37,7 +37,8 @@ internal sealed class MergeGroup : ISiteGroup
         Salvaged = new(parts, _recorder);
         _runner = new(parts, _local, new RemoteChanges(parts, new RemoteValues(parts), Deletions), _upkeep);
         Partners = new(parts.Context.Mesh, Store);
-        Peers = [.. Sites.Remove(parts.Site).Select(site => new PeerSync(parts.Context, Store, Partners, client, site, WakeAll))];
+        Peers = [.. Sites.Remove(parts.Site).Select(site =>
+            new PeerSync(parts.Context, Store, Partners, client, parts.Instance.Credentials, site, WakeAll))];
         Roster = new(parts.Context, Store, Peers, _mirror.Invalidate);
     }
 

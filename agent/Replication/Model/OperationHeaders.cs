@@ -28,6 +28,7 @@ internal static class OperationHeaders
     private const string Project = "project=";
     private const string Replaces = "Cheops-Replaces";
     private const string Done = "Cheops-Done";
+    private const string Keeps = "Cheops-Keeps";
     private const string Ties = "Cheops-Ties";
     private const string Author = "Cheops-Author";
     private const string Asks = "Cheops-Asks";
@@ -74,6 +75,11 @@ internal static class OperationHeaders
 
     public static bool IsDoneAt(this Operation operation, string site) =>
         operation.Kind != OperationKind.Create && operation.Header(Done) == site;
+
+    /// <summary>Makes a deletion one of the copies alone. A site keeps its resource, which is no replica any more.</summary>
+    public static Operation Sparing(this Operation deletion, string site) => deletion.DoneAt(site).WithHeader(Keeps, site);
+
+    public static bool SparesResourceAt(this Operation deletion, string site) => deletion.Header(Keeps) == site;
 
     /// <summary>
     /// Names the sites whose own resources the user takes for replicas, which needs the right to change them. In a comparison, each asks

@@ -36,6 +36,9 @@ internal sealed class CheckNeeds(
         && (!write.Shape.Resource.References.IsEmpty || !write.Request.Profile.Containers.IsEmpty)
         && (write.Request.Mode == ScopeMode.Deep || !write.Policy.IsLocalFirst);
 
+    /// <summary>Lets a write's own resource stay at its sites, in case that it was brought there for another request.</summary>
+    public void Keep(WriteContext write) => carrier.Keep(write.Operation.Replicant);
+
     /// <summary>Brings the needs, or begins to look them up.</summary>
     public async ValueTask<WriteOutcome?> BeginAsync(WriteContext write)
     {
@@ -69,6 +72,7 @@ internal sealed class CheckNeeds(
         var needs = hasReferences && operation.HasBody && operation.Body.Span.TrimStart(" \t\r\n"u8) is not [(byte)'{', ..]
             ? finder.InShown(operation.Replicant, operation.Resource, await DryRunAsync(operation, isDeep))
             : finder.In(operation.Replicant, operation.Resource, operation.Body);
+        if (!isDeep) needs.ForEach(need => carrier.Keep(need.Key));
         if (!isDeep) needs.RemoveAll(need => finder.IsReplicatedAt(need, sites) || (need.Reference is null && write.Replicant is not null));
         if (hasReferences && !isNew && (needs.Count > 0 || isDeep || write.Replicant is null))
         {
@@ -169,6 +173,7 @@ internal sealed class CheckNeeds(
             Operator = isDivided ? (byte)ReplicationOperator.Eventual : operation.Operator,
             IsPlacing = isDivided || request.IsPlacing,
         };
+        write.EndNeeds = isRefused => EndAsync(write, plan, isRefused);
         using var deadline = context.DeadlineIn(Bounds.OperationWaitMaxMs, context.Closing);
         try
         {
@@ -183,8 +188,6 @@ internal sealed class CheckNeeds(
         }
 
         foreach (var failure in plan.Refusal is null ? plan.Failures : []) write.Warn(failure);
-        if (plan.Brought.Count > 0)
-            write.Warn($"brought along for {SubjectOf(write)}: {string.Join(", ", plan.Brought.ConvertAll(Arrival))}");
         if (plan.Refusal is not null) return plan.Refusal;
         foreach (var note in plan.Notes) write.Warn(note);
 
@@ -196,6 +199,13 @@ internal sealed class CheckNeeds(
         }
 
         return null;
+    }
+
+    private async Task EndAsync(WriteContext write, NeedPlan plan, bool isRefused)
+    {
+        foreach (var warning in await carrier.EndAsync(plan, isRefused)) write.Warn(warning);
+        if (plan.Brought.Count > 0 && !isRefused)
+            write.Warn($"brought along for {SubjectOf(write)}: {string.Join(", ", plan.Brought.ConvertAll(Arrival))}");
 
         static string Arrival(NeedFinding found) => found.Lacking.Count > 0
             ? $"{found.Need} to {NeedFinding.Names(found.Lacking)}"

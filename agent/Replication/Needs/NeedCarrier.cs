@@ -11,13 +11,19 @@ namespace Cheops.Agent.Replication.Needs;
 
 /// <summary>
 /// Brings what a resource needs from this site to those that lack it, transitively. Planning changes nothing, so a request that is
-/// refused for what cannot come leaves nothing behind.
+/// refused for what cannot come leaves nothing behind. For a request that is refused later, <see cref="EndAsync"/> takes the needs back.
 /// </summary>
 internal sealed class NeedCarrier(
-    ReplicationContext context, GroupRegistry groups, LocalInstance instance, NeedFinder finder, ISiteAdditions additions)
+    ReplicationContext context,
+    GroupRegistry groups,
+    LocalInstance instance,
+    NeedFinder finder,
+    ISiteAdditions additions,
+    NeedWithdrawal withdrawal)
 {
     private readonly string _site = context.Site;
     private readonly Turns _turns = new();
+    private readonly NeedClaims _claims = new();
 
     /// <summary>Adds needs to a plan, each after what it needs itself.</summary>
     /// <param name="plan">The plan.</param>
@@ -27,7 +33,7 @@ internal sealed class NeedCarrier(
     /// <param name="mayRefuse">Whether the plan is of no use without that resource.</param>
     public async Task PlanAsync(NeedPlan plan, string subject, List<Need> needs, bool isDivided = false, bool mayRefuse = true)
     {
-        foreach (var found in await Task.WhenAll(needs.FindAll(IsNew).ConvertAll(need => finder.LookAsync(need, plan.User, plan.Sites))))
+        foreach (var found in await Task.WhenAll(needs.FindAll(IsNew).ConvertAll(need => LookAsync(plan, need))))
         {
             var (need, isRequired) = (found.Need, mayRefuse && found.Need.IsRequired);
             if (found.Having.Count > 0 && found.Shown is not null && need.Kind.WhyNeverCopied.Length == 0)
@@ -105,6 +111,38 @@ internal sealed class NeedCarrier(
         plan.Queue.Clear();
     }
 
+    /// <summary>Ends a client's plan. What was brought for refused requests alone is taken back.</summary>
+    /// <returns>Warnings about what is left of that.</returns>
+    public async Task<List<string>> EndAsync(NeedPlan plan, bool isRefused)
+    {
+        var warnings = new List<string>();
+        await _claims.EndAsync(plan, isRefused ? WithdrawAsync : null);
+        return warnings;
+
+        async Task WithdrawAsync(NeedFinding found)
+        {
+            if (await withdrawal.WithdrawAsync(found, plan.User) is { Length: > 0 } warning) warnings.Add(warning);
+        }
+    }
+
+    /// <inheritdoc cref="NeedClaims.Keep"/>
+    public void Keep(ReplicantKey need) => _claims.Keep(need);
+
+    private async Task<NeedFinding> LookAsync(NeedPlan plan, Need need)
+    {
+        if (plan.IsOfOperator)
+        {
+            Keep(need.Key);
+        }
+        else
+        {
+            plan.Claimed.Add(need.Key);
+            await _claims.JoinAsync(plan, need.Key);
+        }
+
+        return await finder.LookAsync(need, plan.User, plan.Sites);
+    }
+
     // Concurrent requests often have the same need, so they take turns. Returns the reason for a failure, empty for success, and null
     // when another request has brought it.
     private async Task<string?> BringAsync(NeedPlan plan, NeedFinding found, CancellationToken cancellation)
@@ -124,7 +162,15 @@ internal sealed class NeedCarrier(
                 Away = [.. AwayOf(plan, now)],
                 Progress = plan.Progress,
             };
-            return await additions.AddAsync(now.Key, [.. now.Lacking], how, cancellation);
+            if (!plan.IsOfOperator) _claims.NoteBrought(now);
+            try
+            {
+                return await additions.AddAsync(now.Key, [.. now.Lacking], how, cancellation);
+            }
+            finally
+            {
+                now.Copies = withdrawal.OperationsOf(now);
+            }
         }
         finally
         {

@@ -29,6 +29,12 @@ internal sealed class NeedFinding(Need need, ReplicantRecord? record)
     /// <summary>The sites that could not be asked.</summary>
     public List<string> Away { get; } = [];
 
+    /// <summary>Whether a site that lacks it has an equal resource under another id, which would become the replica.</summary>
+    public bool MayTieOwn { get; private set; }
+
+    /// <summary>Its operations when it had been brought.</summary>
+    public List<OperationId> Copies { get; set; } = [];
+
     /// <summary>Whether a site does not let the user look.</summary>
     public bool IsHidden { get; set; }
 
@@ -56,6 +62,7 @@ internal sealed class NeedFinding(Need need, ReplicantRecord? record)
         var isOther = !hasReplica && seen.LocalId.Length > 0 && seen.LocalId != Key.MetaId && need.Kind.EqualBy.Length > 0;
         if (seen.Condition == ReplicaCondition.Missing || seen.Detail == ReplicaObservation.BeingDeleted || isOther) Lacking.Add(seen.Site);
         else if (!hasReplica) Having.Add(seen.Site);
+        MayTieOwn |= isOther;
         if (seen.Detail == ReplicaObservation.Namesake) Namesakes.Add(seen.Site);
         if (seen.Condition == ReplicaCondition.Differs && !Lacking.Contains(seen.Site))
             Differences.Add($"{need}, which differs at {seen.Site} in {seen.Detail}");

@@ -32,6 +32,9 @@ internal sealed class NeedPlan(Principal user, ImmutableArray<string> sites)
 
     public HashSet<ReplicantKey> Seen { get; } = [];
 
+    /// <summary>The needs that it counts on (<see cref="NeedClaims"/>).</summary>
+    public List<ReplicantKey> Claimed { get; } = [];
+
     /// <summary>What is still to be brought, each after what it needs.</summary>
     public List<Cargo> Queue { get; } = [];
 

@@ -20,6 +20,7 @@ internal sealed class FailedReplicaRetrier
     private readonly RecentChanges _recent;
     private readonly Reconciler _reconciler;
     private readonly OperationOrigins _origins;
+    private readonly SoleWriters _writers;
     private readonly WorkQueue<(GroupId Group, ReplicantKey Key)> _queue;
 
     public FailedReplicaRetrier(
@@ -31,6 +32,7 @@ internal sealed class FailedReplicaRetrier
         OperationOrigins origins)
     {
         (_context, _groups, _index, _recent, _reconciler, _origins) = (context, groups, index, recent, reconciler, origins);
+        _writers = new(context);
         _queue = context.NewQueue<(GroupId, ReplicantKey)>(RetryAsync, new Backoff(Bounds.RepairPauseMinMs, Bounds.RepairPauseMaxMs));
     }
 
@@ -84,6 +86,9 @@ internal sealed class FailedReplicaRetrier
             foreach (var operation in isCopy ? [refused.First(IsAssertedCreate)] : refused)
             {
                 if (await group.ReadRequestAsync(operation.Id) is not { } request) return WorkResult.Retry;
+
+                // A copy has the current state. The site has judged none of the other users who may have written that.
+                if (isCopy && !_writers.IsOnly(item.Key, request)) return WorkResult.Retry;
                 var principal = Principal.AssertedIn(_origins.TakeOver(request), _context.ProfileOf(item.Key));
                 if (!(user ??= principal).IsSameAs(principal)) return WorkResult.Retry;
             }

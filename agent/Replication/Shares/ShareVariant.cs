@@ -4,12 +4,13 @@ using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Shares;
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Shares;
 
 /// <summary>Replaces the totals in a divided resource's operation by this site's shares.</summary>
-internal sealed class ShareVariant(ReplicationContext context) : IReplicaVariant
+internal sealed class ShareVariant(ReplicationContext context, GroupRegistry groups) : IReplicaVariant
 {
     /// <inheritdoc/>
     public Operation ForThisSite(Operation operation, ReplicantRecord? replicant, bool isDecided)
@@ -21,6 +22,15 @@ internal sealed class ShareVariant(ReplicationContext context) : IReplicaVariant
         // One site's report of its own share must not undo what another site has given itself and has not reported yet.
         if (change is { Weights.IsEmpty: true, Own.IsEmpty: false } && change.Own.All(own => own.Name != site))
             return operation.WithBody("{}"u8.ToArray());
+
+        // The recorded totals may be those of a user whom this site refuses. Only that user's own change may bring them.
+        if (change is not null && recorded is not null && AwaitsVerdict(operation, replicant!))
+        {
+            var isAgents = change is { Totals.IsEmpty: true, Own.IsEmpty: true }
+                && change.Weights.All(static weight => weight.Number > Bounds.ShareWeightMax);
+            if (isAgents) return operation.WithBody("{}"u8.ToArray());
+            if (!change.Totals.IsEmpty) recorded = recorded with { Totals = change.Totals };
+        }
 
         // A following site takes its newest share, not that of the operation's time. A copy has the share of the site where it was read.
         if ((change is null || (isDecided && recorded is not null) ? recorded : change.After(recorded))?.At(site) is not { } division)
@@ -52,6 +62,14 @@ internal sealed class ShareVariant(ReplicationContext context) : IReplicaVariant
         if (DividedNumbers.In(observed, fields) is not { IsEmpty: false } shares) return desired;
         return DividedNumbers.Change(desired, fields, (field, share) => shares.FirstOrDefault(own => own.Name == field)?.Number ?? share);
     }
+
+    // Whether another accepted change of the totals has failed here, or comes after the operation.
+    private bool AwaitsVerdict(Operation operation, ReplicantRecord replicant) =>
+        groups.Find(replicant.Group)?.BacklogOf(replicant.Key) is { } backlog
+        && backlog.Queue.SkipWhile(open => open.Id != operation.Id)
+            .Concat(backlog.Failed.Where(failed => failed.StepAt(context.Site) == SiteStep.Failed))
+            .Any(other => other.Id != operation.Id && other is { Decision: Decision.Accepted, Kind: OperationKind.Update }
+                && Division.ParseChange(other.Shares) is { Totals.IsEmpty: false });
 
     private ImmutableArray<FieldPath> DividedFields(Operation operation) =>
         operation.Operator == Operation.Divided ? context.ResourceOf(operation)?.Divisible ?? [] : [];

@@ -42,7 +42,7 @@ internal static class ReplicationLog
         DeciderReplaced e => $"{e.Silent} is silent: {e.Decider} decides operation {e.Operation}",
         SealingKeyUnknown e =>
             $"{e.Site} has never told by which key credentials are sealed for it: "
-            + "it has to carry operations out with a credential of its own until it is heard",
+            + "until it is heard, changes with '&', '&&' and '%' reach it without their users' credentials",
         WritersConflict e => $"{e.Summary} ({e.Key})",
         DriftDetected e =>
             $"replicas are not what they were made to be, of {e.Compared} compared with those at {site}: "

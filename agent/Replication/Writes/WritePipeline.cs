@@ -107,6 +107,7 @@ internal sealed class WritePipeline
             // Admit: everything that can refuse the write before anything is changed.
             When(Always, new AwaitHandover(context, parts.Index, parts.Policies, capture)),
             When(w => w.Sites.Length > 1, new RefuseSiteToken()),
+            Then(Always, needs.Keep),
             new(CheckNeeds.MayApply, needs.BeginAsync),
             When(Always, openGroup),
             new(Always, w => w.Policy.AdmitAsync(w)),
@@ -201,10 +202,12 @@ internal sealed class WritePipeline
 
     private async Task<WriteOutcome> RunAsync(WriteContext write)
     {
+        var isRefused = false;
         try
         {
             var first = write is { IsPlanned: true, Request.Mode: ScopeMode.Only } ? _only : _capture;
             var outcome = await RunAsync(first, write) ?? await CommitAsync(write);
+            isRefused = outcome.IsRefusal && write.EarlyResponse is null;
             var isDone = outcome is WriteOutcome.Unchanged || (outcome is WriteOutcome.Decided && IsAccepted(write));
             foreach (var lack in isDone && write.Lacks is not null ? await write.Lacks : []) write.Warn(lack);
             return outcome;
@@ -214,6 +217,7 @@ internal sealed class WritePipeline
             // The look-ups act with the request's credentials, which are another request's once the client has its response.
             if (write.Unmet is { } unmet) await unmet.IgnoringErrors();
             if (write.Lacks is { } lacks) await lacks.IgnoringErrors();
+            if (write.EndNeeds is { } end) await end(isRefused);
         }
     }
 

@@ -58,6 +58,27 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
     private static int Replicas(JsonNode of) => (int)of["spec"]!["replicas"]!;
 
     [Fact]
+    public async Task A_total_that_a_site_refuses_does_not_come_with_another_change_or_a_new_division()
+    {
+        const string Three = "Scope: Site1 % Site2 % Site3\r\n";
+        await AskAsync("Site1", "POST", Deployments, Json + Three, """{"metadata":{"name":"web"},"spec":{"replicas":3}}""");
+        await HaveAsync("1 1 1");
+        var status = 503;
+        _sites["Site2"].Services["kube"] = asked => asked.Field("X-Guest") is not null || status == 503
+            ? Task.FromResult<string?>(SimulatedSites.Answer(status, "{}"))
+            : _clusters["Site2"].AnswerAsync(asked);
+        await AskAsync("Site1", "PATCH", Web, Patch, """{"spec":{"replicas":6}}""");
+        await AskAsync("Site1", "PATCH", Web, Patch + "X-Guest: 1\r\n", """{"spec":{"replicas":60}}""");
+        status = 403;
+        await _sites.PassAsync(60_000);
+        await HaveAsync("20 2 20");
+
+        _sites.Down.Add("Site3");
+        await _sites.PassAsync(60_000);
+        await HaveAsync("30 2 20");
+    }
+
+    [Fact]
     public async Task Each_site_has_its_share_and_people_see_the_whole()
     {
         var made = await AskAsync("Site1", "POST", Deployments, Json + Both, """{"metadata":{"name":"web"},"spec":{"replicas":7,"image":"a"}}""");

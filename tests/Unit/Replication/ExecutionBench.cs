@@ -42,7 +42,8 @@ internal sealed class ExecutionBench : IDisposable
         Instance = new LocalInstance(context, shop, Ids, _seal, own ?? NoServiceCredentials.Instance, bytes => bytes.Fill(7));
         var requests = new RequestBuilder(context, null!, Instance.Ids, new OwnerTranslator("Site1", Profiles, Index));
         var journal = new Journal.Recovery().Open(new MemoryOperationLog(), new LogRetention());
-        Execution = new OperationExecutor(context, Instance, requests, journal, new ReplicaVariants(new ShareVariant(context)));
+        var variants = new ReplicaVariants(new ShareVariant(context, new(context)));
+        Execution = new OperationExecutor(context, Instance, requests, journal, variants);
     }
 
     public FakeTimeProvider Time { get; } = new();

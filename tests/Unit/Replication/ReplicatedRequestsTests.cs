@@ -468,6 +468,19 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
         Assert.Contains("Site2 has never told by which key", Assert.Single(_sites["Site1"].Warnings), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_change_just_after_the_start_waits_for_the_keys_that_its_credential_needs()
+    {
+        _sites.Unheard.Add("Site2");
+        var fields = Both + Json + "Authorization: Basic user\r\n";
+        var asked = _sites["Site1"].AskAsync("kube", "POST", Pods, fields, """{"metadata":{"name":"a"}}""");
+        await _sites.PassAsync(1_000);
+        _sites.Unheard.Clear();
+        await _sites.WithTimeAsync(asked);
+        await QuietAsync();
+        Assert.Equal("Basic user", Changes("Site2")[^1].Field("Authorization"));
+    }
+
     // What tells who the user is, whatever field it stands in.
     [Theory]
     [InlineData("Authorization")]

@@ -64,6 +64,38 @@ public sealed class ForeignUserTests : GuardedSites
         Assert.Equal("now", Clusters["Site1"].Of("web"));
     }
 
+    [Theory]
+    [InlineData("&&")]
+    [InlineData("&~")]
+    public async Task A_sites_own_user_has_no_prefix_under_any_operator(string replication)
+    {
+        foreach (var site in (string[])["Site1", "Site2"]) Set(site, "FOREIGN_USERS=prefixed");
+        Rights[("Site2", "cheops:Site1:admin")] = All;
+        var scope = $"Scope: Site1 {replication} Site2\r\n";
+        Assert.Equal(201, StatusOf(await KubeAsync("Site1", "admin", "POST", Maps, scope + Json, MapCluster.Object("web", "one"))));
+        Assert.Equal(200, StatusOf(await KubeAsync("Site1", "admin", "PATCH", Web, Merge, Change)));
+        await Sites.UntilAsync("Site2 has the change", () => Clusters["Site2"].Of("web") == "now");
+        Assert.Equal(["admin in devs"], WritersAt("Site1"));
+        Assert.Equal(["cheops:Site1:admin in cheops:Site1:devs"], WritersAt("Site2"));
+    }
+
+    [Theory]
+    [InlineData("ann", "now")]
+    [InlineData("admin", null)]
+    public async Task A_refused_create_is_made_up_for_only_with_its_own_users_values(string changer, string? copied)
+    {
+        Rights[("Site1", "ann")] = Rights[("Site3", "ann")] = All;
+        Sites.Down.Add("Site2");
+        await KubeAsync("Site1", "ann", "POST", Maps, "Scope: Site1 & Site2 & Site3\r\n" + Json, MapCluster.Object("web", "one"));
+        Assert.Equal(200, StatusOf(await KubeAsync("Site1", changer, "PATCH", Web, Merge, Change)));
+        Sites.Down.Clear();
+        await FailureAtAsync("Site2");
+
+        Rights[("Site2", "ann")] = All;
+        await Sites.PassAsync(200_000);
+        Assert.Equal(copied, Clusters["Site2"].Of("web"));
+    }
+
     [Fact]
     public async Task Another_sites_operator_has_the_prefix_too()
     {

@@ -1,5 +1,6 @@
 using Cheops.Agent.Calls;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Model;
@@ -13,7 +14,13 @@ namespace Cheops.Agent.Replication.Merging.Sync;
 /// gets that first-hand. The group's lock guards the fields.
 /// </remarks>
 internal sealed class PeerSync(
-    ReplicationContext context, RecordStore store, Partners partners, AgentClient client, string site, Action onFirstHeard)
+    ReplicationContext context,
+    RecordStore store,
+    Partners partners,
+    AgentClient client,
+    SealedCredentials credentials,
+    string site,
+    Action onFirstHeard)
 {
     private bool _isSending;
     private bool _isUrgent;
@@ -114,7 +121,7 @@ internal sealed class PeerSync(
         }
 
         await store.SyncAsync();
-        var seen = await TransferService.SendAsync(client, site, store.Sites, transfer);
+        var seen = await TransferService.SendAsync(client, site, store.Sites, LateSeals.Add(transfer, site, credentials));
         lock (store.Gate)
         {
             (Seen, _isAsked, _askedAt) = (seen, true, context.Time.GetTimestamp());

@@ -37,6 +37,13 @@ internal sealed record Transfer(VersionVector Seen, VersionVector Since, Immutab
         return writer.List(records, FactFormat.Put).Byte(1).Bytes(unchanged.Written.Span).Written;
     }
 
+    /// <summary>Encodes one that was decoded.</summary>
+    public ReadOnlyMemory<byte> Encode()
+    {
+        var writer = new EntryWriter().Put(Seen).Put(Since).List(Items, FactFormat.Put);
+        return (Unchanged is null ? writer.Byte(0) : writer.Byte(1).Bytes(Unchanged)).Written;
+    }
+
     /// <returns>Null when it is malformed.</returns>
     public static Transfer? Decode(ReadOnlyMemory<byte> bytes)
     {

@@ -121,6 +121,9 @@ internal sealed class WriteContext(PlannedRequest request, AllPlan plan, Operato
     /// <summary>The look-up of the other needs, which gives warnings; null where nothing is looked up.</summary>
     public Task<List<string>>? Lacks { get; set; }
 
+    /// <summary>Told whether the write is refused, so that what <c>deep</c> has brought is taken back; null without <c>deep</c>.</summary>
+    public Func<bool, Task>? EndNeeds { get; set; }
+
     /// <summary>Keeps a handover of the replicant waiting until the write is decided.</summary>
     public IDisposable? Pass { get; set; }
 

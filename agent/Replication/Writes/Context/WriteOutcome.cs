@@ -46,6 +46,15 @@ internal abstract record WriteOutcome
         public string? RepairWarning { get; init; }
     }
 
+    /// <summary>Whether the write is refused, and would be again. Any other failure may pass, or may hide that it was executed.</summary>
+    public bool IsRefusal => this switch
+    {
+        Reject rejected => rejected.Problem.Status,
+        Relay relayed => relayed.Response.Status,
+        Decided { Submission.Operation: { IsRefused: true } operation } => operation.ResultAt(operation.Decider)?.Status,
+        _ => null,
+    } is >= 400 and < 500 and not (408 or 429);
+
     /// <summary>The outcome of a request that this site's service has got outside any group.</summary>
     public static WriteOutcome Of(ServiceReply reply, string site, string service) => reply.Response is { } response
         ? new Relay(response)

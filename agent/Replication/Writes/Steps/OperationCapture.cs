@@ -134,6 +134,7 @@ internal sealed class OperationCapture(ReplicationContext context, SealedCredent
         WriteContext write, ImmutableArray<string> sites, OperationId id)
     {
         await context.Mesh.WakeAllAsync(write.Policy.IsLocalFirst ? sites.RemoveAll(credentials.HasKeyOf) : sites);
+        if (!write.Policy.IsLocalFirst) await credentials.AwaitKeysAsync(write.Request, sites);
         return credentials.For(write.Request, sites, id);
     }
 

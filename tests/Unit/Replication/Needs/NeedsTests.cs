@@ -125,6 +125,64 @@ public sealed class NeedsTests : ThreeClusters
         Assert.Empty(Two.Names);
     }
 
+    [Theory]
+    [InlineData("&", "Site1")]
+    [InlineData("&", "Site2")]
+    [InlineData("&&", "Site1")]
+    [InlineData("&~", "Site1")]
+    public async Task Deep_takes_back_what_it_has_brought_for_a_request_that_is_refused_later(string replication, string refusing)
+    {
+        var (scope, service) = ($"deep(Site1 {replication} Site2)", Sites[refusing].Services["kube"]);
+        One.HasDryRuns = Two.HasDryRuns = refusing == "Site2";
+        One.Add($"{Core}/configmaps", Named("settings"));
+        Sites[refusing].Services["kube"] = asked => asked.FirstLine.StartsWith($"POST {Deployments}", StringComparison.Ordinal)
+            ? Task.FromResult<string?>(Collaboration.SimulatedSites.Answer(403, "{}"))
+            : service(asked);
+        await SendAsync(403, scope, "POST", Deployments, Deployment(Settings));
+        Assert.Contains(Sites["Site2"].Log, one => one.Asked.FirstLine.StartsWith($"POST {Core}/configmaps", StringComparison.Ordinal));
+        Assert.Equal(("configmaps/settings", ""), (One.Names, Two.Names));
+        Assert.Null(Sites["Site1"].Replication!.Index.Find(new("kube", $"{Core}/configmaps", "settings")));
+
+        Sites[refusing].Services["kube"] = service;
+        Says("configmaps/settings to Site2", await CreateAsync(scope, Deployments, Deployment(Settings)));
+    }
+
+    [Fact]
+    public async Task Deep_takes_a_site_from_a_replicant_again_when_the_request_is_refused()
+    {
+        await CreateAsync("Site1 & Site3", $"{Core}/configmaps", Named("settings"));
+        Two.Add(Deployments, Deployment(Account));
+        var origin = new Agent.Interception.ExchangeOrigin { Service = "kube", Scheme = "https", CertificateUser = new("ann", []) };
+        var fields = $"Content-Type: application/json\r\nScope: {Deep}\r\n";
+        var answer = await Sites.WithTimeAsync(Sites["Site1"].AskAtAsync(origin, "POST", Deployments, fields, Deployment(Settings)));
+        await Sites.PassAsync(5_000);
+        Assert.Contains(" 409 ", answer.FirstLine, StringComparison.Ordinal);
+        Assert.Contains(Sites["Site2"].Log, one => one.Asked.FirstLine.StartsWith("DELETE", StringComparison.Ordinal));
+        Assert.Equal(("configmaps/settings", "deployments/web", "configmaps/settings"), (One.Names, Two.Names, Three.Names));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Deep_leaves_a_need_on_which_another_request_has_counted(bool isChanged)
+    {
+        One.HasDryRuns = Two.HasDryRuns = false;
+        One.Add($"{Core}/configmaps", Named("settings"));
+        var refusal = new TaskCompletionSource<string?>();
+        Sites["Site1"].Services["kube"] = asked =>
+            asked.FirstLine.StartsWith($"POST {Core}/pods", StringComparison.Ordinal) ? refusal.Task : One.AnswerAsync(asked);
+        const string Json = "Content-Type: application/json\r\n";
+        var pod = Named("one", $$""" "spec":{ {{Settings}} }""");
+        var refused = Sites["Site1"].AskAsync("kube", "POST", $"{Core}/pods", $"{Json}Scope: {Deep}\r\n", pod);
+        await Sites.PassAsync(1_000);
+        await Sites.WithTimeAsync(isChanged
+            ? Sites["Site2"].AskAsync("kube", "PATCH", $"{Core}/configmaps/settings", Json, """{"data":{}}""")
+            : Sites["Site1"].AskAsync("kube", "POST", Deployments, $"{Json}Scope: {Deep}\r\n", Deployment(Settings)));
+        refusal.SetResult(Collaboration.SimulatedSites.Answer(403, "{}"));
+        Assert.Contains(" 403 ", (await Sites.WithTimeAsync(refused)).FirstLine, StringComparison.Ordinal);
+        Says("configmaps/settings", Two.Names);
+    }
+
     [Fact]
     public async Task A_copy_gets_the_field_managers_of_its_originals_people()
     {
