@@ -1,4 +1,3 @@
-using System.Text;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Index;
@@ -97,13 +96,6 @@ internal sealed class AttemptRunner(
             return NotExecuted(ExpectedVersion.Outdated, "it was changed since the version that the request names");
         if (expected is { NeedsOrigin: true } && operation.Origin != context.Site)
             return NotExecuted(503, $"only {operation.Origin} can judge the request's condition");
-
-        // The service would create it anew, and the other sites would not.
-        if (record is null && operation is { Kind: OperationKind.Update, Method: "PUT" or "PATCH" } && !verbatim.Handles(operation)
-            && context.ProfileOf(operation.Replicant).Paths.Match(Encoding.ASCII.GetBytes(operation.Target.Split('?')[0])).Action.IsEmpty)
-        {
-            return NotExecuted(503, "it was deleted a moment ago; try again");
-        }
 
         return record is not null && record.Operator != operation.Operator
             && operation is not { Kind: OperationKind.Create, Method: "POST" }

@@ -32,9 +32,10 @@ internal sealed class NameConflictResolver(
         if (existing.Status is 404 or 410) return await CreateWithNewIdAsync(job, cancellation);
         if (existing is not { Status: 200, IsOutline: false, IsAgents: false } || context.IsTerminating(operation, existing)) return null;
 
-        // A copy is another site's whole resource. A client's create says only the fields that it cares about.
-        var isCopy = job.View.Makes != job.View.Id;
-        var differences = ResourceDiff.Differences(context.ResourceOf(operation), existing.Body, requests.Desired(operation), isCopy);
+        // A copy is another site's whole resource.
+        var differences = job.View.Makes != job.View.Id
+            ? ResourceDiff.Differences(context.ResourceOf(operation), existing.Body, requests.Desired(operation), isWhole: true)
+            : context.DifferencesFrom(operation, existing.Body, requests.Desired(operation));
         var isEqual = differences is { IsEmpty: true };
 
         // Nothing is written to a container, so it need not be equal. Without a dry run only a write shows the user's right.

@@ -43,7 +43,7 @@ internal sealed class OperationExecutor
             _resolver,
             creates,
             outcomes,
-            new ReplicaIdentityCheck(context, requests, replicas, creates, isNoStranger),
+            new ReplicaIdentityCheck(context, requests, replicas, creates, journal, isNoStranger),
             new NameConflictResolver(context, sender, requests, replicas, outcomes, instance.ChangeRight),
             new ReadinessWait(context, replicas, instance.Ids, journal),
             new ReplicaRepairer(context, instance, requests, variants),

@@ -1,3 +1,4 @@
+using System.Text;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Index;
@@ -20,6 +21,9 @@ internal enum ReplicaPresence
     /// <summary>This site has no replica. A resource of that name is the site's own.</summary>
     Absent,
 
+    /// <summary>An earlier operation has deleted the replica, and the request might create it anew at this site alone.</summary>
+    Deleted,
+
     /// <summary>The resource of that name may or may not be the replica. A person decides.</summary>
     Unconfirmed,
 
@@ -29,7 +33,7 @@ internal enum ReplicaPresence
     /// <summary>The replica's path is not known.</summary>
     NoPath,
 
-    /// <summary>The service cannot be asked now.</summary>
+    /// <summary>The service cannot be asked now, or is still deleting what had the name.</summary>
     Unknown,
 }
 
@@ -51,9 +55,12 @@ internal sealed class ReplicaIdentityCheck(
     RequestBuilder requests,
     JobReader replicas,
     CreateLookup creates,
+    Journal journal,
     Func<Operation, ReplicantRecord, Task<bool>>? isNoStranger)
 {
     private static readonly TimeSpan ClockSlack = TimeSpan.FromMilliseconds(Bounds.CreationSlackMs);
+
+    private static readonly IdentityCheckResult Deleted = new(ReplicaPresence.Deleted, "it was deleted a moment ago; try again");
 
     private readonly string _site = context.Site;
 
@@ -68,20 +75,38 @@ internal sealed class ReplicaIdentityCheck(
         if (operation.Kind == OperationKind.Create)
         {
             // No preflight may have reached a site that decides in the origin's place.
-            var isOthers = !job.Decides || (job.View.IsTakenOver && operation.IsOptimistic());
-            var mayOverwrite = isOthers && !hasReplica && operation.Method != "POST";
+            var isOthers = !job.Decides || job.View.IsTakenOver;
+            var mayOverwrite = operation.Method != "POST" && (hasReplica ? job.Replicant!.IsTerminating : isOthers);
             return mayOverwrite ? new(CheckNameIsFreeAsync(attempt)) : new(IdentityCheckResult.Here);
         }
 
         if (context.ResourceOf(operation) is { HasNoItems: true }) return new(IdentityCheckResult.Here);
 
-        // The client itself has named a resource that no group knows. At its own site, that is an ordinary request.
-        if (job.Replicant is null && job.Decides) return new(IdentityCheckResult.Here);
+        // The client itself may have named a resource that no group knows. At its own site, that is an ordinary request.
+        if (job.Replicant is null && job.Decides) return new(MayRevive(operation) ? Deleted : IdentityCheckResult.Here);
         if (!hasReplica) return new(new IdentityCheckResult(ReplicaPresence.Absent, HasNoReplica));
 
-        return job.Replicant!.AddressAt(_site) is { IsUncertain: true } address && job.View.Sites.Length > 1
+        // With a guard the service itself refuses to revive it.
+        if (job.Replicant!.IsTerminating && context.ResourceOf(operation)?.Guard is null && MayRevive(operation))
+            return new(CheckTerminatingAsync(attempt));
+
+        return job.Replicant.AddressAt(_site) is { IsUncertain: true } address && job.View.Sites.Length > 1
             ? new(CheckGuessAsync(attempt, address))
             : CheckIdentityAsync(attempt);
+    }
+
+    // A PUT or PATCH of the item itself is recorded as a change only if its replicant existed. A service may take it for a create.
+    private bool MayRevive(Operation operation) => operation is { Kind: OperationKind.Update, Method: "PUT" or "PATCH" }
+        && context.ProfileOf(operation.Replicant).Paths.Match(Encoding.ASCII.GetBytes(operation.Target.Split('?')[0]))
+            is { Action.IsEmpty: true, Resource.About: null };
+
+    // The index learns only some time later that a terminating replica is gone.
+    private async Task<IdentityCheckResult> CheckTerminatingAsync(Attempt attempt)
+    {
+        var reply = await replicas.ReadItemAsync(attempt.Job, attempt.Cancellation);
+        if (reply.Response is not { } item || ServiceStatus.IsTransient(item.Status))
+            return new(ReplicaPresence.Unknown, $"the replica cannot be looked at: {reply.Describe()}");
+        return item.Status is 404 or 410 ? Deleted : await CheckIdentityAsync(attempt);
     }
 
     private ValueTask<IdentityCheckResult> CheckIdentityAsync(Attempt attempt)
@@ -121,6 +146,10 @@ internal sealed class ReplicaIdentityCheck(
         {
             case ReplicaPresence.Absent:
                 return ExecutionOutcome.NoReplica(check.Reason);
+            case ReplicaPresence.Deleted when job.Decides:
+                return ExecutionOutcome.Without(OutcomeKind.NotExecuted, 503, check.Reason);
+            case ReplicaPresence.Deleted:
+                return ExecutionOutcome.NoReplica($"the replica at {_site} is gone");
             case ReplicaPresence.NameInUse or ReplicaPresence.NoPath:
                 context.Events.Publish(new OperationFailed(job.View, check.Reason));
                 return ExecutionOutcome.Without(OutcomeKind.Refused, 409, check.Reason);
@@ -233,20 +262,35 @@ internal sealed class ReplicaIdentityCheck(
         var reply = await replicas.ReadItemAsync(attempt.Job, attempt.Cancellation);
         if (reply.Response is not { } item || ServiceStatus.IsTransient(item.Status))
             return new(ReplicaPresence.Unknown, $"whether its name is taken cannot be told: {reply.Describe()}");
-        if (item.Status != 200) return IdentityCheckResult.Here;
+
+        var (job, operation, resource) = (attempt.Job, attempt.Operation, context.ResourceOf(attempt.Operation));
+        if (item.Status != 200)
+        {
+            if (operation.Method == "PUT") await journal.NoteSendingAsync(job.Group, job.View.Position, operation.Id);
+            return IdentityCheckResult.Here;
+        }
+
+        // The service would write into it, and then delete it.
+        if (IsDying(job, item)) return new(ReplicaPresence.Unknown, "an earlier resource of its name is still being deleted");
 
         // A resource with quite other fields contradicts nothing either. Only a request that may have been sent can have made it.
-        var (job, resource) = (attempt.Job, context.ResourceOf(attempt.Operation));
+        // A PUT would erase those fields, so the journal must show that it has found the name free.
+        var mayBeSent = attempt.Retry.MayBeExecuted
+            && (operation.Method != "PUT" || job.IsForgotten || journal.Find(operation.Id) is not null);
         if (creates.MayHaveMade(job, item) == true
-            && (attempt.Retry.MayBeExecuted || ReplicaIds.IsUnique(resource, job.View.Key.MetaId)
-                || (!resource.IsContainer()
-                    && ResourceDiff.Differences(resource, item.Body, requests.Desired(job.Operation), isWhole: false) is [])))
+            && (mayBeSent || ReplicaIds.IsUnique(resource, job.View.Key.MetaId)
+                || (!resource.IsContainer() && context.DifferencesFrom(operation, item.Body, requests.Desired(operation)) is [])))
         {
             return IdentityCheckResult.Here;
         }
 
         return new(ReplicaPresence.NameInUse, $"{_site} has another thing of that name, which is not replaced");
     }
+
+    // What only looks terminating because the create itself says so is never gone.
+    private bool IsDying(ExecutionJob job, BufferedResponse item) => job.Replicant is { IsTerminating: true }
+        || (context.IsTerminating(job.Operation, item)
+            && !Termination.IsTerminating(context.RulesOf(job.Operation).Resources, job.Operation.Body));
 
     private string IdentityOf(ExecutionJob job, BufferedResponse item) =>
         ResourceIdentity.Of(context.ResourceOf(job.Operation), item.Body.Span);

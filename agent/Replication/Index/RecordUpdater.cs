@@ -30,7 +30,7 @@ internal sealed class RecordUpdater(string site, ReplicantStore store, GroupNote
             if (Newest(group, create.Key) is { Moves: > 0 } moved && moved.CreatedBy == create.Id) return;
 
             // A PUT that entered where the replicant was not known yet has created nothing, so the replicas keep their ids.
-            if (existing is not null && create.Method != "POST")
+            if (existing is { IsTerminating: false } && create.Method != "POST")
             {
                 var changed = existing with { Shares = Division.Changed(existing.Shares, create.Shares) };
 

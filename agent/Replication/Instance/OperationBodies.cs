@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Applications;
 using Cheops.Agent.Interception;
@@ -46,6 +47,14 @@ internal static class OperationBodies
     public static bool? Covers(
         this ReplicationContext context, Operation operation, ReadOnlyMemory<byte> resource, ReadOnlyMemory<byte> desired) =>
         Representation.Covers(context.RulesOf(operation).Writes, resource, desired, operation.MediaType());
+
+    /// <summary>The fields in which a resource of a create's name differs from it; null when the two cannot be compared.</summary>
+    /// <remarks>A client's POST or PATCH says only the fields that it cares about. A PUT erases the others.</remarks>
+    public static ImmutableArray<string>? DifferencesFrom(
+        this ReplicationContext context, Operation create, ReadOnlyMemory<byte> resource, ReadOnlyMemory<byte> desired) =>
+        create.Method == "PUT"
+            ? ResourceDiff.ChangedByPut(context.ResourceOf(create), create.Replicant.MetaId, resource, desired)
+            : ResourceDiff.Differences(context.ResourceOf(create), resource, desired, isWhole: false);
 
     /// <summary>Whether a response shows an operation's resource as terminating.</summary>
     public static bool IsTerminating(this ReplicationContext context, Operation operation, BufferedResponse response) =>

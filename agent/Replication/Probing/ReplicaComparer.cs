@@ -127,7 +127,10 @@ internal sealed class ReplicaComparer(
         var own = instance.Ids.ToMeta(key, path, response.Body);
         own = rules.WithoutControllerFields(instance.Contents.OwnFields?.ToCommon(key, own) ?? own, response.Body);
         var other = rules.WithoutControllerFields(described.Body, response.Body);
-        return ResourceDiff.Differences(WithIgnoredFields(resource, record, isReplica), own, other, comparison == Comparison.Whole) switch
+        var differences = described.Kind == OperationKind.Create && record is null && comparison == Comparison.GivenFields
+            ? context.DifferencesFrom(described, own, other)
+            : ResourceDiff.Differences(WithIgnoredFields(resource, record, isReplica), own, other, comparison == Comparison.Whole);
+        return differences switch
         {
             null when !ResourceContent.Of(response.Body.Span).IsJson => differs with { Detail = ResourceContent.Itself },
             null => differs with { Detail = "what cannot be compared" },

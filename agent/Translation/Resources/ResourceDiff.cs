@@ -26,16 +26,36 @@ public static class ResourceDiff
     /// </summary>
     /// <returns>At most <see cref="ReportedMax"/> paths; null when either body is not JSON.</returns>
     public static ImmutableArray<string>? Differences(
-        ResourceProfile? resource, ReadOnlyMemory<byte> one, ReadOnlyMemory<byte> other, bool isWhole)
+        ResourceProfile? resource, ReadOnlyMemory<byte> one, ReadOnlyMemory<byte> other, bool isWhole) =>
+        Differences(resource, one, other, new Search(isWhole, null));
+
+    /// <summary>
+    /// The paths of the fields that a PUT of <paramref name="body"/> would change or erase in a resource. A field that only repeats the
+    /// resource's <paramref name="id"/> or path is not among them, since the service adds it again.
+    /// </summary>
+    /// <returns>As <see cref="Differences(ResourceProfile?, ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, bool)"/>.</returns>
+    public static ImmutableArray<string>? ChangedByPut(
+        ResourceProfile? resource, string id, ReadOnlyMemory<byte> existing, ReadOnlyMemory<byte> body) =>
+        Differences(resource, existing, body, new Search(IsWhole: true, id));
+
+    private sealed record Search(bool IsWhole, string? Id)
+    {
+        public ImmutableArray<string>.Builder Found { get; } = ImmutableArray.CreateBuilder<string>();
+
+        public bool RepeatsId(JsonElement value) => Id is not null && value.ValueKind is JsonValueKind.String or JsonValueKind.Number
+            && $"/{JsonElements.TextOf(value) ?? value.GetRawText()}".EndsWith($"/{Id}", StringComparison.Ordinal);
+    }
+
+    private static ImmutableArray<string>? Differences(
+        ResourceProfile? resource, ReadOnlyMemory<byte> one, ReadOnlyMemory<byte> other, Search search)
     {
         if (one.IsEmpty || other.IsEmpty) return null;
         try
         {
             using var first = JsonDocument.Parse(one, Reading);
             using var second = JsonDocument.Parse(other, Reading);
-            var found = ImmutableArray.CreateBuilder<string>();
-            Compare(first.RootElement, second.RootElement, resource is null ? null : IgnoredOf(resource).Root, "", isWhole, found);
-            return found.ToImmutable();
+            Compare(first.RootElement, second.RootElement, resource is null ? null : IgnoredOf(resource).Root, "", search);
+            return search.Found.ToImmutable();
         }
         catch (JsonException)
         {
@@ -69,37 +89,35 @@ public static class ResourceDiff
     private static BodyChanges IgnoredOf(ResourceProfile resource) =>
         Ignored.GetValue(resource, static resource => new BodyChanges(IgnoredFields(resource), keep: resource.SiteSpecificExcept.AsSpan()));
 
-    private static void Compare(
-        JsonElement one, JsonElement other, FieldNode<FieldEdit>? node, string path, bool isWhole, ImmutableArray<string>.Builder found)
+    private static void Compare(JsonElement one, JsonElement other, FieldNode<FieldEdit>? node, string path, Search search)
     {
-        if (found.Count == ReportedMax) return;
+        if (search.Found.Count == ReportedMax) return;
         if (node?.Data is { IsRemoved: true } edit && !IsKept(edit, one) && !IsKept(edit, other)) return;
         if (one.ValueKind == JsonValueKind.Object || other.ValueKind == JsonValueKind.Object)
         {
-            if (!IsObjectOrNothing(one) || !IsObjectOrNothing(other)) found.Add(path);
-            else CompareMembers(one, other, node, path, isWhole, found);
+            if (!IsObjectOrNothing(one) || !IsObjectOrNothing(other)) search.Found.Add(path);
+            else CompareMembers(one, other, node, path, search);
         }
         else if (one.ValueKind == JsonValueKind.Array && other.ValueKind == JsonValueKind.Array
             && one.GetArrayLength() == other.GetArrayLength())
         {
             var at = 0;
             foreach (var (first, second) in one.EnumerateArray().Zip(other.EnumerateArray()))
-                Compare(first, second, node?.Each, $"{path}[{at++}]", isWhole, found);
+                Compare(first, second, node?.Each, $"{path}[{at++}]", search);
         }
-        else if (!IsSame(one, other))
+        else if (!IsSame(one, other) && !(IsNothing(other) && search.RepeatsId(one)))
         {
-            found.Add(path);
+            search.Found.Add(path);
         }
     }
 
-    private static void CompareMembers(
-        JsonElement one, JsonElement other, FieldNode<FieldEdit>? node, string path, bool isWhole, ImmutableArray<string>.Builder found)
+    private static void CompareMembers(JsonElement one, JsonElement other, FieldNode<FieldEdit>? node, string path, Search search)
     {
         var names = NamesOf(other);
-        foreach (var name in isWhole ? NamesOf(one).Union(names) : names)
+        foreach (var name in search.IsWhole ? NamesOf(one).Union(names) : names)
         {
             var (first, second) = (JsonElements.MemberOf(one, name), JsonElements.MemberOf(other, name));
-            Compare(first, second, node?.Find(Encoding.UTF8.GetBytes(name)), path.Length == 0 ? name : $"{path}.{name}", isWhole, found);
+            Compare(first, second, node?.Find(Encoding.UTF8.GetBytes(name)), path.Length == 0 ? name : $"{path}.{name}", search);
         }
     }
 
