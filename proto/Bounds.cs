@@ -1280,9 +1280,19 @@ public static class Bounds
     public const int FollowPauseMaxMs = 15_000;
 
     /// <summary>
-    /// Most earlier operations that are read to find the cause of a refusal. With more, one of them is assumed to be the cause.
+    /// Most earlier operations that are read to find the cause of a refusal, or one that must come first. With more, one of them is
+    /// assumed to be it.
     /// </summary>
     public const int EarlierReadMax = 256;
+
+    /// <summary>How long a client's deletion waits for earlier changes at the deciding site before it is refused, in ms.</summary>
+    public const int DeletionWaitMaxMs = 10_000;
+
+    /// <summary>The same under <c>&amp;~</c>, where those changes need no other site.</summary>
+    public const int MergeDeletionWaitMaxMs = 1_000;
+
+    /// <summary>Most earlier changes that the warning of a deletion names.</summary>
+    public const int DeletionNamesMax = 3;
 
     /// <summary>Most earlier operations whose paths are compared with that of an operation before it is executed.</summary>
     public const int NestedEarlierMax = 4096;

@@ -80,6 +80,9 @@ public sealed record ServiceProfile
     /// <summary>Collections that say who may do what, or which kinds of resource there are: refusals may come of what is in them.</summary>
     public ImmutableArray<SitePath> Governs { get; init; } = [];
 
+    /// <summary>What a deletion may take along.</summary>
+    public CascadeRule Cascades { get; init; }
+
     /// <summary>The paths whose reads show credentials. A site that may only read is refused them.</summary>
     public ImmutableArray<SitePath> Credentials { get; init; } = [];
 
@@ -112,6 +115,15 @@ public enum AmbiguityRule
     Refuse,
     /// <summary>It runs where it is, as if it had no scope.</summary>
     Local,
+}
+
+/// <summary>What a service may delete together with a resource.</summary>
+public enum CascadeRule
+{
+    /// <summary>Any other resource of the service.</summary>
+    Anywhere,
+    /// <summary>Only its contents, and what refers to it or names it as an owner.</summary>
+    References,
 }
 
 /// <summary>How another site acts for the user who sent a request.</summary>

@@ -19,7 +19,7 @@ namespace Cheops.Agent.Profiles;
 ///              "learn"?: [field], "keep"?: duration }, "ambiguous"?: refuse | local,
 ///              "identity"?: passCredential | frontProxy | serviceCredential, "errors"?: problem | application, "siteTokens"?: [scheme],
 ///              "trial"?: { "query": mark, "openApi": path, "unless"?: [text] }, "operators"?: [group], "ownUsers"?: [text], "version"?: { "path": path, "field": field }, "lists"?: lists, "siteField"?: field, "ofEverySite"?: [path], "governs"?: [path],
-///              "credentials"?: [path], "defaults"?: resource, "resources"?: { name: resource, … } }
+///              "credentials"?: [path], "cascades"?: anywhere | references, "defaults"?: resource, "resources"?: { name: resource, … } }
 /// </code>
 /// What a <c>defaults</c> says holds for every service (or resource) beside it that does not say otherwise.
 /// <see cref="ResourceReader"/> has the members of a resource, <see cref="ListReader"/> those of <c>lists</c>.
@@ -116,6 +116,8 @@ public sealed class ProfileReader
             Correlation = CorrelationReader.Read(document, defaults.Correlation),
             Ambiguous = document.Choice("ambiguous", defaults.Ambiguous, ("refuse", AmbiguityRule.Refuse), ("local", AmbiguityRule.Local)),
             Identity = ReadIdentity(document, defaults.Identity),
+            Cascades = document.Choice(
+                "cascades", defaults.Cascades, ("anywhere", CascadeRule.Anywhere), ("references", CascadeRule.References)),
             Errors = document.Choice("errors", defaults.Errors, _applications.ErrorFormats.AsSpan()),
             SiteTokens = document.Has("siteTokens") ? document.Texts("siteTokens") : defaults.SiteTokens,
             Trial = TrialProfile.Read(document) ?? defaults.Trial,

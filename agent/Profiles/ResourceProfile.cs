@@ -183,6 +183,12 @@ public sealed record ResourceProfile
     /// <summary>Of a container: the field by which a resource outside says that it belongs to what is in it; null for none.</summary>
     public FieldPath? NamedBy { get; init; }
 
+    /// <summary>Of a container: the fields by which a resource, in it or outside, names the release that has made it.</summary>
+    public ImmutableArray<FieldPath> ReleasedBy { get; init; } = [];
+
+    /// <summary>Of a container: the marks of a resource that some release has made for its runs, and that may not name it.</summary>
+    public ImmutableArray<RequestMark> HookIf { get; init; } = [];
+
     /// <summary>Marks by which a create says that what it makes belongs to its site: it is not replicated.</summary>
     public ImmutableArray<RequestMark> StaysHere { get; init; } = [];
 

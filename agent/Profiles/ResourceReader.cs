@@ -132,6 +132,8 @@ internal sealed class ResourceReader
                 : otherwise.Places,
             Owners = ReadField(document, "owners") ?? otherwise.Owners,
             NamedBy = ReadField(document, "namedBy"),
+            ReleasedBy = ReadFields(document, "releasedBy", []),
+            HookIf = ReadMarks(document, "hookIf", []),
             HandedOn = ReadFields(document, "handedOn", otherwise.HandedOn),
             Passwords = document.Has("passwords") ? document.Each("passwords", ReadInnerField, "a field in an object, such as server.adminPass") : otherwise.Passwords,
             Identity = ProfileReader.ReadIdentity(document, otherwise.Identity),

@@ -64,7 +64,7 @@ internal sealed class OperationDependencies
         if (IsVerbatim(_operation.Resource) && IsVerbatim(earlier.Resource) && ParentOf(own) == ParentOf(other)) return true;
         if (Contains(other, earlier.Resource, own) || Contains(own, _operation.Resource, other)) return true;
         if (refusal.Status is 403 or 404 && _profile.IsGoverning(other)) return true;
-        return earlier.Kind is OperationKind.Delete or OperationKind.Update && MayLackCapacity(refusal) && MayShareContainers(own, other);
+        return earlier.Kind is OperationKind.Delete or OperationKind.Update && MayLackCapacity(refusal) && MayShareContainers(other);
     }
 
     /// <summary>Whether an earlier operation refers to this one's resource, or both use the same third resource.</summary>
@@ -97,11 +97,11 @@ internal sealed class OperationDependencies
         return _profile.Rules.Writes.MayLackCapacity(Encoding.UTF8.GetString(refusal.Body.Span), isNamedByClient);
     }
 
-    // A deletion in one container frees no capacity in another.
-    private bool MayShareContainers(ReplicantKey own, ReplicantKey other) =>
+    /// <summary>False if another resource is in another container than the operation's. The two share no names and no capacity.</summary>
+    public bool MayShareContainers(ReplicantKey other) =>
         _profile.Resources.Values.Where(kind => kind.Contains.Length > 0).All(kind =>
         {
-            var (first, second) = (VariableOf(own, kind.Contains), VariableOf(other, kind.Contains));
+            var (first, second) = (VariableOf(_operation.Replicant, kind.Contains), VariableOf(other, kind.Contains));
             return first.Length == 0 || second.Length == 0 || first == second;
         });
 }

@@ -60,6 +60,9 @@ internal sealed class Run(ReplicantKey key, OperationId id, string resource)
 
     public GroupId WitnessGroup { get; set; }
 
+    /// <summary>The names of the release that has made it; empty when it has none, or nothing has shown them since the start.</summary>
+    public string[] ReleaseNames { get; set; } = [];
+
     /// <summary>Whether a read has shown that the service will not remove it after its end.</summary>
     public bool Stays { get; set; }
 

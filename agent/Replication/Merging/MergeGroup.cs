@@ -132,7 +132,9 @@ internal sealed class MergeGroup : ISiteGroup
         await RequireRoomAsync();
         var subject = _local.SubjectOf(operation);
         await CatchUpAsync(subject, cancellation);
-        var outcome = await MakeAsync(await Store.TakeTurnAsync(subject, cancellation), operation).WaitAsync(cancellation);
+        var isDeletion = operation.Kind == OperationKind.Delete && !operation.IsDoneAt(_parts.Site);
+        var outcome = (isDeletion ? await _runner.PassDeletionAsync(operation, cancellation) : null)
+            ?? await MakeAsync(await Store.TakeTurnAsync(subject, cancellation), operation).WaitAsync(cancellation);
 
         var key = outcome.MetaId.Length > 0 ? operation.Replicant with { MetaId = outcome.MetaId } : operation.Replicant;
         var view = new OperationView(operation, 0, _parts.Site, Sites) { Key = key, Decision = outcome.Decision };

@@ -72,12 +72,41 @@ internal sealed class RunWatch(ReplicationContext context, GroupRegistry groups,
     /// <summary>Records what a representation in JSON shows of a run.</summary>
     public void Note(Run run, ResourceProfile kind, ReadOnlyMemory<byte> body)
     {
+        NoteRelease(run, body);
         run.Stays = !Shows(kind.ExpiresIf);
         if (!kind.RunsIf.IsEmpty && !Shows(kind.RunsIf)) runs.End(run, RunState.Void);
         else if (Shows(kind.FailedIf)) runs.End(run, RunState.Failed);
         else if (Shows(kind.SucceededIf)) runs.End(run, RunState.Succeeded);
 
         bool Shows(ImmutableArray<RequestMark> marks) => RequestMarks.AnyIn(kind, marks, body);
+    }
+
+    /// <summary>Records which release has made a run. A hook is deleted before the roles that it has needed.</summary>
+    public void NoteRelease(Run run, ReadOnlyMemory<byte> body)
+    {
+        if (Release.KindIn(context.ProfileOf(run.Key)) is { } container) run.ReleaseNames = Release.Of(container, body).Names;
+    }
+
+    /// <summary>Takes the runs out of a list that another release has made than a resource. All stay if no read shows that.</summary>
+    public async Task KeepOwnReleaseAsync(List<Run> candidates, ReplicantKey key, string resource)
+    {
+        var profile = context.ProfileOf(key);
+        if (candidates.Count == 0 || Release.KindIn(profile) is not { } container) return;
+        try
+        {
+            using var deadline = context.DeadlineIn(Bounds.PreflightTimeMaxMs, context.Closing);
+            var reader = instance.Operations.Read(Principal.Operator(key.Service, profile), key, resource);
+            var reply = await instance.Reader.GetAsync(
+                reader, key.ItemPath(), ReadOptions.WithFallback | ReadOptions.Outline, deadline.Token);
+            if (reply.Response is not { Status: 200 } item) return;
+
+            var release = Release.Of(container, item.Body);
+            candidates.RemoveAll(run => !release.MayHaveMade(run, profile.NameOfContainer(container, run.Key)));
+        }
+        catch (Exception e) when (e is IOException or OperationCanceledException)
+        {
+            // A needless wait is reported, and a person can end it. A run that has lost its role just fails.
+        }
     }
 
     /// <summary>Notes an accepted operation: it tells when the sites are past the runs that it names, and may delete another.</summary>

@@ -21,7 +21,7 @@ internal sealed class RunSteps(WriteParts parts)
 
     public async ValueTask<WriteOutcome?> RecordAsync(WriteContext write)
     {
-        var runs = RunsBefore(write.Operation);
+        var runs = await RunsBeforeAsync(write.Operation);
         if (runs.Count == 0) return null;
 
         // The user has seen the end a moment ago, so only a new read will do.
@@ -57,12 +57,13 @@ internal sealed class RunSteps(WriteParts parts)
         if (!write.Group.Merges || !operation.IsFinished || operation.Kind == OperationKind.Delete)
             parts.Runs.NoteAccepted(write.Group.Id, operation);
 
-        // The response spares the read of what is no run after all, such as a pod that is restarted for ever.
-        if (operation.Kind == OperationKind.Create && write.Shape.Resource is { RunsIf.IsEmpty: false } kind
+        if (operation.Kind == OperationKind.Create && write.Shape.Resource is { Runs: true } kind
             && write.Result.Submission.Response is { Body.Span: [(byte)'{', ..] } response
             && _runs.Find(operation.Key, operation.Id) is { } made)
         {
-            parts.Runs.Note(made, kind, response.Body);
+            // The response spares the read of what is no run after all, such as a pod that is restarted for ever.
+            if (kind.RunsIf.IsEmpty) parts.Runs.NoteRelease(made, response.Body);
+            else parts.Runs.Note(made, kind, response.Body);
         }
 
         foreach (var site in operation.After.Length > 0 ? operation.Sites : [])
@@ -90,19 +91,21 @@ internal sealed class RunSteps(WriteParts parts)
     // Its user has waited for all sites in vain, and goes on without its end.
     private static bool IsGivenUp(WriteContext write, Run run) => write.NamesSites && write.Operation.User == run.UnfinishedFor;
 
-    // Newest first, but a run that the write itself changes is never left out. A run may also need the permissions that its user has
-    // granted outside its container.
-    private List<Run> RunsBefore(Operation operation)
+    // Newest first, but a run that the write itself changes is never left out. A run may also need the permissions that its own release
+    // has granted outside its container.
+    private async ValueTask<List<Run>> RunsBeforeAsync(Operation operation)
     {
         var (key, container) = (operation.Replicant, _runs.ContainerOf(operation.Replicant, operation.Resource));
         if (container.Length == 0)
         {
             // A webhook that outlives its pods refuses what it should judge.
             var profile = _context.ProfileOf(key);
-            return operation.Kind == OperationKind.Delete && profile.IsGoverning(key)
+            var ofUser = operation.Kind == OperationKind.Delete && profile.IsGoverning(key)
                 && profile.Paths.Match(Encoding.ASCII.GetBytes(key.Collection)).Resource?.Placement != Placement.Refused
                 ? _runs.Unsettled(null).FindAll(run => run.Key.Service == key.Service && run.User == operation.User)
                 : [];
+            await parts.Runs.KeepOwnReleaseAsync(ofUser, key, operation.Resource);
+            return ofUser;
         }
 
         var runs = _runs.Unsettled(container);

@@ -148,6 +148,9 @@ internal sealed class WritePipeline
             Then(w => w.RepeatsRevertedChange, WarnOfConflict),
             new(w => w.CatchUp is not null && IsAccepted(w), CatchUpAsync),
             When(w => w.Source != SiteSource.CollectionMember, awaitReplicas),
+            When(
+                w => IsAccepted(w) && IsDeletion(w) && w.Source != SiteSource.CollectionMember,
+                new DeletionWarnings(context, parts.Index, instance.Reader)),
             new(w => IsAccepted(w) && (runs.MayApply || w.Progress.After.Length > 0), runs.TellAsync),
             Then(w => IsAccepted(w) && w.Shape.Resource.IsContainer(), containers.WarnOfItself),
             When(IsAccepted, w => SiteBoundValues.WhyNotEverywhere(w)),

@@ -26,6 +26,7 @@ internal sealed class OperationDispatcher
     private readonly OperationPayloadCache _payloads;
     private readonly GroupReplicas _replicas;
     private readonly EarlierOperations _earlier;
+    private readonly DeletionWaits _deletions;
     private readonly SuccessReporter _reports;
 
     private readonly HashSet<OperationId> _running = [];
@@ -55,6 +56,7 @@ internal sealed class OperationDispatcher
         (_groupId, _parts, _group, _member, _payloads, _replicas) = (founding.Id, parts, group, member, payloads, replicas);
         Reads = new ReadHolds(founding.Id, parts, group, replicas, WhyWaiting);
         _earlier = new EarlierOperations(parts, group, payloads);
+        _deletions = new DeletionWaits(parts, group, payloads);
         Objections = new Objections(parts);
         _reports = new SuccessReporter(founding, parts, group, member);
     }
@@ -269,6 +271,8 @@ internal sealed class OperationDispatcher
 
         if (!run.Decides && run.Operation is var view && (view.After.Length > 0 || _parts.Shared.Context.IsOfRun(view)))
             await AwaitRunsAsync(run);
+        if (await _deletions.PassAsync(run.State, run) is { } outOfOrder) return outOfOrder;
+        _waits.TryRemove(id, out _);
         await Reads.PassAsync(run.State);
         var outcome = await _parts.Shared.Executor.RunAsync(run);
         if (outcome.Response is not null && _awaited.ContainsKey(id)) _awaited[id] = outcome.Response;
@@ -475,6 +479,15 @@ internal sealed class OperationDispatcher
         {
             var (index, path) = (dispatcher._parts.Index, Encoding.ASCII.GetBytes(create.Target.Split('?')[0]));
             if (index.FindLackingAbove(create.Replicant.Service, path) is not { } parent) return default;
+
+            // The record may be of a parent that was made anew after this create. That waits for the deletion, and the deletion for this.
+            var open = Group.Read(now => now.QueueOf(parent.Key).Where(one => one.IsOpenAt(dispatcher._parts.Site)).ToList());
+            if (open.Exists(later => later.Kind == OperationKind.Delete && later.Index > state.Index))
+            {
+                if (open.Exists(earlier => earlier.Kind == OperationKind.Create && earlier.Index < state.Index)) return (parent.Key, true);
+                return index.FindLackingAbove(create.Replicant.Service, path) is { Earlier: null } lacking ? (lacking.Key, false) : default;
+            }
+
             var isAwaited = index.IsAwaitedHere(parent) || index.FindLackingAbove(create.Replicant.Service, path)?.Key != parent.Key;
             return (parent.Key, isAwaited);
         }

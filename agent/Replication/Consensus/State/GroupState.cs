@@ -254,6 +254,10 @@ public sealed class GroupState
     public IEnumerable<OperationState> PendingBefore(long before, Func<string, bool> includesService) =>
         _progress.PendingBefore(before, includesService);
 
+    /// <inheritdoc cref="LocalProgress.OpenBefore"/>
+    public IEnumerable<OperationState> OpenBefore(long before, string service, bool areDeletions) =>
+        _progress.OpenBefore(before, service, areDeletions);
+
     /// <summary>The operations that have ended here since <see cref="DoneHere"/> had a value, as far as they are remembered.</summary>
     public IEnumerable<OperationState> DoneSince(long count) => _progress.DoneSince(count);
 

@@ -12,6 +12,7 @@ namespace Cheops.Agent.Replication.Consensus.State;
 internal sealed class LocalProgress(string self, OperationQueues queues)
 {
     private readonly Dictionary<string, SortedSet<(long Index, int Part)>> _pendingByService = new(StringComparer.Ordinal);
+    private readonly Dictionary<(string Service, bool AreDeletions), SortedSet<(long Index, int Part)>> _open = [];
     private readonly Queue<OperationState> _recentlyDone = [];
 
     /// <summary>The number of accepted operations that have ended at this site, with any result.</summary>
@@ -28,6 +29,14 @@ internal sealed class LocalProgress(string self, OperationQueues queues)
         .Select(queues.OpenAt)
         .OfType<OperationState>();
 
+    /// <summary>A service's deletions, or its other operations, that precede an index and are open at this site, newest first.</summary>
+    /// <remarks>Those that are undecided or in doubt are among them.</remarks>
+    public IEnumerable<OperationState> OpenBefore(long before, string service, bool areDeletions) =>
+        _open.GetValueOrDefault((service, areDeletions)) is { Count: > 0 } open && open.Min.Index < before
+            ? open.GetViewBetween(open.Min, (before - 1, int.MaxValue)).Reverse()
+                .Select(queues.OpenAt).OfType<OperationState>().Where(operation => operation.IsOpenAt(self))
+            : [];
+
     public IEnumerable<OperationState> DoneSince(long count) =>
         _recentlyDone.TakeLast((int)Math.Min(DoneCount - count, _recentlyDone.Count));
 
@@ -38,6 +47,11 @@ internal sealed class LocalProgress(string self, OperationQueues queues)
     public void Track(OperationState operation)
     {
         var service = operation.Key.Service;
+        var sort = (service, operation.Kind == OperationKind.Delete);
+        if (!_open.TryGetValue(sort, out var open)) _open[sort] = open = [];
+        if (operation.IsOpenAt(self)) open.Add(operation.Place);
+        else open.Remove(operation.Place);
+
         if (!_pendingByService.TryGetValue(service, out var pending)) _pendingByService[service] = pending = [];
         if (operation.Decision == Decision.Accepted && operation.StepAt(self) == SiteStep.Pending)
         {

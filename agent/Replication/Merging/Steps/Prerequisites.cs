@@ -2,6 +2,7 @@ using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;
+using Cheops.Agent.Replication.Model;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
@@ -10,17 +11,34 @@ namespace Cheops.Agent.Replication.Merging.Steps;
 /// <summary>
 /// Finds another replicant's earlier change that this site must carry out first. All its methods run under the group's lock.
 /// </summary>
-/// <remarks>Only the first change that each replicant has left counts, and dots are in one order. So no two wait for each other.</remarks>
+/// <remarks>
+/// A change counts only if none that its replicant has left before it is a later one, and dots are in one order. So no two wait for each
+/// other.
+/// </remarks>
 internal sealed class Prerequisites(StepParts parts)
 {
     // The slots with a worker, by their meta-ids and by their collections.
     private readonly Dictionary<string, List<RecordSlot>> _working = new(StringComparer.Ordinal);
     private readonly Dictionary<string, HashSet<RecordSlot>> _byCollection = new(StringComparer.Ordinal);
 
+    // The slots that have changes left, with a worker or in doubt, and those of them that have a deletion left.
+    private readonly HashSet<RecordSlot> _unfinished = [];
+    private readonly HashSet<RecordSlot> _deleting = [];
+
     /// <summary>Counts the steps that have passed a change.</summary>
     public long Passed { get; set; }
 
     private IEnumerable<RecordSlot> All => _working.Values.SelectMany(static slots => slots);
+
+    /// <summary>Must follow every change of a slot.</summary>
+    public void Track(RecordSlot slot)
+    {
+        var left = LeftIn(slot, Bounds.MergeBacklogMax);
+        if (left.Count > 0) _unfinished.Add(slot);
+        else _unfinished.Remove(slot);
+        if (left.Exists(static change => change.Kind == ChangeKind.Deletion)) _deleting.Add(slot);
+        else _deleting.Remove(slot);
+    }
 
     public void Add(RecordSlot slot)
     {
@@ -37,16 +55,24 @@ internal sealed class Prerequisites(StepParts parts)
         if (_working[slot.Key.MetaId] is var slots && slots.Remove(slot) && slots.Count == 0) _working.Remove(slot.Key.MetaId);
     }
 
-    /// <summary>The container, the resource that is referred to, or for a deletion what might go with it.</summary>
+    /// <summary>The container, the resource that is referred to, or what keeps its order with a deletion.</summary>
     public RecordSlot? Before(RecordSlot slot, Change change)
     {
-        if (change.Request is not { } request || (_working.Count == 1 && _working[slot.Key.MetaId].Count == 1)) return null;
+        if (change.Request is not { } request) return null;
+
+        // A change that is tried again has lost its place, and may hold up an earlier one of its slot.
+        if (!slot.Record.ProgressOf(parts.Site).Passed.Covers(change.Dot)
+            && AcrossDeletion(slot.Key, request, dot => dot.IsBefore(change.Dot)) is var (first, _))
+        {
+            return first;
+        }
+
+        if (_working.Count == 1 && _working[slot.Key.MetaId].Count == 1) return null;
 
         var own = DependenciesOf(request);
         var named = own.NamedIds.SelectMany(id => _working.GetValueOrDefault(id) ?? []);
         return named.FirstOrDefault(IsNeeded) ?? PreviousCreate(slot, change)
-            ?? (change.Kind == ChangeKind.Deletion ? All.FirstOrDefault(other => MayLetGo(other) || IsContent(other))
-                : Below().FirstOrDefault(other => !other.IsStalled && IsContent(other)));
+            ?? Below().FirstOrDefault(other => !other.IsStalled && IsContent(other));
 
         // A change of a container may close it, as archiving does. It may as well be what a stalled content needs.
         IEnumerable<RecordSlot> Below() => _byCollection.Keys.Where(path => path.Contains(slot.Key.MetaId, StringComparison.Ordinal))
@@ -54,13 +80,31 @@ internal sealed class Prerequisites(StepParts parts)
 
         bool IsNeeded(RecordSlot other) => EarlierIn(other, slot, change) is { } earlier && own.Needs(other.Key, earlier.Request!.Resource);
 
-        // A service may delete what refers to the resource, and no request says that it ends such a reference.
-        bool MayLetGo(RecordSlot other) => other.Key.Service == slot.Key.Service && other.Record.Base is not null
-            && EarlierIn(other, slot, change) is { Request: { } earlier }
-            && (!other.IsStalled || parts.Context.ResourceOf(earlier) is not { Guard: not null });
-
         bool IsContent(RecordSlot other) =>
             other.Key.Collection != slot.Key.Collection && own.Holds(other.Key) && EarlierIn(other, slot, change) is not null;
+    }
+
+    /// <summary>Finds an earlier change that <see cref="DeletionOrder"/> puts before a request; null for none.</summary>
+    /// <param name="key">The slot of the request.</param>
+    /// <param name="request">The request.</param>
+    /// <param name="isEarlier">Whether a change precedes the request.</param>
+    public (RecordSlot Slot, OperationView Change)? AcrossDeletion(ReplicantKey key, Operation request, Func<Dot, bool> isEarlier)
+    {
+        var (order, seen) = (new DeletionOrder(parts.Context.ProfileOf(key), request), 0);
+        foreach (var other in request.Kind == OperationKind.Delete ? _unfinished : _deleting)
+        {
+            if (other.Key == key || other.Key.Service != key.Service) continue;
+            foreach (var earlier in LeftIn(other, Bounds.EarlierReadMax).TakeWhile(change => isEarlier(change.Dot)))
+            {
+                if (earlier.Request is null) continue;
+
+                // In a long backlog, a change that is not looked at may be one that comes first.
+                var view = parts.Store.ViewOf(other, earlier);
+                if (++seen > Bounds.EarlierReadMax || order.Follows(view, earlier.Request)) return (other, view);
+            }
+        }
+
+        return null;
     }
 
     /// <summary>Whether a refusal may come of an earlier change that is still to be carried out here.</summary>
@@ -84,6 +128,19 @@ internal sealed class Prerequisites(StepParts parts)
         }
 
         return previous;
+    }
+
+    // The first changes that this site has yet to carry out, in the order in which it will. A failed one is reported, and holds up none.
+    private List<Change> LeftIn(RecordSlot slot, int countMax)
+    {
+        var progress = slot.Record.ProgressOf(parts.Site);
+        var ahead = slot.Record.Ahead(progress.Passed, countMax);
+        return progress.Setbacks.IsEmpty
+            ? ahead
+            : [.. With(SetbackKind.Retried), .. With(SetbackKind.InDoubt), .. ahead, .. With(SetbackKind.Deferred)];
+
+        IEnumerable<Change> With(SetbackKind kind) =>
+            progress.Setbacks.Where(setback => setback.Kind == kind).Select(setback => slot.Record.Find(setback.Change)).OfType<Change>();
     }
 
     private Change? EarlierIn(RecordSlot other, RecordSlot slot, Change change) =>

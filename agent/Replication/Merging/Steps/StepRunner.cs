@@ -6,6 +6,7 @@ using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
 using Cheops.Proto;
+using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Merging.Steps;
 
@@ -37,11 +38,32 @@ internal sealed class StepRunner(StepParts parts, LocalChanges local, RemoteChan
     /// <summary>Starts a slot's worker if it has a step to take. The caller holds the group's lock.</summary>
     public void Wake(RecordSlot slot)
     {
+        _prerequisites.Track(slot);
         if (slot.IsWorking || !HasWork(slot)) return;
 
         slot.IsWorking = true;
         _prerequisites.Add(slot);
         _ = RunAsync(new(slot));
+    }
+
+    /// <summary>Lets a client's deletion wait for the changes that have arrived. The other sites will carry those out before it.</summary>
+    /// <returns>The client's refusal; null when the deletion may be made.</returns>
+    public async Task<ExecutionOutcome?> PassDeletionAsync(Operation deletion, CancellationToken cancellation)
+    {
+        var arrived = _store.Read(() => _store.Seen);
+        using var patience = parts.Context.DeadlineIn(Bounds.MergeDeletionWaitMaxMs, cancellation);
+        while (true)
+        {
+            Task changed;
+            lock (_store.Gate)
+            {
+                if (_prerequisites.AcrossDeletion(deletion.Replicant, deletion, arrived.Covers) is not var (slot, earlier)) return null;
+                if (patience.Token.IsCancellationRequested) return DeletionOrder.Refusal(earlier, parts.Site);
+                changed = slot.Changed;
+            }
+
+            await changed.OrCancelled(patience.Token).IgnoringErrors();
+        }
     }
 
     // An intent is its client's own work as long as anybody has the turn.

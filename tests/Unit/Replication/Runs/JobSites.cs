@@ -28,8 +28,8 @@ public abstract class JobSites : CommandedSites
     protected string Scope { get; set; } = "Site1 & Site2";
 
     /// <summary>Each of these returns the head of the response, which must be a success.</summary>
-    protected Task<string> CreateAsync(string collection, string name, string more = "") =>
-        SendAsync("POST", collection, $"{{'metadata':{{'name':'{name}'}}{more}}}");
+    protected Task<string> CreateAsync(string collection, string name, string more = "", string metadata = "") =>
+        SendAsync("POST", collection, $"{{'metadata':{{'name':'{name}'{metadata}}}{more}}}");
 
     protected Task<string> SetAsync(string path, string value, string site = "Site1") =>
         SendAsync("PATCH", path, $"{{'data':{{'of':'{value}'}}}}", site);

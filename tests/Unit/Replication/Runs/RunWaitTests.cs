@@ -9,6 +9,9 @@ public sealed class RunWaitTests : JobSites
     private const string Jobs = "/apis/batch/v1/namespaces/a/jobs";
     private const string Migrate = $"{Jobs}/migrate";
     private const string Accounts = $"{Namespaces}/a/serviceaccounts";
+    private const string Roles = "/apis/rbac.authorization.k8s.io/v1/clusterroles";
+    private const string OfShop = ",'labels':{'app.kubernetes.io/instance':'shop'}";
+    private const string Hook = ",'annotations':{'helm.sh/hook':'pre-upgrade'}";
 
     private async Task InstallAsync(string symbol = "&")
     {
@@ -65,14 +68,21 @@ public sealed class RunWaitTests : JobSites
     }
 
     [Theory]
-    [InlineData("/apis/rbac.authorization.k8s.io/v1/clusterroles", true)]
-    [InlineData("/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations", false)]
-    public async Task The_deletion_of_a_role_waits_for_its_users_job_and_that_of_a_webhook_does_not(string collection, bool waits)
+    [InlineData(Roles, OfShop, true)]
+    [InlineData(Roles, Hook, true)]
+    [InlineData(Roles, ",'annotations':{'meta.helm.sh/release-name':'shop','meta.helm.sh/release-namespace':'a'}", true)]
+    [InlineData(Roles, ",'annotations':{'meta.helm.sh/release-name':'shop','meta.helm.sh/release-namespace':'b'}", false)]
+    [InlineData(Roles, ",'annotations':{'meta.helm.sh/release-name':'till','meta.helm.sh/release-namespace':'a'}", false)]
+    [InlineData(Roles, Hook + ",'labels':{'app.kubernetes.io/instance':'till'}", false)]
+    [InlineData(Roles, "", false)]
+    [InlineData("/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations", OfShop, false)]
+    public async Task Outside_its_namespace_a_job_holds_only_the_deletion_of_its_own_releases_roles(
+        string collection, string metadata, bool waits)
     {
-        await CreateAsync(collection, "shop");
+        await CreateAsync(collection, "shop", metadata: metadata);
         await ChangesAsync();
         CutSecond(true);
-        await CreateAsync(Jobs, "migrate");
+        await CreateAsync(Jobs, "migrate", metadata: OfShop);
         First.End(Migrate);
         await DeleteAsync($"{collection}/shop");
         CutSecond(false);
@@ -145,6 +155,22 @@ public sealed class RunWaitTests : JobSites
         await SettleAsync();
         Assert.Equal("PATCH configmaps/web", await ChangesAsync());
         await QuietAsync();
+    }
+
+    [Fact]
+    public async Task A_namespace_is_deleted_after_the_earlier_creates_in_it_though_it_was_made_anew_since()
+    {
+        await CreateAsync(Namespaces, "a");
+        await ChangesAsync();
+        Second.IsBusy = path => path == Maps;
+        await CreateAsync(Maps, "web");
+        await DeleteAsync($"{Namespaces}/a");
+        await SettleAsync();
+        await CreateAsync(Namespaces, "a");
+        Assert.Equal("", await ChangesAsync());
+        Second.IsBusy = _ => false;
+        await QuietAsync();
+        Assert.Equal("POST configmaps/web, DELETE namespaces/a, POST namespaces/a", Second.TakeChanges());
     }
 
     [Fact]

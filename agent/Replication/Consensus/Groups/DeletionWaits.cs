@@ -1,0 +1,63 @@
+using Cheops.Agent.Replication.Consensus.State;
+using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Support;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Consensus.Groups;
+
+/// <summary>Keeps an operation waiting until this site has finished the earlier ones that <see cref="DeletionOrder"/> names.</summary>
+/// <remarks>
+/// An earlier operation counts while it is undecided, pending or in doubt here. One that has failed here does not: it is reported, and
+/// later operations pass it.
+/// </remarks>
+internal sealed class DeletionWaits(GroupRunnerParts parts, GuardedState group, OperationPayloadCache payloads)
+{
+    /// <returns>Null when the operation may be executed. A deciding site's client does not wait for long, and gets a refusal.</returns>
+    /// <exception cref="OperationCanceledException">The operation is not due any more.</exception>
+    public async Task<ExecutionOutcome?> PassAsync(OperationState state, IExecutionContext run)
+    {
+        if (!group.Read(now => Candidates(now, state).Any())) return null;
+
+        var (context, operation) = (parts.Shared.Context, await payloads.ReadAsync(state));
+        if (operation.IsDoneAt(parts.Site)) return null;
+
+        var order = new DeletionOrder(context.ProfileOf(state.Key), operation);
+        var mayRefuse = run is { Decides: true, MayBeExecuted: false, Operation.IsTakenOver: false };
+        using var patience = context.GroupDeadlineIn(Bounds.DeletionWaitMaxMs, parts.Closing);
+        while (group.Read(now => Find(now, state, order)) is { } earlier)
+        {
+            var isLate = patience.Token.IsCancellationRequested;
+            if (mayRefuse && (isLate || parts.Limiters.Of(state.Key.Service).WhyUnreachable is not null))
+                return DeletionOrder.Refusal(earlier, parts.Site);
+
+            // The usual wait is a round trip, and no trouble: reads and other clients are not to be turned away for it.
+            using var pause = context.GroupDeadlineIn(isLate ? Bounds.FollowPauseMaxMs : Bounds.RunPauseMaxMs, parts.Closing);
+            await group.WaitAsync(earlier.Id, now => !now.IsOpenAt(parts.Site), pause.Token).IgnoringErrors();
+            parts.Closing.ThrowIfCancellationRequested();
+            if (!run.IsDue) throw new OperationCanceledException();
+            if (pause.Token.IsCancellationRequested) run.ReportWaiting(DeletionOrder.Describe(earlier));
+        }
+
+        return null;
+    }
+
+    // In a long backlog, an operation that is not looked at may be one that comes first.
+    private OperationView? Find(GroupState now, OperationState state, DeletionOrder order) => Candidates(now, state)
+        .Where((earlier, at) => (at >= Bounds.EarlierReadMax || order.Follows(earlier.View, payloads.Find(earlier.Id)))
+            && !IsBehind(now, earlier, state.Index))
+        .FirstOrDefault()?.View;
+
+    private static IEnumerable<OperationState> Candidates(GroupState now, OperationState state)
+    {
+        var deletions = now.OpenBefore(state.Index, state.Key.Service, areDeletions: true);
+        return state.Kind == OperationKind.Delete
+            ? now.OpenBefore(state.Index, state.Key.Service, areDeletions: false).Concat(deletions)
+            : deletions;
+    }
+
+    // A retried operation is queued behind later ones, which may be waiting for the one at that index.
+    private bool IsBehind(GroupState now, OperationState earlier, long index) => now.QueueOf(earlier.Key)
+        .TakeWhile(queued => queued != earlier).Any(queued => queued.Index >= index && queued.IsOpenAt(parts.Site));
+}
