@@ -10,7 +10,7 @@ internal static class Program
 {
     private const string Help = """
         simulate [--seeds N] [--seed S] [--sites N] [--steps N] [--changes 0|1] [--neighbours 0|1] [--herds 0|1] [--merges 0|1]
-                 [--real-ids 0|1] [--offers 0|1] [--rights 0|1] [--strong 0|1] [--slow 0|1] [--no-extras] [--no-shrink]
+                 [--real-ids 0|1] [--offers 0|1] [--rights 0|1] [--strong 0|1] [--cascades 0|1] [--slow 0|1] [--no-extras] [--no-shrink]
         simulate --round-trips    counts those of writes through real Raft
 
           --seeds N    how many worlds, each from a seed of its own (default 100)
@@ -26,6 +26,7 @@ internal static class Program
           --offers 1   has revisions and references by number in all worlds without changes, 0 in none (default: by the seed)
           --strong 1   has replicants of && in all worlds without changes, 0 in none (default: by the seed)
           --rights 1   has users with rights by site in all worlds without changes, 0 in none (default: by the seed)
+          --cascades 1  has a service that cascades and creates by PUT in all worlds without changes, 0 in none (default: by the seed)
           --slow 1     has lines of 100 to 600 ms, from 128 kbit/s, in all worlds, 0 in none (default: by the seed)
           --no-shrink  tells the story of a failing seed as it is
         """;
@@ -113,6 +114,9 @@ internal static class Program
                     break;
                 case "--strong" when number is 0 or 1:
                     wishes = wishes with { Strong = number == 1 };
+                    break;
+                case "--cascades" when number is 0 or 1:
+                    wishes = wishes with { Cascades = number == 1 };
                     break;
                 case "--slow" when number is 0 or 1:
                     wishes = wishes with { Slow = number == 1 };

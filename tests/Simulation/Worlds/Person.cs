@@ -37,6 +37,7 @@ internal static class Person
                     else if (state.Key.Service == Farms.Service) await ResolveAsync(world, world.Farms!, site, runner, state);
                     else if (state.Key.Service == Markets.Service) await ResolveAsync(world, world.Markets!, site, runner, state);
                     else if (state.Key.Service == Tallies.Service) await ResolveTallyAsync(world, site, state);
+                    else if (state.Key.Service == Pantries.Service) await ResolveJarAsync(world, site, state);
                     else if (state.Key.Service == Vaults.Service) await ResolveSafeAsync(world, site, state, retried);
                     else if (state.StepAt(site.Name) == SiteStep.InDoubt) await ResolveAsync(world, site, runner, state);
                 }
@@ -74,6 +75,14 @@ internal static class Person
     {
         if (state.StepAt(site.Name) is (SiteStep.Failed or SiteStep.InDoubt) and var step && world.TallyClients!.AreQuiet)
             await ResolveAsync(world, site, state, "skip", $"{state.View.Method} on {state.Key.MetaId} {OperationView.NameOf(step)}");
+    }
+
+    private static async Task ResolveJarAsync(World world, Site site, OperationState state)
+    {
+        var step = state.StepAt(site.Name);
+        if (step is not (SiteStep.Failed or SiteStep.InDoubt)) return;
+        world.Pantries!.Reported.Add(state.Key.MetaId);
+        await ResolveAsync(world, site, state, "skip", $"{state.View.Method} on {state.Key.MetaId} {OperationView.NameOf(step)}");
     }
 
     // What is in doubt is tried once more. A site that refuses the user leaves it in doubt again.

@@ -45,6 +45,7 @@ internal sealed class RestService(World world, string site, int number)
     /// <summary>The key of what was ever made under an id; null for nothing.</summary>
     public string? KeyGiven(string collection, string id) =>
         Depots.Has(collection) || Farms.Has(collection) || Markets.Has(collection) || Vaults.Has(collection) || Tallies.Has(collection)
+        || Pantries.Has(collection)
             ? id
             : _given.GetValueOrDefault((collection, id));
 
@@ -211,6 +212,7 @@ internal sealed class RestService(World world, string site, int number)
         if ((world.Depots?.Answer(site, asked) ?? world.Farms?.Answer(site, asked) ?? world.Markets?.Answer(site, asked)) is { } other)
             return other;
         if (world.Tallies?.Answer(site, asked) is { } tallied) return tallied;
+        if (world.Pantries?.Answer(site, asked) is { } stocked) return stocked;
         if (world.Vaults?.Answer(site, asked) is { } guarded) return guarded;
         var parts = asked.First.Split(' ');
         var whole = parts[1].Split('?')[0];

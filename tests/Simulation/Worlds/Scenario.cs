@@ -131,6 +131,9 @@ internal sealed record Wishes
     /// <summary>Whether users have rights by site; null for what the seed says. Never where sites come and go.</summary>
     public bool? Rights { get; init; }
 
+    /// <summary>Whether a service cascades and creates by PUT; null for what the seed says. Never where sites come and go.</summary>
+    public bool? Cascades { get; init; }
+
     /// <summary>Whether the lines are slow; null for what the seed says.</summary>
     public bool? Slow { get; init; }
 }
@@ -166,6 +169,9 @@ internal sealed record Scenario
     /// <summary>The sites of each of the <see cref="Worlds.Tallies"/>; empty in a world without.</summary>
     public ImmutableSortedDictionary<string, ImmutableArray<string>> Tallies { get; init; } =
         ImmutableSortedDictionary<string, ImmutableArray<string>>.Empty;
+
+    /// <summary>The scope of the <see cref="Pantries"/>; null in a world without.</summary>
+    public PantryScope? Pantry { get; init; }
 
     /// <summary>The safes of the <see cref="Vaults"/>, and what guards them; null in a world without.</summary>
     public Guards? Guards { get; init; }
@@ -250,6 +256,7 @@ internal sealed record Scenario
         if (wishes.HasExtras) scenario = Extras.WithUploads(scenario);
         if (wishes.Offers ?? (wishes.HasExtras && Trading.AreDrawn(scenario.Seed))) scenario = Trading.Add(scenario, length);
         if (wishes.Strong ?? (wishes.HasExtras && Tallying.AreDrawn(scenario.Seed))) scenario = Tallying.Add(scenario, length);
+        if (wishes.Cascades ?? (wishes.HasExtras && Stocking.AreDrawn(scenario.Seed))) scenario = Stocking.Add(scenario, length);
         if (wishes.Rights ?? (wishes.HasExtras && Guarding.AreDrawn(scenario.Seed))) scenario = Guarding.Add(scenario, length);
         return wishes.Neighbours ?? (wishes.HasExtras && Neighbours.AreDrawn(scenario.Seed)) ? Neighbours.Add(scenario, length) : scenario;
     }

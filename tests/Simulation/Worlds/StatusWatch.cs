@@ -51,7 +51,7 @@ internal sealed class StatusWatch : IReplicationTruth
     bool IReplicationTruth.SitesMayChange => _world.Scenario.HasChanges;
 
     bool IReplicationTruth.MayLackReplicas(string path) =>
-        Depots.Has(path) || Farms.Has(path) || Markets.Has(path) || Vaults.Has(path) || Tallies.Has(path);
+        Depots.Has(path) || Farms.Has(path) || Markets.Has(path) || Vaults.Has(path) || Tallies.Has(path) || Pantries.Has(path);
 
     LogHistory? IReplicationTruth.LogOf(string group) => _world.GroupNamed(group) is { } id ? _world.LogOf(id) : null;
 

@@ -46,6 +46,7 @@ internal sealed partial class World
     private readonly DepotClients? _depotClients;
     private readonly MarketClients? _marketClients;
     private readonly VaultClients? _vaultClients;
+    private readonly PantryClients? _pantryClients;
     private readonly StatusWatch _watch;
     private readonly Operators _operators;
     private readonly Dictionary<string, AtOne> _atOne = [];
@@ -75,6 +76,7 @@ internal sealed partial class World
         if (!scenario.Offers.IsEmpty) (Markets, profiles) = (new Markets(this), [.. profiles, Markets.Profile]);
         if (!scenario.Tallies.IsEmpty) (Tallies, profiles) = (new Tallies(this), [.. profiles, Tallies.Profile]);
         if (scenario.Guards is { } guards) (Vaults, profiles) = (new Vaults(this, guards), [.. profiles, Vaults.ProfileOf(guards)]);
+        if (scenario.Pantry is not null) (Pantries, profiles) = (new Pantries(this), [.. profiles, Pantries.Profile]);
         Profiles = ProfileLoader.Combine([.. profiles.Select(ProfileIn)], out _);
         Depots = scenario.Boxes.IsEmpty ? null : new Depots(this);
         Farms = scenario.Herds.IsEmpty ? null : new Farms(this);
@@ -83,6 +85,7 @@ internal sealed partial class World
         if (Markets is not null) Services = Services.Add(Markets.Service);
         if (Tallies is not null) Services = Services.Add(Tallies.Service);
         if (Vaults is not null) Services = Services.Add(Vaults.Service);
+        if (Pantries is not null) Services = Services.Add(Pantries.Service);
         _sites = scenario.Sites.Index().ToDictionary(site => site.Item, site => new Site(this, site.Item, site.Index + 1), StringComparer.Ordinal);
         _clients = new Clients(this);
         _depotClients = Depots is null ? null : new DepotClients(this, Depots);
@@ -92,6 +95,7 @@ internal sealed partial class World
         if (Markets is not null) _marketClients = new MarketClients(this, Markets);
         if (Tallies is not null) TallyClients = new TallyClients(this);
         if (Vaults is not null) _vaultClients = new VaultClients(this, Vaults, scenario.Guards!);
+        if (scenario.Pantry is { } pantry) _pantryClients = new PantryClients(this, pantry);
     }
 
     public Scenario Scenario { get; }
@@ -126,6 +130,9 @@ internal sealed partial class World
     /// <summary>The application whose users have rights; null in a world without.</summary>
     public Vaults? Vaults { get; }
 
+    /// <summary>The application that cascades and creates by PUT; null in a world without.</summary>
+    public Pantries? Pantries { get; }
+
     public History History { get; } = new();
 
     public Story Story { get; } = new();
@@ -137,7 +144,7 @@ internal sealed partial class World
             ? profile! : throw new InvalidOperationException(string.Join("; ", mistakes));
 
     private bool AreQuiet => _clients.AreQuiet && _depotClients is not { AreQuiet: false } && _herders is not { AreQuiet: false }
-        && TallyClients is not { AreQuiet: false }
+        && TallyClients is not { AreQuiet: false } && _pantryClients is not { AreQuiet: false }
         && _marketClients is not { AreQuiet: false } && _vaultClients is not { AreQuiet: false };
 
     private Site[] Present => [.. _sites.Values.Where(site => !site.IsLost)];
@@ -273,16 +280,18 @@ internal sealed partial class World
         _violations.AddRange(Markets?.Judge.Judge() ?? []);
         _violations.AddRange(TallyClients?.Judge.Judge() ?? []);
         _violations.AddRange(Vaults?.Judge.Judge() ?? []);
+        _violations.AddRange(Pantries?.Judge() ?? []);
         foreach (var broken in _atOne.Values.Select(one => one.Broken).OfType<string>()) Violate("at one of the sites", broken);
         if (_violations.Count == 0) ComeBack();
         if (_scheduler.Escape is { } escape) Violate("one thread", escape);
         foreach (var site in _sites.Values) site.Crash();
         return new Outcome(
             [.. _violations], Story, _scheduler.Trace, TimeSpan.FromTicks(_scheduler.Now),
-            $"{Scenario.Sites.Length} sites, {History.Asked.Count} operations, {_crashes} crashes, {Scenario.Steps.OfType<Cut>().Count()} cuts, {Scenario.Steps.OfType<Trouble>().Count()} troubles, {Places.Told.Count} moves{(Places.Lost.Count > 0 ? ", 1 site lost" : "")}, {_clients.AskedAgain} asked again,{_herders?.Counts}{_marketClients?.Counts}{TallyClients?.Counts}{_vaultClients?.Counts} {_watch.Looks} looks, {_scheduler.Steps} steps")
+            $"{Scenario.Sites.Length} sites, {History.Asked.Count} operations, {_crashes} crashes, {Scenario.Steps.OfType<Cut>().Count()} cuts, {Scenario.Steps.OfType<Trouble>().Count()} troubles, {Places.Told.Count} moves{(Places.Lost.Count > 0 ? ", 1 site lost" : "")}, {_clients.AskedAgain} asked again,{_herders?.Counts}{_marketClients?.Counts}{TallyClients?.Counts}{_vaultClients?.Counts}{_pantryClients?.Counts} {_watch.Looks} looks, {_scheduler.Steps} steps")
         {
             Concerned = [.. History.Asked.Where(asked => _violations.Any(one => Words(one.Detail).Any(word => word == asked.Id || word == asked.Replicant))).Select(asked => asked.Replicant),
                 .. Scenario.Boxes.Keys.Concat(Scenario.Herds.Keys).Concat(Scenario.Offers.Keys).Concat(Scenario.Guards?.Safes.Keys ?? [])
+                    .Concat(Scenario.Steps.OfType<UseJar>().Select(use => use.Jar))
                     .Concat(Scenario.Tallies.Keys).Where(box => _violations.Any(one => Words(one.Detail).Contains(box)))],
         };
     }
@@ -379,6 +388,9 @@ internal sealed partial class World
                 break;
             case AskOfTally ask:
                 TallyClients!.Begin(ask);
+                break;
+            case UseJar use:
+                _pantryClients!.Begin(use);
                 break;
             case AskOfSafe ask:
                 _vaultClients!.Begin(ask);

@@ -13,7 +13,7 @@ public sealed partial class WorldTests(ITestOutputHelper output)
     private const int SeedsOfFirstTier = 40;
 
     private static readonly Wishes Plain =
-        new() { Changes = false, Neighbours = false, Herds = false, Offers = false, Rights = false, Strong = false };
+        new() { Changes = false, Neighbours = false, Herds = false, Offers = false, Rights = false, Strong = false, Cascades = false };
 
     private static readonly ParallelOptions OnAllCores = new() { MaxDegreeOfParallelism = Environment.ProcessorCount };
 
@@ -42,6 +42,7 @@ public sealed partial class WorldTests(ITestOutputHelper output)
                 Offers = parts[2].Contains('$'),
                 Strong = parts[2].Contains('&'),
                 Rights = parts[2].Contains('!'),
+                Cascades = parts[2].Contains('^'),
                 Slow = parts[2].Contains('/'),
             }));
         Assert.NotEmpty(known);
@@ -50,6 +51,10 @@ public sealed partial class WorldTests(ITestOutputHelper output)
     [Fact]
     public void Strong_replicants_behave_as_one_copy() =>
         Parallel.For(0, 20, OnAllCores, i => Passes(First + i, Plain with { Sites = 3 + (i % 2), Strong = true }));
+
+    [Fact]
+    public void A_request_keeps_its_place_in_services_that_cascade_and_create_by_put() =>
+        Parallel.For(First, First + 16, OnAllCores, seed => Passes(seed, Plain with { Sites = 3, Asks = 1, Cascades = true }));
 
     [Fact]
     public void Twenty_sites_break_no_promise()
