@@ -25,6 +25,8 @@ public static class Timeouts
 
     internal static int ListProbeMs => Bounds.ListProbeWaitMs + SlackMs;
 
+    internal static int MergeDeletionMs => Bounds.MergeDeletionWaitMaxMs + SlackMs;
+
     internal static int MergeFlushMs => Bounds.MergeFlushMaxMs + SlackMs;
 
     internal static int NameAskedMs => Bounds.NameAskedTimeMaxMs + SlackMs;

@@ -94,7 +94,7 @@ internal sealed class RunWatch(ReplicationContext context, GroupRegistry groups,
         if (candidates.Count == 0 || Release.KindIn(profile) is not { } container) return;
         try
         {
-            using var deadline = context.DeadlineIn(Bounds.PreflightTimeMaxMs, context.Closing);
+            using var deadline = context.DeadlineIn(Timeouts.PreflightMs, context.Closing);
             var reader = instance.Operations.Read(Principal.Operator(key.Service, profile), key, resource);
             var reply = await instance.Reader.GetAsync(
                 reader, key.ItemPath(), ReadOptions.WithFallback | ReadOptions.Outline, deadline.Token);

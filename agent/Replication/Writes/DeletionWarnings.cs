@@ -4,6 +4,7 @@ using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Agent.Support;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
@@ -62,7 +63,7 @@ internal sealed class DeletionWarnings(ReplicationContext context, ResourceIndex
         if (deletion.User.Length > 0 && deletion.User == earlier.User) return named;
         if (index.Find(key)?.LocalIds.GetValueOrDefault(context.Site) is not { } id) return plain;
 
-        using var deadline = context.DeadlineIn(Bounds.ReplicaWaitMaxMs, context.Closing);
+        using var deadline = context.DeadlineIn(Timeouts.ReplicaWaitMs, context.Closing);
         try
         {
             var reply = await reader.GetAsync(deletion, key.ItemPath(id), ReadOptions.Outline, deadline.Token);

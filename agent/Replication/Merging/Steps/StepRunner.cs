@@ -51,7 +51,7 @@ internal sealed class StepRunner(StepParts parts, LocalChanges local, RemoteChan
     public async Task<ExecutionOutcome?> PassDeletionAsync(Operation deletion, CancellationToken cancellation)
     {
         var arrived = _store.Read(() => _store.Seen);
-        using var patience = parts.Context.DeadlineIn(Bounds.MergeDeletionWaitMaxMs, cancellation);
+        using var patience = parts.Context.DeadlineIn(Timeouts.MergeDeletionMs, cancellation);
         while (true)
         {
             Task changed;
