@@ -181,6 +181,27 @@ public static class Bounds
     /// <summary>Bytes of one kept body (one that may have to be sent again) held in memory before it goes to disk.</summary>
     public const int BodyMemorySizeMax = 256 * 1024;
 
+    /// <summary>The memory that all parsed documents of an agent may take at once, by their estimated costs.</summary>
+    public const long DocumentBudgetSize = 64 * 1024 * 1024;
+
+    /// <summary>What each byte of a document's text costs in copies and strings.</summary>
+    public const int DocumentCostPerByte = 6;
+
+    /// <summary>What each of its values costs in nodes and fields.</summary>
+    public const int DocumentCostPerValue = 256;
+
+    /// <summary>The cost up to which a document is not counted.</summary>
+    public const int DocumentCostFree = 512 * 1024;
+
+    /// <summary>How long the holders of that budget may stand still, before one waiting document exceeds it.</summary>
+    public const int DocumentStallMs = 5_000;
+
+    /// <summary>The same while a holder computes.</summary>
+    public const int DocumentComputingMaxMs = 60_000;
+
+    /// <summary>The characters in the paths of all fields of a mergeable document. Each path repeats the names above it.</summary>
+    public const long FieldPathsLengthMax = 64 * 1024 * 1024;
+
     /// <summary>Largest body that is kept.</summary>
     public const long BodySpillSizeMax = 16L * 1024 * 1024 * 1024;
 

@@ -36,6 +36,7 @@ internal static class DryRunDeletes
     public static async ValueTask<Rewriting?> RewriteAsync(PlannedRequest request, Rewriting? rewriting)
     {
         var exchange = request.Exchange;
+        if (exchange.Request.ContentLength > Bounds.BodyMemorySizeMax) return null;
         await exchange.ContinueAsync();
         var (source, body) = (rewriting?.Body() ?? request.OpenBody(), new ArrayBufferWriter<byte>());
         exchange.ArmBody();

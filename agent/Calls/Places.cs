@@ -42,6 +42,9 @@ internal sealed class Places(
     /// <summary>This site.</summary>
     public string Site => site;
 
+    /// <summary>The budget for parsed documents; null at an agent that does not replicate.</summary>
+    public DocumentBudget? Documents { get; init; }
+
     /// <summary>Sees what the instances here answer clients; null for nobody.</summary>
     public ISeesAnswers? Sees { get; init; }
 

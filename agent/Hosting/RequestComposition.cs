@@ -69,6 +69,7 @@ internal static class RequestComposition
         var places = new Places(parts.Site, parts.Services, parts.Mesh, parts.Workflows, parts.Calls, parts.Replication?.Ids, lending)
         {
             Strong = parts.Replication?.StrongCalls(users),
+            Documents = parts.Replication?.Documents,
             Sees = parts.Known?.Looks,
             Users = parts.Replication?.ForeignUsers ?? new ForeignUsers(parts.Site, parts.Mesh, signer: null),
         };

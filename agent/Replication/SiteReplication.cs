@@ -22,6 +22,7 @@ using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Replication.Writes.Steps;
 using Cheops.Agent.Replication.Writes.Verbatim;
 using Cheops.Agent.Requests;
+using Cheops.Agent.Support;
 using Cheops.Agent.Workflows;
 using Cheops.Proto.Scopes;
 using Cheops.Store.Bodies;
@@ -235,6 +236,9 @@ internal sealed class SiteReplication : IAsyncDisposable
     public ForeignUsers ForeignUsers => _writes.Instance.Users;
 
     public IReplicants Replicants { get; }
+
+    /// <inheritdoc cref="ReplicationContext.Documents"/>
+    public DocumentBudget Documents => _context.Documents;
 
     public AtRisk AtRisk { get; }
 

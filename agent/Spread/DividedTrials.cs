@@ -74,7 +74,7 @@ internal sealed class DividedTrials(string site, Places places, IBodyStore bodie
         try
         {
             await WholeResources.ReadPartsAsync(look, asked, site);
-            whole = look.Combine(answer.Body, site, site);
+            whole = await look.CombineAsync(places.Documents, answer.Body, site, site);
             foreach (var warning in asked.Warnings(site, "sum")) exchange.ResponseEdits.Added.Add("Warning"u8, warning);
         }
         finally

@@ -77,7 +77,7 @@ internal sealed class ResourceOfReplicas(
 
         if (first.Has && whole is not null)
         {
-            await WholeResources.AnswerAsync(request, site, whole, first, () => AskOthersAsync(whole.Sites.Remove(at), asJson));
+            await WholeResources.AnswerAsync(request, places, whole, first, () => AskOthersAsync(whole.Sites.Remove(at), asJson));
             return;
         }
 
@@ -138,7 +138,8 @@ internal sealed class ResourceOfReplicas(
             if (other.Has)
             {
                 first.Call.Release();
-                await WholeResources.AnswerAsync(request, site, whole, other, () => AskOthersAsync(whole.Sites.Remove(other.Site), asJson));
+                await WholeResources.AnswerAsync(
+                    request, places, whole, other, () => AskOthersAsync(whole.Sites.Remove(other.Site), asJson));
                 return;
             }
 

@@ -158,7 +158,7 @@ internal sealed class ResourceOfSites(string site, Places places, IReplicantInde
         if (whole is not null && chosen.Has && whole.Sites.Contains(chosen.Site)
             && (whole.IsKnown ? division is not null || !whole.Says(chosen.Site, "missing") : WholeResources.StatesIn(chosen).Length > 0))
         {
-            await WholeResources.AnswerAsync(request, site, whole, chosen, () => new(asked));
+            await WholeResources.AnswerAsync(request, places, whole, chosen, () => new(asked));
             asked.Release(but: chosen);
             return true;
         }

@@ -103,13 +103,13 @@ internal sealed class WholeElements : IAsyncDisposable
         }
 
         whole.IsOfOwned = owner is not null;
-        var (columns, needsParts) = ((of as SiteList)?.Columns, whole.NeedsParts(element));
+        var (columns, needsParts) = ((of as SiteList)?.Columns, await whole.NeedsPartsAsync(_places.Documents, element));
         foreach (var other in needsParts && Held is not null && whole is { IsKnown: true, Division: null } ? whole.Sites : [])
         {
             if (other != of.Site && !whole.Says(other, "missing") && await Held!.ReadAsync(other) is { } list
                 && (list.Columns is null || columns?.Fits(list.Columns) == true) && Held.Find(other, path) is { } replica)
             {
-                whole.Parts[other] = new WholePart(PartKind.Found, replica);
+                whole.Parts[other] = new WholePart(PartKind.Found, replica.ToArray());
             }
         }
 
@@ -160,7 +160,7 @@ internal sealed class WholeElements : IAsyncDisposable
             }
         }
 
-        var shown = whole.Combine(element, site, _places.Site, columns);
+        var shown = await whole.CombineAsync(_places.Documents, element, site, _places.Site, columns);
         foreach (var warning in whole.Warnings) Warn(warning, warning);
         if (whole.IsHeld && _request.Profile.Lists.Events is not null) _reads?.NoteHeld(SelectionOf(_request), whole.Path);
         return shown;

@@ -22,14 +22,14 @@ internal static class WholeResources
 
     /// <summary>Responds with the whole. The sites' responses are released.</summary>
     /// <param name="request">The request for the resource.</param>
-    /// <param name="here">This site.</param>
+    /// <param name="places">This site.</param>
     /// <param name="whole">The look at it.</param>
     /// <param name="chosen">The site whose representation the client gets.</param>
     /// <param name="ask">Asks the other sites, where that is needed.</param>
     public static async Task AnswerAsync(
-        PlannedRequest request, string here, Whole whole, AskedSite chosen, Func<ValueTask<AskedSites>> ask)
+        PlannedRequest request, Places places, Whole whole, AskedSite chosen, Func<ValueTask<AskedSites>> ask)
     {
-        var (exchange, version) = (request.Exchange, chosen.Call.Version);
+        var (exchange, version, here) = (request.Exchange, chosen.Call.Version, places.Site);
         AskedSites? asked = null;
         try
         {
@@ -37,7 +37,7 @@ internal static class WholeResources
             if (!whole.IsKnown) whole.Note(StatesIn(chosen));
             var answer = await KeepAsync(chosen.Call);
             var warnings = new List<string>();
-            if (whole.NeedsParts(answer.Body))
+            if (await whole.NeedsPartsAsync(places.Documents, answer.Body))
             {
                 await ReadPartsAsync(whole, asked = await ask(), chosen.Site);
                 warnings.AddRange(asked.Warnings(here, whole.Division is null ? "status" : "sum"));
@@ -48,7 +48,7 @@ internal static class WholeResources
                     warnings.Add(WarningHeader.Of(here, $"{away} is missing from this status: it is away"));
             }
 
-            var body = whole.Combine(answer.Body, chosen.Site, here);
+            var body = await whole.CombineAsync(places.Documents, answer.Body, chosen.Site, here);
             warnings.AddRange(whole.Warnings.Select(text => WarningHeader.Of(here, text)));
             foreach (var warning in warnings) exchange.ResponseEdits.Added.Add("Warning"u8, warning);
             version?.AddTo(exchange.ResponseEdits);
@@ -62,6 +62,26 @@ internal static class WholeResources
         {
             asked?.Release(but: chosen);
         }
+    }
+
+    /// <summary><see cref="Whole.NeedsParts"/>, within the budget for parsed documents.</summary>
+    public static async ValueTask<bool> NeedsPartsAsync(this Whole whole, DocumentBudget? budget, ReadOnlyMemory<byte> own)
+    {
+        using var documents = budget?.Open();
+        await DocumentShare.CoverAsync(own);
+        return whole.NeedsParts(own);
+    }
+
+    /// <summary><see cref="Whole.Combine"/>, within the budget for parsed documents. No tree outlasts the call.</summary>
+    public static async ValueTask<ReadOnlyMemory<byte>> CombineAsync(
+        this Whole whole, DocumentBudget? budget, ReadOnlyMemory<byte> own, string site, string here, TableColumns? columns = null)
+    {
+        using var documents = budget?.Open();
+        var ofParts = whole.Parts.Values.Sum(static part => DocumentShare.CostOf(part.Text.Span));
+        await DocumentShare.CoverAsync(DocumentShare.CostOf(own.Span) + ofParts);
+        var combined = whole.Combine(own, site, here, columns);
+        foreach (var part in whole.Parts.Values) part.DropTree();
+        return combined;
     }
 
     /// <summary>Gives a whole what the sites have responded, but for the one that shows it.</summary>

@@ -1,6 +1,7 @@
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Support;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
@@ -124,7 +125,9 @@ internal sealed class OperationExecutor
 
     private async Task<AttemptResult> RunOnceAsync(IExecutionContext execution, RetryState retry)
     {
+        using var documents = _context.Documents.OpenUnlessWithin();
         var job = await NextJobAsync(execution);
+        await DocumentShare.CoverAsync(job.Operation.Body);
         using var traced = _instance.Client.Spans?.Begin(job.Operation, job.Decides);
         var result = await Attempts.RunAsync(new Attempt(job, execution, retry, _context.Closing));
         if (result.Outcome is { Kind: var kind }) traced?.Conclude(WordFor(kind), kind is not (OutcomeKind.Done or OutcomeKind.Absent));

@@ -8,6 +8,7 @@ using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Transport.Compression;
@@ -197,9 +198,11 @@ internal sealed class RequestBuilder(ReplicationContext context, BlobStore blobs
     public async Task<ReadOnlyMemory<byte>> LoadBodyAsync(ExecutionJob job, CancellationToken cancellation)
     {
         if (job.Operation.BodyHash.IsEmpty) return job.Operation.Body;
-        var body = new ArrayBufferWriter<byte>((int)job.Operation.BodySize);
         await using var blob = await OpenAsync(job, cancellation);
+        await DocumentShare.CoverAsync(DocumentShare.CostOf(job.Operation.BodySize));
+        var body = new ArrayBufferWriter<byte>((int)job.Operation.BodySize);
         for (ReadOnlyMemory<byte> piece; !(piece = await blob.ReadAsync()).IsEmpty;) body.Write(piece.Span);
+        await DocumentShare.CoverAsync(body.WrittenMemory);
         return body.WrittenMemory;
     }
 

@@ -1,6 +1,7 @@
 using System.Collections.Frozen;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Interception;
+using Cheops.Agent.Support;
 using Cheops.Proto;
 using Cheops.Proto.Http;
 
@@ -66,6 +67,8 @@ internal sealed class PooledReplicaService(string site, FrozenDictionary<string,
             using var abort = cancellation.UnsafeRegister(static connection => ((UpstreamConnection)connection!).Abort(), connection);
             var response = await exchange(connection);
             service.Pool.Release(connection, request.AsFrontProxy);
+            abort.Unregister();
+            await DocumentShare.CoverAsync(response.Body);
             return new(ReplyKind.Responded, response, "");
         }
         catch (IOException e)

@@ -7,6 +7,7 @@ using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Agent.Translation.Text;
@@ -222,6 +223,7 @@ internal sealed class ReplicaContents(ReplicationContext context, ReplicaReader 
             if ((size += piece.Length) <= Bounds.ComparedSizeMax) body.Write(piece.Span);
             return default;
         });
+        if (size <= Bounds.ComparedSizeMax) await DocumentShare.CoverAsync(body.WrittenMemory);
         return size > Bounds.ComparedSizeMax ? new(ReplyKind.Lost, null, $"{target} has more than {Bounds.ComparedSizeMax} bytes")
             : reply.Response is { Status: 200 } whole ? reply with { Response = whole with { Body = body.WrittenMemory } }
             : reply;

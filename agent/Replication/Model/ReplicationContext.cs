@@ -16,6 +16,8 @@ namespace Cheops.Agent.Replication.Model;
 /// <summary>The surroundings that every part of replication at one site shares.</summary>
 internal sealed class ReplicationContext
 {
+    private DocumentBudget? _documents;
+
     public ReplicationContext() => Unreadable = new(Events);
 
     /// <summary>This site's name.</summary>
@@ -36,6 +38,9 @@ internal sealed class ReplicationContext
     public ReplicationEvents Events { get; } = new();
 
     public UnreadableGroups Unreadable { get; }
+
+    /// <summary>The agent's budget for parsed documents.</summary>
+    public DocumentBudget Documents => LazyInitializer.EnsureInitialized(ref _documents, () => new DocumentBudget(Time));
 
     public Transfers Transfers { get; init; } = new();
 

@@ -220,6 +220,8 @@ internal static class ReplicationProblems
     // After a 401 a client would fetch a new token and retry, and the other site would refuse that token too.
     private static int StatusForClient(int status) => status == 401 ? 403 : status;
 
+    public static Problem ReferencesNotRead() => NotReplicable($"references are read in a body of at most {Bounds.VerbatimSizeMax} bytes");
+
     public static Problem BodyNotStored(ContentException error) => new()
     {
         Kind = "body-not-kept",

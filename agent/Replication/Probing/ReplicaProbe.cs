@@ -163,6 +163,8 @@ internal sealed class ReplicaProbe(ReplicationContext context, ReplicaComparer c
         if (request.Body is not { } body || (isContent ? Split(body) : (body, default)) is not var (entry, content)) return new(400);
         if (GroupEntry.Decode(entry) is not ProposedEntry { Operation: { Replicant.MetaId.Length: > 0 } described }) return new(400);
         described = described.SentBy(request.Site);
+        using var documents = context.Documents.Open();
+        await DocumentShare.CoverAsync(isContent ? content : described.Body);
 
         var observation = isContent
             ? await comparer.CompareAsync(described, ResourceContent.Decode(content.Span))

@@ -119,6 +119,7 @@ internal sealed class ReplicaChecks(ReplicationContext context, GroupRegistry gr
     /// <summary>A digest of what a check would compare of this site's replica. No other site is asked.</summary>
     public async Task<long> DigestAsync(ReplicantRecord record)
     {
+        using var documents = context.Documents.OpenUnlessWithin();
         var (described, unread) = await DescribeAsync(record, withData: false, context.Closing);
         var writer = new EntryWriter().Text(record.Key.MetaId).Number(unread is null ? 0 : 1).Bytes(described.Content?.Encode() ?? []);
         return Digests.Of(writer.Written.Span);
@@ -185,6 +186,7 @@ internal sealed class ReplicaChecks(ReplicationContext context, GroupRegistry gr
         string[] asked = [.. sites.Where(site => recorded[site] is null)];
         if (asked.Length == 0) return [.. sites.Select(site => recorded[site]!)];
 
+        using var documents = context.Documents.OpenUnlessWithin();
         var (described, unread) = await DescribeAsync(record, withData, cancellation);
         if (described.Content is not null && !IsUnconfirmed(context.Site)) asked = [.. asked.Except([context.Site])];
         foreach (var observed in await probe.ObserveAsync(described with { IsUnlimited = isUnlimited }, asked))

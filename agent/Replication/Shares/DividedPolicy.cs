@@ -39,6 +39,13 @@ internal sealed class DividedPolicy(
         return isChange ? forward with { Then = () => reporter.Note(record) } : forward;
     }
 
+    /// <summary>Where a body may mark its request as one for this site alone, only the body shows whether there is a limit.</summary>
+    public override WriteOutcome? RefuseLargeBody(WriteContext write) =>
+        write.Shape.Kind != OperationKind.Delete
+        && write.Shape.Resource is { Divisible.IsEmpty: false, Never.IsEmpty: true, StaysHere.IsEmpty: true }
+            ? TooLarge()
+            : null;
+
     /// <inheritdoc/>
     public override async ValueTask<WriteOutcome?> AdmitAsync(WriteContext write)
     {
@@ -89,12 +96,14 @@ internal sealed class DividedPolicy(
         return response with { Body = body, Whole = null };
     }
 
+    private static WriteOutcome TooLarge() => NotDivisible($"its body has more than {Bounds.BodyMemorySizeMax} bytes");
+
     private bool IsContainer(WriteContext write) => context.ResourceOf(write.Operation) is { HoldsOthers: true };
 
     // Puts the division of the body's totals into the write's operation.
     private async Task<WriteOutcome?> DivideAsync(WriteContext write, ResourceProfile resource)
     {
-        if (!write.Operation.BodyHash.IsEmpty) return NotDivisible($"its body has more than {Bounds.BodyMemorySizeMax} bytes");
+        if (!write.Operation.BodyHash.IsEmpty) return TooLarge();
         if (await NormalizeAsync(write, resource) is { } refusal) return refusal;
 
         // Only a number that a person has written is divided anew. Otherwise each site keeps its share, also an autoscaler's.

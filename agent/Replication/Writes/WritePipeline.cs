@@ -70,6 +70,7 @@ internal sealed class WritePipeline
             When(NamesItem, new MissingReplicaRouting(context, parts.Index, instance.Operations, parts.Credentials, own)),
 
             // Capture: the body may show that the write concerns this site alone, or which sites it concerns.
+            When(RefuseDeclaredSize.MayApply, RefuseDeclaredSize.Run),
             When(Always, capture),
             new(w => w.IsSiteLocal, w => w.Policy.BeforeLocalAsync(w)),
             When(w => w.IsSiteLocal, new SiteLocalResource(context, instance.Reader)),
@@ -97,10 +98,11 @@ internal sealed class WritePipeline
         _only =
         [
             When(Always, parts.RouteOnly),
+            When(RefuseDeclaredSize.MayApply, RefuseDeclaredSize.Run),
             When(Always, capture),
             When(w => w.IsSiteLocal, w => new WriteOutcome.RunLocally(w.Replicant)),
             When(w => w.Shape.Resource.RenamedBy is not null, new RefuseRenaming()),
-            When(Always, parts.ChangeOnly),
+            Parses(Always, parts.ChangeOnly),
         ];
         _commit =
         [
@@ -123,9 +125,9 @@ internal sealed class WritePipeline
                 w => NamesItem(w) && w.NamesSites && w.MayAdopt && !IsDeletion(w),
                 new AdoptExisting(context, repair, instance, parts.DryRuns, parts.Sender)),
             When(w => w.Operation.Replicant.MetaId.Length > 0, new CheckReplica(site, parts.Index, own)),
-            When(w => w.Replicant is not null && w.Operation.Kind == OperationKind.Update, parts.SpareOwnFields),
+            Parses(w => w.Replicant is not null && w.Operation.Kind == OperationKind.Update, parts.SpareOwnFields),
             Then(w => parts.Index.Store.MayHaveUnconfirmed && !w.WasObjected && !IsDeletion(w), containers.WarnOfAbove),
-            When(
+            Parses(
                 w => w.Replicant is not null && w.Operation.IsDeclarative() && w.Policy.MayFilterNoOp(w),
                 new NoOpWriteFilter(context, parts.Changes, instance, parts.Requests, parts.Sender, parts.DryRuns, parts.Probe)),
             new(w => w.IsPlanned && IsDeletion(w), ReadNameAsync),
@@ -157,6 +159,14 @@ internal sealed class WritePipeline
             When(w => IsAccepted(w) && w.Operation.Kind == OperationKind.Update, new RepairMissing(repair, parts.Retrier, awaitReplicas)),
             new(w => w.IsPlanned && w.FoundNoReplicaAt(site), ChangeOwnResourceAsync),
         ];
+
+        // A step that keeps documents while it reads. No share spans the write, which waits for executions that need their own.
+        Step Parses(Func<WriteContext, bool> condition, IWriteStep step) => new(condition, async write =>
+        {
+            using var documents = context.Documents.Open();
+            await DocumentShare.CoverAsync(write.Operation.Body);
+            return await step.RunAsync(write);
+        });
 
         // A client that prunes deletes what a list shows with another identity than its change did, and lists show the first site's.
         string MemberFor(WriteContext write) =>

@@ -26,9 +26,17 @@ internal enum PartKind
 /// <summary>One site's share or replica. <paramref name="body"/> is its JSON, where it is found.</summary>
 internal sealed class WholePart(PartKind kind, ReadOnlyMemory<byte> body = default)
 {
+    private JsonNode? _json;
+
     public PartKind Kind => kind;
 
-    public JsonNode? Json { get; } = kind == PartKind.Found ? JsonTree.TryParse(body.Span) : null;
+    public ReadOnlyMemory<byte> Text => body;
+
+    /// <summary>The tree, which is made at its first use.</summary>
+    public JsonNode? Json => _json ??= kind == PartKind.Found ? JsonTree.TryParse(body.Span) : null;
+
+    /// <summary>Lets go of the tree.</summary>
+    public void DropTree() => _json = null;
 }
 
 /// <summary>
@@ -98,7 +106,7 @@ internal sealed class Whole(ServiceProfile profile, byte[] path, ImmutableArray<
     /// <summary>Notes what a site has told in an event. It stands where the site has deleted the resource since, or is silent.</summary>
     public void Fallback(string site, ReadOnlyMemory<byte> told)
     {
-        if (Division is null) Parts[site] = new WholePart(PartKind.Found, told);
+        if (Division is null) Parts[site] = new WholePart(PartKind.Found, told.ToArray());
     }
 
     /// <summary>Whether an agent has given a site a word of <c>Cheops-Replicas</c>.</summary>

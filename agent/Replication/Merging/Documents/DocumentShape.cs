@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Resources;
+using Cheops.Proto;
 
 namespace Cheops.Agent.Replication.Merging.Documents;
 
@@ -69,12 +70,12 @@ internal sealed class DocumentShape
         {
             return json is JsonObject whole
                 && JsonTree.TryParse(JsonFields.Edit(ResourceContent.BytesOf(whole), new BodyEdit(_ignored))) is JsonObject merged
-                    ? new(whole, new FieldSet(merged, Kind.Keys))
+                    ? new(whole, new FieldSet(merged, Kind.Keys, Bounds.FieldPathsLengthMax))
                     : null;
         }
         catch (InvalidOperationException)
         {
-            // A string has half of a surrogate pair.
+            // A string has half of a surrogate pair, or the paths are too long.
             return null;
         }
     }

@@ -9,12 +9,15 @@ internal sealed class FieldSet
     private readonly Dictionary<string, Field> _fields = new(StringComparer.Ordinal);
     private readonly HashSet<string> _containers = new(StringComparer.Ordinal);
     private readonly ImmutableArray<string> _keys;
+    private long _pathsLengthLeft;
 
     /// <param name="document">The document.</param>
     /// <param name="keys">The members that may identify the elements of a list. The first that is distinct in all of them counts.</param>
-    public FieldSet(JsonObject document, ImmutableArray<string> keys)
+    /// <param name="pathsLengthMax">The characters that all paths may have, which can be far more than the text has.</param>
+    /// <exception cref="InvalidOperationException">The paths have more.</exception>
+    public FieldSet(JsonObject document, ImmutableArray<string> keys, long pathsLengthMax = long.MaxValue)
     {
-        _keys = keys;
+        (_keys, _pathsLengthLeft) = (keys, pathsLengthMax);
         AddMembers("", document, but: null);
     }
 
@@ -77,6 +80,7 @@ internal sealed class FieldSet
 
     private void Add(string path, JsonNode? node)
     {
+        Count(path);
         if (node is JsonObject { Count: 0 } or JsonArray { Count: 0 }) AddEmpty(path, node);
         else if (node is JsonObject members) AddMembers(path, members, but: null);
         else if (node is JsonArray list && KeyOf(list) is { } key) AddElements(path, list, key);
@@ -97,12 +101,19 @@ internal sealed class FieldSet
         {
             order.Add(FieldPointer.ElementSegment(key, element![key]!));
             var inner = $"{path}/{order[^1]}";
+            Count(inner);
             _fields[inner] = new(inner, "{}", FieldKind.Element);
             AddMembers(inner, element.AsObject(), but: key);
         }
 
         _containers.Add(path);
         _fields[path + FieldPointer.Order] = new(path + FieldPointer.Order, Field.Quote(string.Join('/', order)), FieldKind.Order);
+    }
+
+    private void Count(string path)
+    {
+        _pathsLengthLeft -= path.Length;
+        if (_pathsLengthLeft < 0) throw new InvalidOperationException("the paths of the document's fields are too long");
     }
 
     private string? KeyOf(JsonArray list)

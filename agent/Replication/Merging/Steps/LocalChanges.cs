@@ -37,6 +37,7 @@ internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder)
     /// <exception cref="GroupException">The disk does not take it.</exception>
     public async Task<ExecutionOutcome> MakeAsync(RecordSlot slot, Operation request)
     {
+        using var documents = parts.Context.Documents.Open();
         Document? before = null;
         try
         {
@@ -49,7 +50,7 @@ internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder)
                 throw new IOException($"{slot.Key} is not created at {_site} yet; 'cheops operations' there shows why");
 
             // The replica may have come, or gone, since the request was planned.
-            if (request.Method is "PUT" or "PATCH" && RequestForm.BelowOf(parts.Context.ProfileOf(slot.Key), request).Length == 0)
+            if (EditsItem(request))
             {
                 if (hasReplica) request = request with { Kind = OperationKind.Update };
                 else if (replicant is null) request = request with { Kind = OperationKind.Create };
@@ -140,9 +141,8 @@ internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder)
 
     private async Task<ExecutionOutcome> SendAsync(RecordSlot slot, Operation request, Document? before)
     {
-        var form = await recorder.FormOfAsync(slot, request);
-        var outcome =
-            await parts.Shared.Executor.RunAsync(ExecutionOf(slot, request, mayBeExecuted: false, IsVerifiedByRead(form, before)));
+        var isVerifiedByRead = EditsItem(request) && before is not null;
+        var outcome = await parts.Shared.Executor.RunAsync(ExecutionOf(slot, request, mayBeExecuted: false, isVerifiedByRead));
         if (outcome.Kind == OutcomeKind.InDoubt) return outcome;
 
         if (outcome.Kind != OutcomeKind.Done)
@@ -155,6 +155,9 @@ internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder)
         }
 
         _store.Edit(slot.Key, edit => edit.Retie(request.Kind == OperationKind.Update ? outcome.Result.LocalId : null, null));
+
+        // Anybody can send a body, so it is made into fields only once the service has accepted it.
+        var form = await recorder.FormOfAsync(slot, request);
         var after = before is null ? null : parts.Documents.DocumentIn(outcome.Response, form, before);
         if (before is not null && after is null && _store.ReplicantOf(slot) is { } replicant && replicant.LocalIds.ContainsKey(_site))
         {
@@ -175,6 +178,9 @@ internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder)
             await SyncAsync(slot, isSent: true);
         return outcome;
     }
+
+    private bool EditsItem(Operation request) =>
+        request.Method is "PUT" or "PATCH" && RequestForm.BelowOf(parts.Context.ProfileOf(request.Replicant), request).Length == 0;
 
     private bool IsAwaited(RecordSlot slot) => _store.Read(() => slot.Record.Edits.Any(change =>
         change.Kind <= ChangeKind.Copy && !slot.Record.ProgressOf(_site).Passed.Covers(change.Dot)));

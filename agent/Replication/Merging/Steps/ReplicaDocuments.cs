@@ -6,6 +6,7 @@ using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Merging.Documents;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Proto;
 using Cheops.Proto.Http;
@@ -67,6 +68,7 @@ internal sealed class ReplicaDocuments(ReplicationContext context, LocalInstance
             ? ExecutionJob.Direct(request, context.Site, null) with { BodyHolders = holders }
             : null;
         var body = job is null ? request.Body : await requests.LoadBodyAsync(job, context.Closing);
+        await DocumentShare.CoverAsync(body);
         return new(context.ProfileOf(request.Replicant), ShapeOf(request.Replicant, request.Resource), request, body);
     }
 

@@ -125,6 +125,7 @@ internal sealed class StepRunner(StepParts parts, LocalChanges local, RemoteChan
         work.Prerequisite = null;
         using var permit = await limiter.AcquireFollowingAsync();
         using var turn = await _store.TakeTurnAsync(slot.Key, parts.Context.Closing);
+        using var documents = parts.Context.Documents.Open();
         try
         {
             if (slot.Intent is not null) await local.SettleAsync(slot);

@@ -38,6 +38,9 @@ internal class OperatorPolicy(ReplicationOperator replicationOperator, IReplicat
     /// <summary>Runs before any other step, while the body is unread.</summary>
     public virtual WriteOutcome? Route(WriteContext write) => null;
 
+    /// <summary>Runs for a body that is declared too large to be kept in memory, while it is unread.</summary>
+    public virtual WriteOutcome? RefuseLargeBody(WriteContext write) => null;
+
     /// <summary>Runs before this site's service alone gets a write whose body marks it so, as that of a dry run does.</summary>
     public virtual ValueTask<WriteOutcome?> BeforeLocalAsync(WriteContext write) => default;
 

@@ -38,8 +38,7 @@ internal sealed class VerbatimWrites(VerbatimParts parts, IWriteStep openGroup, 
         var delivery = new ContentDelivery(parts, write);
         if (isPut && !kind.References.IsEmpty)
         {
-            if (write.Operation.BodySize > Bounds.VerbatimSizeMax)
-                return ReplicationProblems.NotReplicable($"references are read in a body of at most {Bounds.VerbatimSizeMax} bytes");
+            if (write.Operation.BodySize > Bounds.VerbatimSizeMax) return ReplicationProblems.ReferencesNotRead();
             if (await delivery.BringReferencedAsync(kind, key, await BodyOfAsync(write)) is { } failure) return failure;
             if (await delivery.AwaitAllAsync() is { } missing) return missing;
 
