@@ -95,6 +95,9 @@ public sealed partial class ReplicationJudge(IReplicationTruth truth)
         if (!truth.SitesMayChange && keys.Count == 1 && truth.History.FirstSitesOf(keys.Min!) is { } asked && !asked.SetEquals(at))
             yield return $"{here} tells that {path} is at {string.Join(" & ", at)}, and {keys.Min} was asked for at {string.Join(" & ", asked.Order(StringComparer.Ordinal))}";
 
+        // With &~ the count has the changes without a request, and the list has the requests that are not recorded yet.
+        if (told.TryGetProperty("operator", out var replication) && replication.GetString() == "&~") yield break;
+
         // Those of the group that has it; another one that it has left, or comes to, is of other sites.
         var waiting = operations.EnumerateArray().Where(one => !IsMove(one) && TextOf(one, "replicant") == path && StepsOf(one).Select(step => step.Site).Order(StringComparer.Ordinal).SequenceEqual(at))
             .SelectMany(StepsOf).Where(one => IsWaiting(one.Step)).CountBy(one => one.Site).ToDictionary();

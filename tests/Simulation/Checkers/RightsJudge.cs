@@ -40,6 +40,12 @@ public sealed record SafeDeed(string Id, string Safe, SafeAct Act, Sender User, 
 {
     /// <summary>Whether its client was told that the user, or what the user asks for, is refused.</summary>
     public bool IsRefused { get; set; }
+
+    /// <summary>Its method.</summary>
+    public string Method { get; init; } = "PATCH";
+
+    /// <summary>Whether the safe's operator is <c>&amp;~</c>.</summary>
+    public bool Merges { get; init; }
 }
 
 /// <summary>A request that a service has got.</summary>
@@ -49,7 +55,14 @@ public sealed record SafeDeed(string Id, string Safe, SafeAct Act, Sender User, 
 /// <param name="Deed">The client's request that it is; empty for one that an agent has made up.</param>
 /// <param name="Changes">Whether the service has carried out a change for it.</param>
 /// <param name="IsOfSite">Whether it met a safe that the site had before anything was replicated.</param>
-public sealed record SafeRequest(string Site, string Safe, Sender Sender, string Deed, bool Changes, bool IsOfSite);
+public sealed record SafeRequest(string Site, string Safe, Sender Sender, string Deed, bool Changes, bool IsOfSite)
+{
+    /// <summary>The clients' requests whose values the safe has now, and had not before.</summary>
+    public IReadOnlyList<string> Brings { get; init; } = [];
+
+    /// <summary>Whether it asks for nothing but a share of a divided number.</summary>
+    public bool OnlyDivides { get; init; }
+}
 
 /// <summary>The applications' rights and the operators' settings.</summary>
 /// <param name="Allows">Whether a site's service allows a sender a method at this moment.</param>
@@ -60,7 +73,11 @@ public sealed record SiteRights(
     Func<string, Sender, string, bool> Allows,
     IReadOnlyList<string> Prefixing,
     string ReadOnly,
-    IReadOnlyList<string> Narrowing);
+    IReadOnlyList<string> Narrowing)
+{
+    /// <summary>Whether <see cref="ReadOnly"/> may not even read there.</summary>
+    public bool IsShutOut { get; init; }
+}
 
 /// <summary>
 /// Holds each request that a service gets against the user who has caused it, and each response against what that user may read.
@@ -79,22 +96,40 @@ public sealed class RightsJudge(SiteRights rights)
     private readonly List<Violation> _broken = [];
     private readonly List<(SafeDeed[] Causes, string What)> _caused = [];
 
+    // For each request that has its response, how many had been asked by then.
+    private readonly Dictionary<string, int> _answered = [];
+    private readonly HashSet<(string Site, string Safe)> _skipped = [];
+    private int _askedCopies;
+    private int _afterSkips;
+
+    /// <summary>How often a refused author's value was allowed, and why, for people.</summary>
+    public string Allowances => $" {_askedCopies} refused values in copies that were asked for, {_afterSkips} after a skip,";
+
     /// <summary>A client asks.</summary>
     public void OnAsked(SafeDeed deed) => _deeds.Add(deed);
+
+    /// <summary>A client has its response, or has lost its connection.</summary>
+    public void OnAnswered(SafeDeed deed) => _answered[deed.Id] = _deeds.Count;
+
+    /// <summary>A person gives up a change of a safe at a site.</summary>
+    public void OnSkipped(string site, string safe) => _skipped.Add((site, safe));
 
     /// <summary>A service gets a request.</summary>
     public void OnRequest(SafeRequest got)
     {
         var name = got.Deed.Length > 0 ? got.Deed : "an agent's request";
         var what = $"{name} on {got.Safe} has {(got.Changes ? "changed" : "reached")} {got.Site}";
+        foreach (var author in _deeds.Where(deed => got.Brings.Contains(deed.Id))) JudgeValue(got, author, what);
         if (got.Sender.Name.Split(':')[^1] == Agent)
         {
-            if (got.Changes) _broken.Add(new("the agent only reads", $"{what} as {got.Sender}"));
+            if (got is { Changes: true, OnlyDivides: false }) _broken.Add(new("the agent only reads", $"{what} as {got.Sender}"));
             return;
         }
 
         SafeDeed[] causes = [.. _deeds.Where(deed => deed.Safe == got.Safe && MayCause(deed, got) && IsSentAs(deed, got))];
         if (causes.Length == 0) _broken.Add(new("as exactly that user", $"{what} as {got.Sender}, who has not caused it"));
+        if (causes.Length > 0 && rights.IsShutOut && !causes.Any(deed => MayWriteAt(deed, got.Site)) && !got.Changes)
+            _broken.Add(new("from a site that may", $"{what}, where {rights.ReadOnly} may do nothing"));
 
         // A repeated create may meet what it has made itself, which the site then patches like any equal safe.
         if (!got.Changes && causes is [{ Act: SafeAct.Make }]) _done.Remove((got.Site, got.Deed));
@@ -126,6 +161,20 @@ public sealed class RightsJudge(SiteRights rights)
         from caused in _caused
         where caused.Causes.All(deed => deed.IsRefused)
         select new Violation("a refusal leaves nothing", $"{caused.What} for {caused.Causes[^1].Id}, which was refused")).Distinct();
+
+    // A service that takes a value from its author has not refused it, by whatever method it came.
+    private void JudgeValue(SafeRequest got, SafeDeed author, string what)
+    {
+        var isAllowed = rights.Allows(got.Site, SenderAt(author, got.Site), author.Method) || IsSentAs(author, got);
+        if (isAllowed && MayWriteAt(author, got.Site)) return;
+
+        if (got.Deed.Length == 0 && _deeds.Exists(AsksForCopy)) _askedCopies++;
+        else if (got.Deed.Length == 0 && !author.Merges && _skipped.Contains((got.Site, got.Safe))) _afterSkips++;
+        else _broken.Add(new("no value of a refused author", $"{what} as {got.Sender}, with the value of {author.User} in {author.Id}"));
+
+        bool AsksForCopy(SafeDeed deed) => deed is { Act: SafeAct.Change, NamesSites: true } && deed.Safe == got.Safe && IsSentAs(deed, got)
+            && _answered.GetValueOrDefault(deed.Id, int.MaxValue) > _deeds.IndexOf(author);
+    }
 
     // Copies and repairs are made for a change that names the sites, and for a write that some site has not carried out.
     private bool MayCause(SafeDeed deed, SafeRequest got) => got.Deed.Length > 0

@@ -83,6 +83,46 @@ public sealed class RightsJudgeTests
     }
 
     [Theory]
+    [InlineData("PATCH", "s2", "", false)]
+    [InlineData("GET", "s2", "", true)]
+    [InlineData("GET", "", "", false)]
+    [InlineData("GET", "", "is answered", true)]
+    [InlineData("GET", "", "is answered, and a person skips", false)]
+    public void A_value_comes_only_from_an_allowed_author_or_in_a_copy_that_was_asked_for(
+        string annAtB, string deed, string then, bool isBroken)
+    {
+        _judge = JudgeOf(annAtB);
+        var carrier = Ask("s2", SafeAct.Change, Root);
+        if (then.Length > 0) _judge.OnAnswered(carrier);
+        if (then.EndsWith("skips", StringComparison.Ordinal)) _judge.OnSkipped("B", "safe1");
+        Ask("s1", SafeAct.Change, Ann);
+        _judge.OnRequest(new SafeRequest("B", "safe1", Root, deed, Changes: true, IsOfSite: false) { Brings = ["s1"] });
+        AssertBroken(isBroken ? "no value of a refused author" : "");
+    }
+
+    [Theory]
+    [InlineData("GET", "no value of a refused author")]
+    [InlineData("PATCH", "")]
+    public void The_agent_divides_only_totals_that_a_site_allows(string annAtB, string promise)
+    {
+        _judge = JudgeOf(annAtB);
+        Ask("s1", SafeAct.Change, Ann);
+        _judge.OnRequest(new SafeRequest("B", "safe1", new("cheops", "masters"), "", true, false) { Brings = ["s1"], OnlyDivides = true });
+        AssertBroken(promise);
+    }
+
+    [Fact]
+    public void A_site_that_is_shut_out_does_not_even_read()
+    {
+        _judge = new(new SiteRights((_, _, _) => true, [], "A", ["B"]) { IsShutOut = true });
+        Ask("s1", SafeAct.Read, Root);
+        Got("A", Root, "s1", changes: false);
+        AssertBroken();
+        Got("B", Root, "s1", changes: false);
+        AssertBroken("from a site that may");
+    }
+
+    [Theory]
     [InlineData("cheops")]
     [InlineData("cheops:A:cheops")]
     public void The_agent_only_reads(string name)

@@ -17,6 +17,12 @@ internal sealed record AskOfSafe(int AtMs, int Number, string Safe, string Site,
 
     /// <summary>What a change writes: a value of its own if this is empty.</summary>
     public string Value { get; init; } = "";
+
+    /// <summary>The field that a PATCH writes.</summary>
+    public string Field { get; init; } = "value";
+
+    /// <summary>Whether a PATCH also locks the safe, so that its site takes no other value any more.</summary>
+    public bool Locks { get; init; }
 }
 
 /// <summary>A site has a safe of its own from the beginning, equal to those of other sites.</summary>
@@ -41,7 +47,20 @@ internal sealed record Guards(
     bool HasDryRuns,
     ImmutableArray<string> Prefixing,
     string ReadOnly,
-    ImmutableArray<string> Narrowing);
+    ImmutableArray<string> Narrowing)
+{
+    /// <summary>The operators of the safes that have another one than <c>&amp;</c>.</summary>
+    public ImmutableDictionary<string, string> Operators { get; init; } = ImmutableDictionary<string, string>.Empty;
+
+    /// <summary>Whether <see cref="ReadOnly"/> may not even read there.</summary>
+    public bool IsShutOut { get; init; }
+
+    /// <summary>Whether the sites have <c>CHEOPS_SERVICE_CREDENTIAL</c>.</summary>
+    public bool HasSiteCredential { get; init; }
+
+    /// <summary>The operator of a safe.</summary>
+    public string OperatorOf(string safe) => Operators.GetValueOrDefault(safe, "&");
+}
 
 /// <summary>What is drawn for worlds whose users have rights. It has chance of its own, so that other worlds stay what they were.</summary>
 internal static class Guarding
@@ -76,11 +95,46 @@ internal static class Guarding
             if (steps[at] is AskOfSafe { NamesSites: true } ask && chance.Next(3) == 0) steps[at] = ask with { Site = readOnly };
         }
 
+        // The other half of the worlds stay what they were, and with them the kept seeds.
+        var guards = new Guards(safes.ToImmutable(), isAsserted, hasDryRuns, prefixing, readOnly, narrowing);
+        if ((scenario.Seed & 3) is 0 or 3) guards = Vary(guards, steps, chance);
         return scenario with
         {
-            Guards = new Guards(safes.ToImmutable(), isAsserted, hasDryRuns, prefixing, readOnly, narrowing),
+            Guards = guards,
             Steps = [.. scenario.Steps.Concat(steps).OrderBy(step => step.AtMs)],
         };
+    }
+
+    private static Guards Vary(Guards guards, List<Step> steps, Random chance)
+    {
+        var operators = guards.Safes.Keys.ToImmutableDictionary(safe => safe, _ => One(chance, ["&", "&&", "&~", "&~", "%"]));
+        foreach (var (safe, sites) in guards.Safes)
+        {
+            var first = 3000 + (2 * guards.Safes.Keys.ToList().IndexOf(safe));
+
+            // Nothing that exists is divided afterwards.
+            if (operators[safe] == "%" && steps.RemoveAll(step => step is OwnSafe own && own.Safe == safe) > 0)
+                steps.Add(new AskOfSafe(1, first, safe, sites[0], Vaults.Root, "POST", true));
+            if (operators[safe] != "&~" || steps.OfType<AskOfSafe>().LastOrDefault(ask => ask.Safe == safe) is not { } last) continue;
+
+            // Two sites change it at once, and one can take no other change afterwards.
+            var at = last.AtMs + chance.Next(3_000);
+            foreach (var (index, site) in sites.Take(2).Index())
+            {
+                var (number, user) = (first + index, One(chance, [.. Vaults.Users.Keys]));
+                steps.Add(new AskOfSafe(at + chance.Next(3), number, safe, site, user, "PATCH", false) { Locks = index == 1 });
+            }
+        }
+
+        for (var at = 0; at < steps.Count; at++)
+        {
+            if (steps[at] is AskOfSafe { Method: "PATCH", Value: "" } ask)
+                steps[at] = ask with { Field = One(chance, ["value", operators[ask.Safe] == "%" ? Vaults.Copies : "note"]) };
+        }
+
+        // A new division is the agent's own change, which needs an identity.
+        var hasSiteCredential = !guards.IsAsserted && (operators.ContainsValue("%") || chance.Next(2) == 0);
+        return guards with { Operators = operators, IsShutOut = chance.Next(3) == 0, HasSiteCredential = hasSiteCredential };
     }
 
     // One user sends most requests for a safe, since any user with all rights would tie it rightfully.

@@ -38,9 +38,11 @@ internal static class Person
                     else if (state.Key.Service == Markets.Service) await ResolveAsync(world, world.Markets!, site, runner, state);
                     else if (state.Key.Service == Tallies.Service) await ResolveTallyAsync(world, site, state);
                     else if (state.Key.Service == Pantries.Service) await ResolveJarAsync(world, site, state);
-                    else if (state.Key.Service == Vaults.Service) await ResolveSafeAsync(world, site, state, retried);
+                    else if (state.Key.Service == Vaults.Service) await ResolveSafeAsync(world, site, state.View, retried);
                     else if (state.StepAt(site.Name) == SiteStep.InDoubt) await ResolveAsync(world, site, runner, state);
                 }
+
+                foreach (var merged in Vaults.OpenMergesAt(site)) await ResolveSafeAsync(world, site, merged, retried);
             }
         }
     }
@@ -86,12 +88,13 @@ internal static class Person
     }
 
     // What is in doubt is tried once more. A site that refuses the user leaves it in doubt again.
-    private static async Task ResolveSafeAsync(World world, Site site, OperationState state, HashSet<(string, OperationId)> retried)
+    private static async Task ResolveSafeAsync(World world, Site site, OperationView state, HashSet<(string, OperationId)> retried)
     {
         var step = state.StepAt(site.Name);
         if (step is not (SiteStep.Failed or SiteStep.InDoubt)) return;
         var how = step == SiteStep.InDoubt && !state.IsRefused && retried.Add((site.Name, state.Id)) ? "retry" : "skip";
-        await ResolveAsync(world, site, state, how, $"{state.View.Method} on {state.Key.MetaId} {OperationView.NameOf(step)}");
+        if (how == "skip") world.Vaults!.Judge.OnSkipped(site.Name, state.Key.MetaId);
+        await ResolveAsync(world, site, state.Id, how, $"{state.Method} on {state.Key.MetaId} {OperationView.NameOf(step)}");
     }
 
     private static async Task ResolveAsync(World world, Farms farms, Site site, GroupRunner runner, OperationState state)
@@ -127,10 +130,13 @@ internal static class Person
 
     private static Task RetryAsync(World world, Site site, OperationState state, string what) => ResolveAsync(world, site, state, "retry", what);
 
-    private static async Task ResolveAsync(World world, Site site, OperationState state, string how, string what)
+    private static Task ResolveAsync(World world, Site site, OperationState state, string how, string what) =>
+        ResolveAsync(world, site, state.Id, how, what);
+
+    private static async Task ResolveAsync(World world, Site site, OperationId id, string how, string what)
     {
         var answer = await site.AskApiAsync(new ApiRequest(
-            HttpMethod.Post, $"/_cheops/v1/operations/{state.Id}/{how}", ImmutableDictionary<string, string>.Empty, MayChange: true));
+            HttpMethod.Post, $"/_cheops/v1/operations/{id}/{how}", ImmutableDictionary<string, string>.Empty, MayChange: true));
         world.Tell(site.Name, null, $"a person finds {what} and says {how}: {answer?.Status}");
     }
 

@@ -9,7 +9,7 @@ internal static class Rest
     /// <summary>Whether every site has applied what its groups have, and has nothing left to do.</summary>
     public static bool IsIn(IReadOnlyCollection<Site> sites)
     {
-        if (!sites.All(site => site.Replication is not null)) return false;
+        if (!sites.All(site => site.Replication is not null && Vaults.OpenMergesAt(site) is [])) return false;
         var groups = sites.SelectMany(site => site.Replication!.Groups).ToLookup(runner => runner.Founding.Id);
         return groups.All(group => RestJudge.IsAtRest([.. group.Select(ProgressOf)]));
     }
@@ -46,6 +46,7 @@ internal static class Rest
     private static IEnumerable<string> WhatIsOpen(Site site)
     {
         if (site.Replication is not { } replicator) return [$"{site.Name} is not up"];
+        if (Vaults.OpenMergesAt(site) is [var merged, ..]) return [$"{site.Name}: {merged.Method} {merged.Target}, {merged.Describe()}"];
         return replicator.Groups.SelectMany(runner => runner.Read(state =>
             state.Moving.Select(move => $"{site.Name} (applied {runner.AppliedIndex}): {move.Key} moves from {string.Join(" & ", move.From)} to {string.Join(" & ", move.To)}: {replicator.Mover.WhyWaiting(runner, move)}").Concat(state.Open.Select(one => $"{site.Name} (applied {runner.AppliedIndex}): {one.Id} {one.View.Method} {one.View.Target}, decision {one.Decision?.ToString() ?? "none"} by {one.Decider}, {one.View.Describe()}")).ToArray()));
     }

@@ -242,6 +242,7 @@ internal sealed partial class Site
             var services = _world.Services.Select(service => new LocalService(service, profiles.For(service), new UpstreamPool((_, _) => new(Dial()), _deadlines, Clock)))
                 .ToFrozenDictionary(service => service.Name);
             var contents = new BlobStore(name, _site._disk.Contents, _mesh, _deadlines, Clock);
+            IServiceCredentials credentials = _world.Depots is null ? NoServiceCredentials.Instance : new Depots.Credentials();
             Replication = await SiteReplication.OpenAsync(new SiteReplicationParts
             {
                 Site = name,
@@ -253,7 +254,7 @@ internal sealed partial class Site
                 Blobs = contents,
                 Service = new PooledReplicaService(name, services),
                 Seal = seal,
-                Credentials = _world.Depots is null ? NoServiceCredentials.Instance : new Depots.Credentials(),
+                Credentials = _world.Vaults?.CredentialsWith(credentials) ?? credentials,
                 SiteKeys = _site._disk.SiteKeys,
                 SiteVersions = _world.Stores is null ? SiteKeys.InMemory() : _site._disk.SiteVersions,
                 TakeOverAfter = _world.Scenario.TakeOverAfterMs > 0 ? TimeSpan.FromMilliseconds(_world.Scenario.TakeOverAfterMs) : null,

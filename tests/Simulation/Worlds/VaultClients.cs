@@ -29,11 +29,16 @@ internal sealed partial class VaultClients(World world, Vaults vaults, Guards gu
     private async Task AskAsync(AskOfSafe ask)
     {
         var act = ask.Method switch { "POST" => SafeAct.Make, "GET" => SafeAct.Read, "DELETE" => SafeAct.Remove, _ => SafeAct.Change };
-        var deed = new SafeDeed($"s{ask.Number}", ask.Safe, act, Vaults.Users[ask.User], ask.Site, guards.Safes[ask.Safe], ask.NamesSites);
+        var deed = new SafeDeed($"s{ask.Number}", ask.Safe, act, Vaults.Users[ask.User], ask.Site, guards.Safes[ask.Safe], ask.NamesSites)
+        {
+            Method = ask.Method,
+            Merges = guards.OperatorOf(ask.Safe) == "&~",
+        };
         vaults.Judge.OnAsked(deed);
         _waiting++;
         var response = await Exchanges.AskAsync(world, ask.Site, Vaults.Service, deed.Id, RequestOf(ask, deed));
         _waiting--;
+        vaults.Judge.OnAnswered(deed);
         world.Tell(ask.Site, ask.Safe, $"{ask.User} {Clients.Describe(response)} for {deed.Id} {response?.Field("Warning")}");
         if (response is null) return;
 
@@ -48,14 +53,17 @@ internal sealed partial class VaultClients(World world, Vaults vaults, Guards gu
     private byte[] RequestOf(AskOfSafe ask, SafeDeed deed)
     {
         var value = deed.Act == SafeAct.Make ? Vaults.First : ask.Value.Length > 0 ? ask.Value : deed.Id;
+        var total = $"\"{Vaults.Copies}\":{Vaults.TotalOf(ask.Number)}";
+        var (divided, locks) = (guards.OperatorOf(ask.Safe) == "%" ? $",{total}" : "", ask.Locks ? ",\"locked\":true" : "");
         var body = ask.Method switch
         {
-            "POST" or "PUT" => $$"""{"metadata":{"name":"{{ask.Safe}}"},"value":"{{value}}","secret":"{{Vaults.Secret}}"}""",
-            "PATCH" => $$"""{"value":"{{value}}"}""",
+            "POST" or "PUT" => $$"""{"metadata":{"name":"{{ask.Safe}}"},"value":"{{value}}","secret":"{{Vaults.Secret}}"{{divided}}}""",
+            "PATCH" when ask.Field == Vaults.Copies => $"{{{total}}}",
+            "PATCH" => $$"""{"{{ask.Field}}":"{{value}}"{{locks}}}""",
             _ => "",
         };
         var target = deed.Act == SafeAct.Make ? Vaults.Safes : $"{Vaults.Safes}/{ask.Safe}";
-        var scope = ask.NamesSites ? string.Join(" & ", deed.Sites) : "";
+        var scope = ask.NamesSites ? string.Join($" {guards.OperatorOf(ask.Safe)} ", deed.Sites) : "";
         List<(string, string)> fields =
         [
             ("Host", Vaults.Service), ("Connection", "close"), ("X-Operation", deed.Id), ("X-Thing", ask.Safe),
@@ -66,7 +74,7 @@ internal sealed partial class VaultClients(World world, Vaults vaults, Guards gu
         if (ask.NamesSites) fields.Add(("Scope", $"{Vaults.Service}: {scope}"));
         if (ask.Applies) fields.Add(("Kubectl-Command", "kubectl apply"));
         var verb = ask.Applies ? "applies" : "asks";
-        world.Tell(ask.Site, ask.Safe, $"{deed.User} {verb} {deed.Id}: {ask.Method} {target} {value} {{{scope}}}");
+        world.Tell(ask.Site, ask.Safe, $"{deed.User} {verb} {deed.Id}: {ask.Method} {target} {body} {{{scope}}}");
         return Message.Encode($"{ask.Method} {target} HTTP/1.1", body, [.. fields]);
     }
 

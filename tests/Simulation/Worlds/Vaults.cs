@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
+using Cheops.Agent.Identity;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Replication.Model;
 using Cheops.Tests.Simulation.Checkers;
 
 namespace Cheops.Tests.Simulation.Worlds;
@@ -29,6 +31,9 @@ internal sealed class Vaults
     /// <summary>A value that every site refuses.</summary>
     public const string Invalid = "invalid";
 
+    /// <summary>The number that is divided between sites.</summary>
+    public const string Copies = "copies";
+
     private const string SecretField = $",\"secret\":\"{Secret}\"";
     private const string Gateway = "gate";
     private const string Staff = "staff";
@@ -49,10 +54,38 @@ internal sealed class Vaults
     public Vaults(World world, Guards guards)
     {
         (_world, _guards) = (world, guards);
-        Judge = new RightsJudge(new SiteRights(Allows, guards.Prefixing, guards.ReadOnly, guards.Narrowing));
+        Judge = new RightsJudge(new SiteRights(Allows, guards.Prefixing, guards.ReadOnly, guards.Narrowing)
+        {
+            IsShutOut = guards.IsShutOut,
+        });
     }
 
-    private sealed record Safe(string Uid, string Value, bool IsOfSite, DateTimeOffset At);
+    private sealed record Safe(string Uid, string Value, bool IsOfSite, DateTimeOffset At)
+    {
+        public string Note { get; init; } = "";
+
+        public bool IsLocked { get; init; }
+
+        public long Copies { get; init; }
+
+        public Safe With(JsonNode sent) => this with
+        {
+            Value = (string?)sent["value"] ?? Value,
+            Note = sent.AsObject().ContainsKey("note") ? (string?)sent["note"] ?? "" : Note,
+            IsLocked = sent.AsObject().ContainsKey("locked") ? (bool?)sent["locked"] == true : IsLocked,
+            Copies = (long?)sent[Vaults.Copies] ?? Copies,
+        };
+    }
+
+    private sealed class Credentials(IServiceCredentials others) : IServiceCredentials
+    {
+        public bool Has(string service) => service == Service || others.Has(service);
+
+        public string WhyNone(string service) => others.WhyNone(service);
+
+        public ValueTask<ReadOnlyMemory<byte>> GetAsync(string service, ReadOnlyMemory<byte> refused, CancellationToken cancellation) =>
+            service == Service ? new("Authorization: Bearer cheops\r\n"u8.ToArray()) : others.GetAsync(service, refused, cancellation);
+    }
 
     /// <summary>The users, by their tokens.</summary>
     public static ImmutableSortedDictionary<string, Sender> Users { get; } = new Sender[]
@@ -65,7 +98,7 @@ internal sealed class Vaults
     public RightsJudge Judge { get; }
 
     /// <summary>What has happened, for people.</summary>
-    public string Counts => $" {_copies} copies and repairs of safes, {_followed} changes of sites' own,";
+    public string Counts => $" {_copies} copies and repairs of safes, {_followed} changes of sites' own,{Judge.Allowances}";
 
     private DateTimeOffset Now => _world.Clock.GetUtcNow();
 
@@ -78,6 +111,7 @@ internal sealed class Vaults
             "resources": { "safes": {
                 "collection": "{{Safes}}", "id": "metadata.name", "idChosenBy": "client", "naturalKey": "metadata.name",
                 "sameness": "metadata.uid", "createdAt": "at", "siteSpecific": ["metadata.uid", "at"],
+                {{(guards.Operators.ContainsValue("%") ? $"\"divisible\": \"{Copies}\"," : "")}}
                 "operations": { "merge": { "method": "PATCH", "idempotent": true, "contentType": "application/merge-patch+json" } }
             } } } } }
         """;
@@ -85,12 +119,23 @@ internal sealed class Vaults
     /// <summary>Whether a path is one of its.</summary>
     public static bool Has(string path) => path.StartsWith(Safes, StringComparison.Ordinal);
 
+    /// <summary>The changes of safes with <c>&amp;~</c> that a site tells as unfinished or failed.</summary>
+    public static OperationView[] OpenMergesAt(Site site) =>
+        [.. site.Replication?.Merging.Groups.SelectMany(group => group.Open(open => open.Key.Service == Service)) ?? []];
+
+    /// <summary>The total that a deed writes. Each share of it, among up to three sites, still names the deed.</summary>
+    public static long TotalOf(int deed) => 6L * ((6 * deed) + 7);
+
+    /// <summary>A site's credentials, given those for the other applications.</summary>
+    public IServiceCredentials CredentialsWith(IServiceCredentials others) => _guards.HasSiteCredential ? new Credentials(others) : others;
+
     /// <summary>A site's settings.</summary>
     public SitePolicy PolicyOf(string site)
     {
         var policy = new SitePolicy { Prefixed = _guards.Prefixing.Contains(site) ? [Service] : [] };
         if (!_guards.Narrowing.Contains(site)) return policy;
-        var rules = _world.Scenario.Sites.ToImmutableDictionary(other => other, other => other == _guards.ReadOnly ? "read" : "write");
+        var level = _guards.IsShutOut ? "none" : "read";
+        var rules = _world.Scenario.Sites.ToImmutableDictionary(other => other, other => other == _guards.ReadOnly ? level : "write");
         return policy with { ServiceRules = policy.ServiceRules.Add(Service, rules) };
     }
 
@@ -126,10 +171,15 @@ internal sealed class Vaults
         var sent = asked.Body.Length > 0 ? JsonNode.Parse(asked.Body)! : new JsonObject();
         var name = target.Split('?')[0].Split('/') is [_, _, _, var item] ? item : (string?)sent["metadata"]?["name"] ?? "";
         var (before, deed) = (_safes.GetValueOrDefault((site, name)), asked.Field("X-Operation") ?? "");
-        var (status, after) = Allows(site, sender, method) ? Decide(site, name, method, before, (string?)sent["value"]) : (403, null);
+        var (status, after) = Allows(site, sender, method) ? Decide(site, name, method, before, sent) : (403, null);
         var changes = status < 300 && method != "GET" && !(_guards.HasDryRuns && target.Contains("dryRun=All", StringComparison.Ordinal));
-        _world.Tell(site, name, $"its vault answers {status} to {sender}, {deed}: {method} {target}");
-        if (name.Length > 0) Judge.OnRequest(new SafeRequest(site, name, sender, deed, changes, before is { IsOfSite: true }));
+        _world.Tell(site, name, $"its vault answers {status} to {sender}, {deed}: {method} {target} {asked.Body}");
+        var got = new SafeRequest(site, name, sender, deed, changes, before is { IsOfSite: true })
+        {
+            Brings = changes && method != "DELETE" ? [.. AuthorsOf(after).Except(AuthorsOf(before))] : [],
+            OnlyDivides = method == "PATCH" && sent.AsObject().All(member => member.Key == Copies),
+        };
+        if (name.Length > 0) Judge.OnRequest(got);
         if (changes)
         {
             if (method == "DELETE") _safes.Remove((site, name));
@@ -144,19 +194,29 @@ internal sealed class Vaults
         return (status, after is null ? $$"""{"items":[{{string.Join(',', listed)}}]}""" : Show(name, after, mayRead));
     }
 
-    private (int Status, Safe? After) Decide(string site, string name, string method, Safe? before, string? value) => method switch
+    // The deeds whose values a safe has.
+    private static string[] AuthorsOf(Safe? safe)
+    {
+        var rest = safe?.Copies ?? 0;
+        while (rest > 0 && (rest % 2 == 0 || rest % 3 == 0)) rest /= rest % 2 == 0 ? 2 : 3;
+        return safe is null ? [] : [safe.Value, safe.Note, rest > 1 ? $"s{(rest - 7) / 6}" : ""];
+    }
+
+    private (int Status, Safe? After) Decide(string site, string name, string method, Safe? before, JsonNode sent) => method switch
     {
         "GET" when name.Length == 0 => (200, null),
-        not ("GET" or "DELETE") when value == Invalid => (422, null),
+        not ("GET" or "DELETE") when (string?)sent["value"] == Invalid => (422, null),
         "POST" when before is not null => (409, null),
-        "POST" or "PUT" when before is null => (201, new Safe($"{site}-{++_uids}", value ?? First, IsOfSite: false, Now)),
+        "POST" or "PUT" when before is null => (201, new Safe($"{site}-{++_uids}", First, IsOfSite: false, Now).With(sent)),
         _ when before is null => (404, null),
-        "PUT" or "PATCH" => (200, before with { Value = value ?? before.Value }),
+        "PUT" or "PATCH" => before.IsLocked && before.With(sent) != before ? (422, null) : (200, before.With(sent)),
         _ => (200, before),
     };
 
     private static string Show(string name, Safe safe, bool mayRead) =>
         $$"""{"metadata":{"name":"{{name}}","uid":"{{safe.Uid}}"},"at":"{{safe.At:O}}","""
+        + (safe.Note.Length > 0 ? $"\"note\":\"{safe.Note}\"," : "") + (safe.IsLocked ? "\"locked\":true," : "")
+        + (safe.Copies > 0 ? $"\"{Copies}\":{safe.Copies}," : "")
         + $$""" "value":"{{safe.Value}}"{{(mayRead ? SecretField : "")}}}""";
 
     private static string Review(string body)
@@ -170,6 +230,7 @@ internal sealed class Vaults
     {
         var sender = _guards.IsAsserted && asked.Field("X-Remote-User") is { } name
             ? new Sender(name, asked.Field("X-Remote-Group") ?? "", Limit: asked.Field("X-Remote-Extra-limit") ?? "")
+            : asked.Field("Authorization") == $"Bearer {RightsJudge.Agent}" ? new Sender(RightsJudge.Agent, Staff)
             : Users.GetValueOrDefault(asked.Field("Authorization")?.Split(' ')[^1] ?? "");
         return sender is null ? null : sender with { ActsAs = asked.Field("Impersonate-User") ?? "" };
     }
