@@ -94,12 +94,21 @@ internal sealed class RemoteValues(StepParts parts)
         }
 
         var (shape, written) = (parts.Documents.ShapeOf(slot.Key, request.Resource), new List<Field>());
+
+        // An adoption without a copy names no user, and the operator's rights must not bring what somebody has written at its site.
+        var hasNoAuthor = latest.Request is null && change.Request is null && !attempt.IsForgotten;
         var result = await FitAsync(attempt, request, replica =>
         {
             var write = _store.Read(() => WritePlans.OfDocument(slot.Record, _site, shape, replica, keepsActions: false));
             written = write.Values;
-            return write;
+            return hasNoAuthor ? write with { Values = [] } : write;
         });
+        if (hasNoAuthor && result is { IsDone: true } && written.Exists(static value => !value.IsQuiet))
+        {
+            var reason = $"{latest.Site} has adopted a different one meanwhile; say {slot.Key.Advice("repair")} where it is right";
+            return attempt.Fail(409, reason, edit => Merged(attempt, edit));
+        }
+
         return await JudgeAsync(attempt, result, written);
     }
 
