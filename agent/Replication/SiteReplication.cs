@@ -109,7 +109,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         };
         groups.Register(Protocol);
         groups.Register(Merging);
-        var driver = new HandoverDriver(shared, groups);
+        var driver = new HandoverDriver(shared, groups, new ReplicaEquality(context, checks).RequireAsync);
 
         // Reconciliation.
         var reconciler = new Reconciler(context, Index, parts.Blobs, instance, probe, preflight);

@@ -9,6 +9,7 @@ namespace Cheops.Agent.Cli.Replication;
 internal static class ReplicantChangeCommands
 {
     private static readonly Option ResetSite = new("--site", "SITE", "the site whose replica differs (default: this one)");
+    private static readonly Option Force = new("--force", "", "change to && or &~ although the replicas differ, or cannot be compared");
 
     /// <summary><c>cheops replicants reset</c>.</summary>
     public static readonly Command Reset = new()
@@ -32,14 +33,15 @@ internal static class ReplicantChangeCommands
         Summary = "change a replicant's operator among &, && and &~",
         Details = """
             All its sites must be up. Its changes wait meanwhile, and its parts follow. Exit code 0 only when every site keeps the
-            new operator's promise. If that takes long, repeat the command to wait for it.
+            new operator's promise. If that takes long, repeat the command to wait for it. && and &~ need equal replicas.
             """,
         Positionals = [Replicant, new("OPERATOR", "'&', '&&' or '&~', in quotes")],
-        Options = [Service, CommonOptions.Api, CommonOptions.EnvFile],
+        Options = [Force, Service, CommonOptions.Api, CommonOptions.EnvFile],
         Examples = ["cheops replicants mode /apis/apps/v1/namespaces/default/deployments/web '&~'"],
         Run = static invocation => ChangeAsync(
             invocation,
-            $"{PathOf(invocation)}/mode?operator={Uri.EscapeDataString(invocation.Positionals[1])}{Query(invocation).Replace('?', '&')}",
+            $"{PathOf(invocation)}/mode?operator={Uri.EscapeDataString(invocation.Positionals[1])}{Query(invocation).Replace('?', '&')}"
+            + (invocation.Has(Force) ? "&force=1" : ""),
             static body => Format(body, ModeText),
             static body => Format(body, static root => Text(root, "problem")) == "-"),
     };

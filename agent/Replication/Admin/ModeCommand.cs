@@ -20,7 +20,7 @@ internal sealed class ModeCommand(
 {
     private readonly ReplicantParts _parts = new(context, index);
 
-    /// <summary>Takes <c>operator=…</c>.</summary>
+    /// <summary>Takes <c>operator=…</c>, and <c>force=1</c> for replicas that may differ.</summary>
     public async Task<ApiAnswer> ChangeAsync(string name, ApiRequest request)
     {
         var symbol = request.Parameter("operator");
@@ -34,15 +34,16 @@ internal sealed class ModeCommand(
         var record = finder.Find(name, request.Parameter("service"));
         if (WhyNot(record, wanted) is { } refusal) throw new CommandException(422, refusal);
 
+        var options = request.Flag("force") ? MoveOptions.WithoutCopy : MoveOptions.None;
         using var deadline = context.GroupDeadlineIn(ReplicantCommands.ServiceWaitMs);
         var (sites, current, parts, problem) = (SitesFor(record, wanted), record, 0, "");
         try
         {
             // The replicant goes first, so that a part that is created meanwhile gets the new operator.
-            await ChangeAsync(record, wanted, deadline.Token);
+            await ChangeAsync(record, wanted, options, deadline.Token);
             foreach (var part in await PartsOfAsync(record, deadline.Token))
             {
-                if (WhyNot(part, wanted) is null && await ChangeAsync(current = part, wanted, deadline.Token)) parts++;
+                if (WhyNot(part, wanted) is null && await ChangeAsync(current = part, wanted, options, deadline.Token)) parts++;
             }
         }
         catch (OperationCanceledException)
@@ -80,7 +81,7 @@ internal sealed class ModeCommand(
         groups.Require(record) is var group && GroupId.Of(group.Sites.AsSpan(), wanted) == group.Id ? group.Sites : group.RemainingSites;
 
     // False when it had the operator already. No other site can have another, since this one takes part in every handover.
-    private async Task<bool> ChangeAsync(ReplicantRecord record, byte wanted, CancellationToken cancellation)
+    private async Task<bool> ChangeAsync(ReplicantRecord record, byte wanted, MoveOptions options, CancellationToken cancellation)
     {
         cancellation.ThrowIfCancellationRequested();
         if (index.Handovers.Find(record.Key) is null && record.Operator == wanted
@@ -89,7 +90,7 @@ internal sealed class ModeCommand(
             return false;
         }
 
-        await handovers.RunAsync(record, SitesFor(record, wanted), wanted, MoveOptions.None, cancellation);
+        await handovers.RunAsync(record, SitesFor(record, wanted), wanted, options, cancellation);
         return true;
     }
 

@@ -22,9 +22,12 @@ internal sealed class HandoverDriver
     private readonly GroupRegistry _groups;
     private readonly HandoverGate _gate;
     private readonly WorkQueue<OpenHandover> _queue;
+    private readonly Func<ReplicantRecord, ImmutableArray<string>, Task> _requireEqual;
 
-    public HandoverDriver(ProtocolParts parts, GroupRegistry groups)
+    /// <summary>Makes the driver. <paramref name="requireEqual"/> refuses a replicant whose replicas at some sites may differ.</summary>
+    public HandoverDriver(ProtocolParts parts, GroupRegistry groups, Func<ReplicantRecord, ImmutableArray<string>, Task> requireEqual)
     {
+        _requireEqual = requireEqual;
         (_parts, _context, _groups, _gate) = (parts, parts.Context, groups, parts.Index.Handovers);
         (Here, Calls) = (new HandoverSite(parts, groups), new HandoverCalls(_context, TakeAsync));
         _queue = _context.NewQueue<OpenHandover>(AttemptAsync, isConcurrent: true, onError: (open, error) => Report(open, error.Message));
@@ -149,6 +152,9 @@ internal sealed class HandoverDriver
             _context.RequireTogether(handover.Key.Service, handover.To);
             protocol.Administration.RequireRoom(handover);
             await (await protocol.OpenAsync(handover.To, _context.Closing)).BarrierAsync(_context.Closing);
+
+            // Only now is no change under way that would pass for a difference.
+            if (handover.NeedsEqualReplicas) await _requireEqual(record, handover.From);
         }
 
         if (record?.LocalIds.ContainsKey(_context.Site) != true) record = handover.Record;

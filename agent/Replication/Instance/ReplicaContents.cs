@@ -136,15 +136,18 @@ internal sealed class ReplicaContents(ReplicationContext context, ReplicaReader 
         if (record is not null && resource.Id is null) ignored = ignored.AddRange(FieldsInPaths(record, own, wanted));
 
         // Replicas that merge get different numbers of writes, so a service's count of them is no difference.
-        foreach (var (name, value) in record is { Operator: Operation.Mergeable } && resource.Guard is null ? own.Item : [])
-        {
-            if (name.TrimStart('_') is "version" or "revision" or "rev" or "generation" && value?.GetValueKind() == JsonValueKind.Number)
-                ignored = ignored.Add(new FieldPath(name, [name]));
-        }
+        if (record is { Operator: Operation.Mergeable }) ignored = ignored.AddRange(CountersIn(resource, own));
 
         if (record is { Operator: not Operation.Divided }) wanted = OwnFields?.Align(resource, own, wanted) ?? wanted;
         return new(resource, AdoptedRecord.IsNamedByClients(resource, key.MetaId), ignored, record is null ? own : own.AsItIs(), wanted);
     }
+
+    /// <summary>The fields in which a service seems to count the writes of a resource.</summary>
+    public static IEnumerable<FieldPath> CountersIn(ResourceProfile resource, ResourceContent content) =>
+        from member in content.Item
+        where resource.Guard is null && member.Value?.GetValueKind() == JsonValueKind.Number
+        where member.Key.TrimStart('_') is "version" or "revision" or "rev" or "generation"
+        select new FieldPath(member.Key, [member.Key]);
 
     // A field that ends the path at both sites is an id as well, although no profile names it. Where the id itself ends all paths,
     // an equal amount may be chance, so only a name for a running number counts.

@@ -51,6 +51,10 @@ internal sealed record Handover(
     /// <summary>The sites that take part.</summary>
     public ImmutableArray<string> Sites => Target == Source ? From : From.AddRange(To.RemoveRange(From));
 
+    /// <summary>Whether the new operator relies on equal replicas. <c>&amp;</c> does not: it sends each site the same requests.</summary>
+    public bool NeedsEqualReplicas =>
+        Operator != Record.Operator && Operator is Operation.Strong or Operation.Mergeable && Options != MoveOptions.WithoutCopy;
+
     public ReadOnlyMemory<byte> Encode() => new EntryWriter().Byte(Version).Id(Id).Bytes(Record.Encode().Span).Texts(From).Texts(To)
         .Byte(Operator).Byte((byte)Options).Text(Driver).Number(AtUnixMs).Written;
 

@@ -136,6 +136,8 @@ internal enum MoveOptions
     /// <summary>The site that leaves deletes its replica.</summary>
     DeleteReplica,
 
-    /// <summary>The site that joins gets no copy, since a resource of its own is to become its replica.</summary>
+    /// <summary>
+    /// The sites' resources are taken as they are: a site that joins gets no copy, and a change of operator compares no replicas.
+    /// </summary>
     WithoutCopy,
 }

@@ -113,6 +113,9 @@ internal sealed class ReplicaComparer(
             var read = await instance.Contents.CompleteAsync(query, key, reply, context.Closing);
             if (read.Content is not { } content) return Unknown(read.Reply.Describe());
             var ignored = IgnoredFields(resource, record, isReplica);
+
+            // A count of writes must not keep a replicant from leaving &~, or from coming back to it.
+            if (index.Handovers.Find(key) is not null) ignored = ignored.AddRange(ReplicaContents.CountersIn(resource, content));
             var found = instance.Contents.Compare(resource, key, record, ignored, content, wanted).Differences();
             return found.IsEmpty ? differs with { Condition = ReplicaCondition.Same } : differs with { Detail = string.Join(", ", found) };
         }

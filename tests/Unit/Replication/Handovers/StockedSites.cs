@@ -60,8 +60,8 @@ public abstract class StockedSites : CommandedSites
     private protected Task<Asked> SetPriceAsync(string site, int price, int status = 200) =>
         AskAsync(site, "PATCH", Tea, $"{{'price':{price}}}", status);
 
-    protected Task<(int Status, string Told)> ModeAsync(string symbol, string site = "Site1") =>
-        CommandAsync($"{Uri.EscapeDataString(Tea)}/mode", $"operator={Uri.EscapeDataString(symbol)}", site);
+    protected Task<(int Status, string Told)> ModeAsync(string symbol, string site = "Site1", string more = "") =>
+        CommandAsync($"{Uri.EscapeDataString(Tea)}/mode", $"operator={Uri.EscapeDataString(symbol)}{more}", site);
 
     protected Task<(int Status, string Told)> RemoveAsync(string removed, string replica = "keep", string site = "Site1") =>
         CommandAsync($"{Uri.EscapeDataString(Tea)}/sites", $"remove={removed}&replica={replica}", site);

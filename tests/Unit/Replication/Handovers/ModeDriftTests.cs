@@ -1,0 +1,64 @@
+namespace Cheops.Tests.Unit.Replication.Handovers;
+
+/// <summary>A replicant gets <c>&amp;&amp;</c> or <c>&amp;~</c> only with equal replicas.</summary>
+public sealed class ModeDriftTests : StockedSites
+{
+    [Theory]
+    [InlineData("&", "&&", "Site3")]
+    [InlineData("&", "&~", "Site3")]
+    [InlineData("&", "&~", "Site1")]
+    [InlineData("&~", "&&", "Site2")]
+    [InlineData("&&", "&~", "Site3")]
+    public async Task Replicas_that_differ_keep_their_operator_until_a_repair(string from, string to, string drifted)
+    {
+        await CreateAsync(from);
+        Shops[drifted]["tea"]["price"] = 7;
+        await FailsAsync(ModeAsync(to), "differs from that at Site1 (price). Say ");
+        await Sites.PassAsync(2500);
+        Assert.Equal($"{from} {from} {from}", Operators());
+
+        await SucceedsAsync(RepairAsync(Tea));
+        await SucceedsAsync(ModeAsync(to));
+        Assert.Equal(($"{to} {to} {to}", drifted == "Site1" ? "7 7 7" : "1 1 1"), (Operators(), Values("price")));
+    }
+
+    [Fact]
+    public async Task A_count_of_writes_is_no_difference()
+    {
+        await CreateAsync("&");
+        foreach (var (at, site) in Names.Index()) Shops[site]["tea"]["version"] = at;
+        await SucceedsAsync(ModeAsync("&~"));
+    }
+
+    [Fact]
+    public async Task A_replica_that_is_gone_is_a_difference()
+    {
+        await CreateAsync("&");
+        Shops["Site3"].Items.Clear();
+        await FailsAsync(ModeAsync("&&"), "the replica at Site3 is missing");
+    }
+
+    [Theory]
+    [InlineData("Site1")]
+    [InlineData("Site3")]
+    public async Task Replicas_that_cannot_be_read_are_not_taken_for_equal(string hiding)
+    {
+        await CreateAsync("&");
+        Refuses = (site, method) => site == hiding && method == "GET";
+        await FailsAsync(ModeAsync("&&"), "cannot be compared");
+        await SetPriceAsync("Site2", 2);
+        await SucceedsAsync(ModeAsync("&&", more: "&force=1"));
+    }
+
+    [Theory]
+    [InlineData("&&", "&", "")]
+    [InlineData("&~", "&", "")]
+    [InlineData("&", "&~", "&force=1")]
+    public async Task A_difference_stays_visible_where_it_is_no_obstacle(string from, string to, string more)
+    {
+        await CreateAsync(from);
+        Shops["Site3"]["tea"]["price"] = 7;
+        await SucceedsAsync(ModeAsync(to, more: more));
+        Assert.Equal(($"{to} {to} {to}", "Site3 differs price"), (Operators(), await CheckAsync()));
+    }
+}
