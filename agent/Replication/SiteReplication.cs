@@ -103,9 +103,11 @@ internal sealed class SiteReplication : IAsyncDisposable
         };
         Protocol = parts.Protocol(shared);
         var checks = new ReplicaChecks(context, groups, instance, probe);
+        var deletions = new PendingDeletions(context, groups, Index, instance);
         Merging = new MergeProtocol(shared, parts.MergeStorage, new(parts.MergeStorage, parts.Seal, parts.Random), requests, sender)
         {
             Checks = checks,
+            Deleted = deletions,
         };
         groups.Register(Protocol);
         groups.Register(Merging);
@@ -117,7 +119,6 @@ internal sealed class SiteReplication : IAsyncDisposable
         var conflicts = new WriteConflictDetector(context, changes);
         var retrier = new FailedReplicaRetrier(context, groups, Index, changes, reconciler, instance.Origins);
         var findings = new DriftFindings(context, groups, Index, checks);
-        var deletions = new PendingDeletions(context, Index, instance);
 
         // Operators, writes and reads.
         var divider = new ShareDivider(context, groups, instance.Operations);

@@ -24,6 +24,7 @@ internal sealed class ResourceIndex : IReplicantIndex
     private readonly IReplicantTable _table;
     private readonly IGroupProgress _groups;
     private readonly RecordUpdater _updater;
+    private int _takenAlong;
 
     public ResourceIndex(string site, ProfileSet profiles, IReplicantTable table, IGroupProgress groups)
     {
@@ -51,7 +52,7 @@ internal sealed class ResourceIndex : IReplicantIndex
 
     /// <summary>Counts the changes of the table that no replay of a log would make again.</summary>
     public int UnloggedChanges =>
-        Differences.Changes + Unverified.Changes + Store.Runs.Changes + Handovers.Changes + Store.Reliances.Changes;
+        Differences.Changes + Unverified.Changes + Store.Runs.Changes + Handovers.Changes + Store.Reliances.Changes + _takenAlong;
 
     /// <summary>Whether the table may hold a replicant; false is certain.</summary>
     public bool Any => _table.Count > 0;
@@ -358,6 +359,13 @@ internal sealed class ResourceIndex : IReplicantIndex
 
     /// <inheritdoc cref="RecordUpdater.MarkTerminating"/>
     public void MarkTerminating(GroupId group, ReplicantKey key, OperationId createdBy) => _updater.MarkTerminating(group, key, createdBy);
+
+    /// <summary>Marks a replica as terminating since its container is deleted. Its own group's log says nothing of that.</summary>
+    public void MarkTakenAlong(ReplicantRecord record)
+    {
+        _updater.MarkTerminating(record.Group, record.Key, record.CreatedBy);
+        Interlocked.Increment(ref _takenAlong);
+    }
 
     /// <inheritdoc cref="RecordUpdater.RemoveTerminated"/>
     public void RemoveTerminated(GroupId group, ReplicantKey key, OperationId createdBy) =>

@@ -49,12 +49,15 @@ internal sealed class MergeProtocol : IReplicationProtocol
         _rosters = new(parts.Context, () => All.Select(static group => group.Roster), sites => Open(sites).Roster);
         Administration = new MergeAdministration(parts.Context.Site, this, _rosters);
         parts.Context.Events.Subscribe<ReplicaGone>(gone => FindGroup(gone.Replicant.Group)?.Deletions.NoteGone(gone.Replicant));
+        parts.Context.Events.Subscribe<ReplicaTakenAlong>(taken => FindGroup(taken.Replicant.Group)?.Deletions.NoteTakenAlong(taken));
     }
 
     /// <summary>The groups, in the order of their ids.</summary>
     public ImmutableArray<MergeGroup> All { get; private set; } = [];
 
     public required ReplicaChecks Checks { private get; init; }
+
+    public required PendingDeletions Deleted { private get; init; }
 
     public ConflictRestorer Restorer { get; }
 
@@ -151,7 +154,11 @@ internal sealed class MergeProtocol : IReplicationProtocol
             _parts.Context.Unreadable.RequireReadable(id);
             var writer = BinaryPrimitives.ReadInt64LittleEndian(_parts.Instance.Operations.Random());
             var store = new RecordStore(_parts.Context.Site, sites, _log, writer) { Incarnation = _storage.Incarnation };
-            var steps = new StepParts(_parts, store, _documents, _writer) { IsEqualElsewhereAsync = IsEqualElsewhereAsync };
+            var steps = new StepParts(_parts, store, _documents, _writer)
+            {
+                IsEqualElsewhereAsync = IsEqualElsewhereAsync,
+                Deleted = Deleted,
+            };
             var group = new MergeGroup(steps, TransferService.ClientOf(_parts.Context));
             if (_isStarted)
             {

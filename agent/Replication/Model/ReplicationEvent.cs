@@ -17,6 +17,9 @@ internal sealed record AttemptStarted(Operation Request, ReplicantRecord Replica
 /// <summary>This site's replica was deleted. <paramref name="Request"/> is null when it is not in memory.</summary>
 internal sealed record ReplicaDeleted(ReplicantRecord Replicant, Operation? Request, bool IsTerminating) : ReplicationEvent;
 
+/// <summary>This site's replica goes with a deleted container. <paramref name="Deletion"/> is null when it is not in memory.</summary>
+internal sealed record ReplicaTakenAlong(ReplicantRecord Replicant, ReplicantKey Container, Operation? Deletion) : ReplicationEvent;
+
 /// <summary>This site's terminating replica is gone, or has gone with its container.</summary>
 internal sealed record ReplicaGone(ReplicantRecord Replicant) : ReplicationEvent;
 

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text;
+using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
@@ -17,6 +18,7 @@ namespace Cheops.Agent.Replication.Reconciliation;
 internal sealed class PendingDeletions
 {
     private readonly ReplicationContext _context;
+    private readonly GroupRegistry _groups;
     private readonly ResourceIndex _index;
     private readonly LocalInstance _instance;
     private readonly WorkQueue<Watched> _queue;
@@ -31,9 +33,9 @@ internal sealed class PendingDeletions
         public static Watched Of(ReplicantRecord record) => new(record.Group, record.Key, record.CreatedBy);
     }
 
-    public PendingDeletions(ReplicationContext context, ResourceIndex index, LocalInstance instance)
+    public PendingDeletions(ReplicationContext context, GroupRegistry groups, ResourceIndex index, LocalInstance instance)
     {
-        (_context, _index, _instance) = (context, index, instance);
+        (_context, _groups, _index, _instance) = (context, groups, index, instance);
         _queue = context.NewQueue<Watched>(CheckAsync, new Backoff(Bounds.FollowPauseMinMs, Bounds.FollowPauseMaxMs), isConcurrent: true);
         _deleted = new(Bounds.DeletedKnownMax, TimeSpan.FromMilliseconds(Bounds.DeletedKnownTimeMs), context.Time);
         context.Events.Subscribe<ReplicaDeleted>(deleted =>
@@ -72,6 +74,19 @@ internal sealed class PendingDeletions
     public ReplicantRecord? FindDeleted(string service, ReadOnlySpan<byte> path) =>
         _deleted.MayHaveAny ? _deleted.Find($"{service} {Encoding.UTF8.GetString(path)}") : null;
 
+    /// <summary>
+    /// Watches what a deleted container holds of other groups, durably. A protocol that does not replay its deletions calls it before it
+    /// records one: after a crash, nothing else would say that those replicas have gone.
+    /// </summary>
+    /// <exception cref="IOException">The table cannot be written.</exception>
+    public async Task WatchOtherGroupsAsync(ReplicantRecord container, Operation deletion)
+    {
+        if (HoldingKindOf(container) is not { } kind) return;
+        var contents = ContentsOf(container, kind).FindAll(record => record.Group != container.Group);
+        foreach (var record in contents) WatchContent(record, container, deletion);
+        if (contents.Count > 0) await _groups.CheckpointAsync();
+    }
+
     private void NoteDeleted(ReplicantRecord record) => _deleted.Set($"{record.Key.Service} {record.Key.ItemPath()}", record);
 
     private void Watch(ReplicantRecord record, Operation? deletion)
@@ -82,12 +97,27 @@ internal sealed class PendingDeletions
 
     private async Task WatchContentsAsync(ReplicantRecord container, Operation? deletion)
     {
-        if (_context.ResourceOf(container) is not { } kind) return;
-        var profile = _context.ProfileOf(container.Key);
-        if (!kind.IsContainer() && !profile.Resources.Values.Any(other => other.IsPartOf(kind))) return;
+        if (HoldingKindOf(container) is not { } kind) return;
 
         // The event comes under a group's lock, and the index may read the disk.
         await Scheduling.Yield();
+        foreach (var record in ContentsOf(container, kind)) WatchContent(record, container, deletion);
+    }
+
+    private void WatchContent(ReplicantRecord content, ReplicantRecord container, Operation? deletion)
+    {
+        if (!content.IsTerminating) _context.Events.Publish(new ReplicaTakenAlong(content, container.Key, deletion));
+        _index.MarkTakenAlong(content);
+        Watch(content, deletion);
+    }
+
+    // Null for a kind whose deletion takes nothing along.
+    private ResourceProfile? HoldingKindOf(ReplicantRecord record) => _context.ResourceOf(record) is { } kind
+        && (kind.IsContainer() || _context.ProfileOf(record.Key).Resources.Values.Any(other => other.IsPartOf(kind))) ? kind : null;
+
+    private List<ReplicantRecord> ContentsOf(ReplicantRecord container, ResourceProfile kind)
+    {
+        var profile = _context.ProfileOf(container.Key);
         var (name, contents) = (container.LocalIds.GetValueOrDefault(_context.Site, container.Key.MetaId), new List<ReplicantRecord>());
         _index.Visit(record =>
         {
@@ -96,12 +126,7 @@ internal sealed class PendingDeletions
                 contents.Add(record);
             return true;
         });
-
-        foreach (var record in contents)
-        {
-            _index.MarkTerminating(record.Group, record.Key, record.CreatedBy);
-            Watch(record, deletion);
-        }
+        return contents;
 
         bool IsPart(ReplicantRecord record) =>
             _context.ResourceOf(record)?.IsPartOf(kind) == true

@@ -53,7 +53,9 @@ internal sealed class RecordEdit(MergeRecord record, string site, Dot last)
     }
 
     /// <summary>Records a change that this site's replica holds already.</summary>
-    public Change Make(Change change)
+    /// <param name="change">The change.</param>
+    /// <param name="mayRepeat">False if its request would do more to another replica than the change says.</param>
+    public Change Make(Change change, bool mayRepeat = true)
     {
         var isInsistence = change.Kind == ChangeKind.Insistence;
         var values = change.Values.RemoveAll(FillsUnset);
@@ -64,7 +66,7 @@ internal sealed class RecordEdit(MergeRecord record, string site, Dot last)
             Values = isInsistence ? ImmutableArray.CreateRange(values, static value => value.Marked(FieldMarks.Quiet)) : values,
             Stamp = Math.Max(Math.Max(record.HighestStamp, Progress.Stamp) + 1, isInsistence ? 0 : change.Author.AtUnixMs * 1000),
             Basis = Progress.Passed,
-            IsRepeatable = record.IsWhole(Progress) && !isInsistence,
+            IsRepeatable = record.IsWhole(Progress) && !isInsistence && mayRepeat,
             Creates = change.Creates.IsEmpty ? Replica?.Creates ?? [] : change.Creates,
         });
 

@@ -61,7 +61,7 @@ internal sealed class Deletions(StepParts parts)
 
                 var note =
                     parts.DocumentNote(edit, own, unseen[^1].Author, $"{deletion.Site} has deleted it") with { KeptBy = deletion.Author };
-                if (!edit.Record.Remarks.OfType<ConflictNote>().Any(known => known.Lost == note.Lost)) edit.Add(note);
+                AddOnce(edit, note);
                 foreach (var change in unseen)
                 {
                     foreach (var value in change.Values.Where(value => IsInDocument(value) && own.Fields.Shows(value)))
@@ -76,6 +76,25 @@ internal sealed class Deletions(StepParts parts)
             ? (await parts.Documents.ReadAnyhowAsync(replicant, reader)).Final().Document
             : null;
     }
+
+    /// <summary>Ends what a deletion has taken along of other groups. It comes before the deletion's own record.</summary>
+    /// <exception cref="IOException">It cannot be stored now.</exception>
+    public Task EndOtherGroupsAsync(RecordSlot slot, Operation deletion) =>
+        _store.ReplicantOf(slot) is { } deleted ? parts.Deleted.WatchOtherGroupsAsync(deleted, deletion) : Task.CompletedTask;
+
+    /// <summary>Keeps the document of a replica that goes with another group's container, if the deleting site lacked changes.</summary>
+    public void NoteTakenAlong(ReplicaTakenAlong taken) => _store.Edit(taken.Replicant.Key, edit =>
+    {
+        if (taken.Deletion is not { } deletion || edit.Record.LiveReplicaOf(_site) is not { Replicant.IsTerminating: false }) return;
+
+        // Each site speaks for its own users' changes. A site outside the group has seen nobody's.
+        var (seen, isOutside) = (edit.Record.ProgressOf(deletion.Origin), !_store.Sites.Contains(deletion.Origin));
+        if (edit.Record.Changes.LastOrDefault(change => isOutside || (change.Site == _site && !seen.Holds(change))) is not { } unseen)
+            return;
+
+        var note = parts.DocumentNote(edit, null, unseen.Author, $"{deletion.Origin} has deleted {taken.Container.DisplayPath()}");
+        AddOnce(edit, note with { KeptBy = new(deletion.UserName(), deletion.Origin, deletion.AtUnixMs) });
+    });
 
     /// <summary>Records that this site's replica was deleted.</summary>
     public void Drop(RecordEdit edit, Operation? request, bool isTerminating)
@@ -139,6 +158,11 @@ internal sealed class Deletions(StepParts parts)
 
     private IEnumerable<Change> UnsharedIn(MergeRecord record) =>
         record.Changes.Where(change => change.Site == _site && _store.Remaining.Any(site => !record.ProgressOf(site).Holds(change)));
+
+    private static void AddOnce(RecordEdit edit, ConflictNote note)
+    {
+        if (!edit.Record.Remarks.OfType<ConflictNote>().Any(known => known.Lost == note.Lost)) edit.Add(note);
+    }
 
     private static bool IsInDocument(Field value) => value is { IsQuiet: false, IsOpaque: false, IsWriteOnly: false };
 

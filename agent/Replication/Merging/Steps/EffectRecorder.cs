@@ -109,6 +109,7 @@ internal sealed class EffectRecorder(StepParts parts, Deletions deletions, Actio
             Touched = [.. effect?.Touched.Take(Bounds.MergeTouchedMax) ?? []],
             Manager = form.Manager,
         };
+        if (kind == ChangeKind.Deletion) await deletions.EndOtherGroupsAsync(slot, request);
         _store.Transact(() =>
         {
             if (change is not null && (slot.Record.ReplicaOf(_site) is not null || form.Shape.Kind.HasNoItems))
@@ -124,7 +125,7 @@ internal sealed class EffectRecorder(StepParts parts, Deletions deletions, Actio
         void Make(RecordEdit edit)
         {
             edit.Before = edit.Progress.Setbacks.IsEmpty ? null : form.Shape.Read(slot.Intent!.Before)?.Fields;
-            edit.Make(change!);
+            edit.Make(change!, mayRepeat: !CarriesDrift(slot, form, change!));
         }
     }
 
@@ -135,6 +136,17 @@ internal sealed class EffectRecorder(StepParts parts, Deletions deletions, Actio
         var earlier = edit.Replica?.Creates.RemoveAll(dot => !edit.Record.IsLive(dot)) ?? [];
         var own = replicant.WithReplicaOf(_site, replicant.LocalIds[_site], replicant.Identities.GetValueOrDefault(_site, ""));
         edit.Replica = new(own, earlier.Add(edit.Make(create).Dot));
+    }
+
+    // A request may send back what its replica has past the record. Repeated as it came, it would bring that to some sites only.
+    private bool CarriesDrift(RecordSlot slot, RequestForm form, Change change)
+    {
+        if (change.Values.IsEmpty || form is not { EditsItem: true, Sent: { } sent }) return false;
+        if (form.Shape.Read(slot.Intent!.Before) is not { } before) return false;
+
+        return WritePlans.OfDocument(slot.Record, _site, form.Shape, before, keepsActions: true).Values
+            .Select(static recorded => recorded.Path).Except(change.Values.Select(static value => value.Path))
+            .Any(path => before.Fields[path] is { } held ? sent.Fields.Shows(held) : form.Request.Method == "PUT");
     }
 
     private bool IsUpToDate(MergeRecord record) => record.LiveReplicaOf(_site) is not null && record.ProgressOf(_site) is var progress

@@ -200,6 +200,7 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
         using var contents = await parts.HoldContentsAsync(request);
         using (attempt.AllowFallback(request)) await deletions.KeepUnseenAsync(slot, change);
         var outcome = await attempt.SendAsync(request);
+        if (outcome is { Kind: OutcomeKind.Done }) await deletions.EndOtherGroupsAsync(slot, request);
         return attempt.End(outcome, edit => deletions.Drop(edit, request, outcome!.IsTerminating));
     }
 }

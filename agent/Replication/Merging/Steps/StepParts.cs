@@ -5,6 +5,7 @@ using Cheops.Agent.Replication.Merging.Documents;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
@@ -17,6 +18,8 @@ internal sealed record StepParts(ProtocolParts Shared, RecordStore Store, Replic
 
     /// <summary>Whether another site's replica equals this site's, as a check finds it.</summary>
     public required Func<ReplicantRecord, Task<bool>> IsEqualElsewhereAsync { get; init; }
+
+    public required PendingDeletions Deleted { get; init; }
 
     public LocalInstance Instance => Shared.Instance;
 
