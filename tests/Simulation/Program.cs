@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
+using Cheops.Tests.Simulation.Checkers;
 using Cheops.Tests.Simulation.Worlds;
 
 namespace Cheops.Tests.Simulation;
@@ -10,7 +11,8 @@ internal static class Program
 {
     private const string Help = """
         simulate [--seeds N] [--seed S] [--sites N] [--steps N] [--changes 0|1] [--neighbours 0|1] [--herds 0|1] [--merges 0|1]
-                 [--real-ids 0|1] [--offers 0|1] [--rights 0|1] [--strong 0|1] [--cascades 0|1] [--slow 0|1] [--no-extras] [--no-shrink]
+                 [--real-ids 0|1] [--offers 0|1] [--rights 0|1] [--strong 0|1] [--cascades 0|1] [--slow 0|1] [--mixed 0|1]
+                 [--no-extras] [--no-shrink]
         simulate --round-trips    counts those of writes through real Raft
 
           --seeds N    how many worlds, each from a seed of its own (default 100)
@@ -18,6 +20,7 @@ internal static class Program
           --sites N    how many sites, 2 to 50 (default: by the seed 3 to 5, now and then more)
           --steps N    how many requests clients make (default 60)
           --merges 1   runs worlds of &~ instead, which have none of the options with 0|1 below
+          --mixed 1    the same with &, && and &~ at once, changes of operator, only and deep
           --no-extras  a seed as it was before clients asked again (in seeds.txt: one without +)
           --changes 1  lets sites come and go in all worlds, 0 in none (default: in some, by the seed)
           --neighbours 1  gives sites a life of their own in all worlds without changes, 0 in none (default: in some, by the seed)
@@ -40,7 +43,7 @@ internal static class Program
             return 2;
         }
 
-        var failed = 0;
+        var (failed, allowed) = (0, new List<IReadOnlyDictionary<Allowance, int>>());
         var (simulated, watch) = (TimeSpan.Zero, Stopwatch.StartNew());
 
         // Each world is one thread's; they are told of in the order of their seeds.
@@ -56,12 +59,14 @@ internal static class Program
             var (scenario, outcome) = (told, found);
             Console.WriteLine(Report.Line(scenario, outcome, took));
             simulated += outcome.Simulated;
+            allowed.Add(outcome.Allowed);
             if (outcome.Violations.IsEmpty) continue;
             failed++;
             if (shrinks) (scenario, outcome) = Shrinker.Shrink(scenario, outcome, World.Run);
             Console.WriteLine(Report.Whole(scenario, outcome));
         }
 
+        Console.Write(Report.Allowed(allowed));
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
             $"{seeds} seeds, {failed} failed; {simulated.TotalMinutes:0} min simulated in {watch.Elapsed.TotalSeconds:0} s, {simulated / watch.Elapsed:0} times as fast as real time"));
@@ -99,6 +104,9 @@ internal static class Program
                     break;
                 case "--merges" when number is 0 or 1:
                     wishes = wishes with { Merges = number == 1 };
+                    break;
+                case "--mixed" when number is 0 or 1:
+                    wishes = wishes with { Mixed = number == 1 };
                     break;
                 case "--changes" when number is 0 or 1:
                     wishes = wishes with { Changes = number == 1 };

@@ -41,7 +41,7 @@ public sealed record BoxDone(long At, string Site, string Deed, bool IsTrial, bo
 /// The promises to people who have things of their own at a site: what has a replica's name is not the replica, what is only tried changes
 /// nothing, nobody gets more than a site gives them, and what a service finishes later is neither told too early nor lost.
 /// </summary>
-public sealed class BoxJudge
+public sealed class BoxJudge(Allowances allowances)
 {
     private readonly Dictionary<string, BoxDeed> _deeds = new(StringComparer.Ordinal);
     private readonly List<string> _order = [];
@@ -73,10 +73,13 @@ public sealed class BoxJudge
     /// <summary>What is wrong with telling at a moment that a deed is applied at a site; null for nothing.</summary>
     public string? JudgeApplied(string site, string deed, long now)
     {
-        if (Find(deed) is not { Act: not BoxAct.Remove } asked || IsDisturbed(site, asked.Box) || IsRemovedAfter(asked)) return null;
-        return _done.LastOrDefault(one => one.Site == site && one.Deed == deed) is not { } done ? $"{deed} is told as applied at {site}, whose service has not begun it"
+        if (Find(deed) is not { Act: not BoxAct.Remove } asked) return null;
+        var lie = _done.LastOrDefault(one => one.Site == site && one.Deed == deed) is not { } done ? $"{deed} is told as applied at {site}, whose service has not begun it"
             : done.EndsAt > now ? $"{deed} is told as applied at {site}, whose service has not finished it"
             : null;
+        return lie is null || IsDisturbed(site, asked) || allowances.Excuse(Allowance.BeingRemoved, deed, RemovalsAfter(asked).Any())
+            ? null
+            : lie;
     }
 
     /// <summary>What is broken when all has come to rest.</summary>
@@ -94,8 +97,8 @@ public sealed class BoxJudge
         foreach (var deed in _order.Select(id => _deeds[id]).Where(deed => deed.Told == Told.Accepted))
         {
             if (deed.IsAskable && deed.RefusedBy.Count > 0) yield return new Violation("asked first", $"{deed.Id} on {deed.Box} was accepted, and {string.Join(", ", deed.RefusedBy)} would have refused it");
-            if (IsRemovedAfter(deed)) continue;
-            foreach (var site in deed.Sites.Where(site => !deed.RefusedBy.Contains(site) && !IsDisturbed(site, deed.Box) && !IsDone(site, deed.Id) && deed.Act != BoxAct.Remove))
+            var lacking = deed.Sites.Except(deed.RefusedBy).Where(site => deed.Act != BoxAct.Remove && !IsDone(site, deed.Id));
+            foreach (var site in lacking.Where(site => !IsDisturbed(site, deed) && !IsRemovedAfter(deed)))
                 yield return new Violation("nothing sent too early is lost", $"{deed.Id} on {deed.Box} was accepted, and never carried out at {site}");
         }
     }
@@ -103,10 +106,15 @@ public sealed class BoxJudge
     private string NameOf(BoxDone done) => done.Deed.Length == 0 ? "an agent" : Find(done.Deed) is { } deed ? $"{deed.Id} on {deed.Box}" : done.Deed;
 
     // There may rightly be no replica: the site's people have one of their own, or it was refused there, or what was there before could not be removed.
-    private bool IsDisturbed(string site, string box) =>
-        _meddled.Contains((site, box)) || _deeds.Values.Any(deed => deed.Box == box && deed.Act != BoxAct.Change && deed.RefusedBy.Contains(site) && deed.Told != Told.Refused);
+    private bool IsDisturbed(string site, BoxDeed deed) =>
+        allowances.Excuse(Allowance.Meddled, deed.Id, _meddled.Contains((site, deed.Box)))
+        || allowances.Excuse(Allowance.NoReplica, deed.Id, _order.TakeWhile(id => id != deed.Id).Select(id => _deeds[id]).Any(earlier =>
+            earlier.Box == deed.Box && earlier is { Act: not BoxAct.Change, Told: not Told.Refused } && earlier.RefusedBy.Contains(site)));
 
     // Whoever removes something does not wait for what it was to become.
-    private bool IsRemovedAfter(BoxDeed deed) =>
-        _order.SkipWhile(id => id != deed.Id).Any(id => _deeds[id] is { Act: BoxAct.Remove, Told: not Told.Refused } later && later.Box == deed.Box);
+    private bool IsRemovedAfter(BoxDeed deed) => allowances.Excuse(Allowance.RemovedLater, deed.Id, RemovalsAfter(deed)
+        .Any(removal => removal.Told == Told.Accepted || removal.Sites.Any(site => IsDone(site, removal.Id))));
+
+    private IEnumerable<BoxDeed> RemovalsAfter(BoxDeed deed) => _order.SkipWhile(id => id != deed.Id).Select(id => _deeds[id])
+        .Where(later => later is { Act: BoxAct.Remove, Told: not Told.Refused } && later.Box == deed.Box);
 }

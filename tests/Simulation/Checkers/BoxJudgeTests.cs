@@ -3,7 +3,7 @@ namespace Cheops.Tests.Simulation.Checkers;
 /// <summary>Each promise about boxes, broken, and kept just so.</summary>
 public sealed class BoxJudgeTests
 {
-    private readonly BoxJudge _judge = new();
+    private readonly BoxJudge _judge = new(new());
 
     [Fact]
     public void What_is_done_everywhere_breaks_nothing()
@@ -69,6 +69,26 @@ public sealed class BoxJudgeTests
         Assert.Equal("nothing sent too early is lost", Assert.Single(_judge.Judge()).Promise);
         Ask("d2", BoxAct.Remove, Told.Accepted);
         Assert.Empty(_judge.Judge());
+    }
+
+    [Fact]
+    public void A_removal_that_nobody_has_executed_excuses_nothing()
+    {
+        Ask("d1", BoxAct.Make, Told.Accepted);
+        Do("A", "d1");
+        Ask("d2", BoxAct.Remove, Told.Nothing);
+        Assert.Equal("nothing sent too early is lost", Assert.Single(_judge.Judge()).Promise);
+        Do("A", "d2");
+        Assert.Empty(_judge.Judge());
+    }
+
+    [Fact]
+    public void A_refusal_excuses_nothing_that_came_before_it()
+    {
+        Ask("d1", BoxAct.Make, Told.Accepted);
+        Do("A", "d1");
+        Ask("d2", BoxAct.MakeUnwanted, Told.Nothing, "B");
+        Assert.Equal("nothing sent too early is lost", Assert.Single(_judge.Judge()).Promise);
     }
 
     [Fact]

@@ -54,13 +54,14 @@ public sealed class HerdJudge(string herd, IEnumerable<string> sites, bool isDiv
     private string? _moving;
     private bool _hasMoved;
 
+    /// <summary>Counts what it lets pass.</summary>
+    public Allowances Allowances { get; init; } = new();
+
     /// <summary>The sites where it is, as far as people were told.</summary>
     public IEnumerable<string> Sites => _weights[0].Select(one => one.Site);
 
     /// <summary>Whether it is there as far as its client can know.</summary>
     public bool IsThere => _deeds.LastOrDefault(deed => deed is { Act: HerdAct.Make, Told: Told.Accepted } or { Act: HerdAct.Remove, Told: not Told.Refused }) is { Act: HerdAct.Make };
-
-    private bool IsMoving => _moving is not null;
 
     private HerdDeed? LastMadeOrRemoved => _deeds.LastOrDefault(deed => deed is { Act: HerdAct.Make or HerdAct.Remove, Told: Told.Accepted });
 
@@ -116,7 +117,7 @@ public sealed class HerdJudge(string herd, IEnumerable<string> sites, bool isDiv
     {
         string[] sites = [.. Sites.Where(site => !lost.Contains(site))];
         var told = $"{herd} is {(shares.Count == 0 ? "nowhere" : string.Join(", ", shares.Select(one => $"{one.Heads} ({one.Mark}) at {one.Site}")))}";
-        if (!IsMoving && shares.Where(one => !sites.Contains(one.Site)).Select(one => one.Site).ToArray() is { Length: > 0 } others)
+        if (shares.Select(one => one.Site).Except(sites).Where(site => !IsMoving(site)).ToArray() is { Length: > 0 } others)
             yield return new Violation("nothing outside the scope", $"{told}; {string.Join(" and ", others)} should have nothing of it");
         if (shares.Count == 0)
         {
@@ -126,7 +127,7 @@ public sealed class HerdJudge(string herd, IEnumerable<string> sites, bool isDiv
 
         if (LastMadeOrRemoved is not { Act: HerdAct.Make } && !_deeds.Any(deed => deed is { Act: HerdAct.Make, Told: Told.Nothing }))
             yield return new Violation("what is removed is gone", told);
-        if (!IsMoving && sites.Except(shares.Select(one => one.Site)).ToArray() is { Length: > 0 } without)
+        if (sites.Except(shares.Select(one => one.Site)).Where(site => !IsMoving(site)).ToArray() is { Length: > 0 } without)
             yield return new Violation("shares are at all sites", $"{told}; {string.Join(" and ", without)} should have some");
         var marks = Possible(deed => deed.Marks).Select(deed => deed.Id).ToArray();
         if (shares.Select(one => one.Mark).Distinct().Count() > 1 || !marks.Contains(shares.First().Mark))
@@ -135,9 +136,11 @@ public sealed class HerdJudge(string herd, IEnumerable<string> sites, bool isDiv
         var totals = Possible(deed => deed.Counts).Select(deed => deed.Heads).Distinct().ToArray();
         if (isDivided ? !totals.Contains(shares.Sum(one => one.Heads)) : shares.Any(one => one.Heads != shares.First().Heads) || !totals.Contains(shares.First().Heads))
             yield return new Violation(isDivided ? "shares add up" : "all have the same", $"{told}; there should be {string.Join(" or ", totals)}");
-        else if (isDivided && !IsMoving && !_weights.Any(weights => Fit(For(weights, sites), shares, isOrdered: !_hasMoved)))
+        else if (isDivided && !_weights.Any(weights => Fit(For(weights, sites), shares, isOrdered: !_hasMoved)) && !IsMoving(_moving))
             yield return new Violation("weights hold", $"{told}; the weights are {string.Join(", ", For(_weights[0], sites).Select(one => $"{one.Site}={one.Weight}"))}");
     }
+
+    private bool IsMoving(string? site) => Allowances.Excuse(Allowance.MoveInDoubt, $"{herd} {site}", site is not null && site == _moving);
 
     // What was told last, and whatever nobody was told of.
     private IEnumerable<HerdDeed> Possible(Func<HerdDeed, bool> has)

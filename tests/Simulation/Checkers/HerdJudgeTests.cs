@@ -70,6 +70,15 @@ public sealed class HerdJudgeTests
     }
 
     [Fact]
+    public void A_move_in_doubt_excuses_only_its_own_site()
+    {
+        Ask(HerdAct.Make, 4, Told.Accepted);
+        _judge.OnMoving("C");
+        Assert.Empty(Broken("2 at A, 1 at B, 1 at C"));
+        Assert.Equal(["shares are at all sites"], Broken("3 at A, 1 at C"));
+    }
+
+    [Fact]
     public void What_was_removed_is_gone_unless_nobody_was_told()
     {
         Ask(HerdAct.Make, 2, Told.Accepted);

@@ -18,6 +18,9 @@ public sealed record JoinedList(IReadOnlyList<string> Names, IReadOnlyCollection
 {
     /// <summary>What came to a site or left one meanwhile, or just before, so that the sites do not know of each other's yet.</summary>
     public IReadOnlySet<string> Moving { get; init; } = new HashSet<string>();
+
+    /// <summary>Counts what its judge lets pass.</summary>
+    public Allowances Allowances { get; init; } = new();
 }
 
 /// <summary>Whether a list of several sites has everything once, and nothing else.</summary>
@@ -28,15 +31,18 @@ public static class ListJudge
     /// <param name="there">What was where.</param>
     public static IEnumerable<Violation> Judge(JoinedList list, IReadOnlyCollection<Presence> there)
     {
-        foreach (var twice in list.Names.CountBy(name => name).Where(one => one.Value > 1 && !list.Moving.Contains(one.Key))) yield return new Violation("a list has nothing twice", $"{twice.Key} stands {twice.Value} times in the list of {Text(list)}");
+        foreach (var twice in list.Names.CountBy(name => name).Where(one => one.Value > 1 && !IsMoving(list, one.Key))) yield return new Violation("a list has nothing twice", $"{twice.Key} stands {twice.Value} times in the list of {Text(list)}");
 
         var possible = there.Where(one => list.Scope.Contains(one.Site) && one.Until >= list.AskedAt && one.From <= list.EndedAt).ToArray();
         foreach (var other in list.Names.Except(possible.Select(one => one.Name))) yield return new Violation("a list has nothing from outside its scope", $"{other} stands in the list of {Text(list)}, which do not have it");
         if (!list.IsWhole) yield break;
 
-        foreach (var lacking in possible.Where(one => !list.Missing.Contains(one.Site) && one.From < list.AskedAt && one.Until > list.EndedAt && !list.Moving.Contains(one.Name)).GroupBy(one => one.Name).Where(one => !list.Names.Contains(one.Key)))
+        foreach (var lacking in possible.Where(one => !list.Missing.Contains(one.Site) && one.From < list.AskedAt && one.Until > list.EndedAt).GroupBy(one => one.Name).Where(one => !list.Names.Contains(one.Key) && !IsMoving(list, one.Key)))
             yield return new Violation("a list lacks nothing", $"{lacking.Key} is at {string.Join(" and ", lacking.Select(one => one.Site))}, and does not stand in the list of {Text(list)}");
     }
+
+    private static bool IsMoving(JoinedList list, string name) =>
+        list.Allowances.Excuse(Allowance.ListedWhileMoving, $"{name} {list.AskedAt}", list.Moving.Contains(name));
 
     private static string Text(JoinedList list) => string.Join(" % ", list.Scope) + (list.Missing.Count > 0 ? $" without {string.Join(", ", list.Missing)}" : "");
 }

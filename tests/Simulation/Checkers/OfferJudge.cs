@@ -33,7 +33,7 @@ public sealed record OfferDeed(string Id, string Offer, OfferAct Act, IReadOnlyL
 /// The promises about what each site issues for itself: a number names the same vendor wherever an offer is, each site accepts a change
 /// whatever its own revision is, and a stale revision changes nothing.
 /// </summary>
-public sealed class OfferJudge
+public sealed class OfferJudge(Allowances allowances)
 {
     private readonly List<OfferDeed> _deeds = [];
     private readonly HashSet<(string Site, string Deed)> _done = [];
@@ -79,9 +79,13 @@ public sealed class OfferJudge
     private bool MayLack(string site, int at)
     {
         var (deed, earlier) = (_deeds[at], _deeds.Take(at).Where(one => one.Offer == _deeds[at].Offer && one.Told != Told.Refused));
-        return deed.Unfit.Contains(site)
-            || earlier.Any(one => one.Act != OfferAct.Change && !IsDone(site, one.Id) && !one.IsStale)
-            || earlier.Any(one => one.Act == OfferAct.Remove && one.Told != Told.Accepted && IsDone(site, one.Id))
-            || _deeds.Skip(at + 1).Any(one => one.Offer == deed.Offer && one is { Act: OfferAct.Remove, Told: not Told.Refused });
+        var hasNoReplica = earlier.Any(one => one.Act != OfferAct.Change && !IsDone(site, one.Id) && !one.IsStale && HasHappened(one))
+            || earlier.Any(one => one.Act == OfferAct.Remove && one.Told != Told.Accepted && IsDone(site, one.Id));
+        var isRemoved = _deeds.Skip(at + 1).Any(one => one.Offer == deed.Offer && one.Act == OfferAct.Remove && HasHappened(one));
+        return allowances.Excuse(Allowance.Unfit, deed.Id, deed.Unfit.Contains(site))
+            || allowances.Excuse(Allowance.NoReplica, deed.Id, hasNoReplica)
+            || allowances.Excuse(Allowance.RemovedLater, deed.Id, isRemoved);
     }
+
+    private bool HasHappened(OfferDeed deed) => deed.Told == Told.Accepted || deed.Sites.Any(site => IsDone(site, deed.Id));
 }

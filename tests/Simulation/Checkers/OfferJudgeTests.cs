@@ -3,7 +3,7 @@ namespace Cheops.Tests.Simulation.Checkers;
 /// <summary>Each promise about offers, broken, and kept just so.</summary>
 public sealed class OfferJudgeTests
 {
-    private readonly OfferJudge _judge = new();
+    private readonly OfferJudge _judge = new(new());
 
     private void Add(
         string id, OfferAct act, Told told, string doneAt, bool isStale = false, bool isAskable = false, string[]? unfit = null)
@@ -33,6 +33,16 @@ public sealed class OfferJudgeTests
         AssertBroken("each site gets its own revision");
         Add("o4", OfferAct.Remove, Told.Accepted, "AB");
         AssertBroken();
+    }
+
+    [Fact]
+    public void A_removal_that_nobody_has_executed_excuses_nothing()
+    {
+        Add("o1", OfferAct.Make, Told.Accepted, "AB");
+        Add("o2", OfferAct.Remove, Told.Nothing, "");
+        Add("o3", OfferAct.Change, Told.Accepted, "A");
+        Add("o4", OfferAct.Remove, Told.Nothing, "");
+        AssertBroken("each site gets its own revision");
     }
 
     [Theory]

@@ -17,7 +17,7 @@ internal static class Documents
                 foreach (var element in list) fields[$"{name}[{element!["name"]}]"] = $"{element["value"]}";
                 if (list.Count > 0) fields[MergeHistory.Order] = string.Join(',', list.Select(element => element!["name"]));
             }
-            else if (name != Stores.Tuned)
+            else if (name is not (Stores.Tuned or Stores.Own))
             {
                 fields[name] = $"{value}";
             }

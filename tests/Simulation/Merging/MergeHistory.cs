@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Fields = System.Collections.Generic.IReadOnlyDictionary<string, string>;
 
 namespace Cheops.Tests.Simulation.Merging;
@@ -39,7 +40,7 @@ internal enum Effect
     Delete,
 }
 
-/// <summary>A resource that users replicate with <c>&amp;~</c>.</summary>
+/// <summary>A resource that users replicate.</summary>
 internal sealed record Item(string Name, Usage Usage, IReadOnlyList<string> Sites)
 {
     /// <summary>The item that holds it, if any.</summary>
@@ -47,6 +48,12 @@ internal sealed record Item(string Name, Usage Usage, IReadOnlyList<string> Site
 
     /// <summary>Whether each change is made on a replica that has all earlier ones.</summary>
     public bool IsSequential { get; init; }
+
+    /// <summary>The operator with which it is created.</summary>
+    public string Operator { get; init; } = "&~";
+
+    /// <summary>Of a container: whether it is one site's own, until <c>deep</c> creates an item in it.</summary>
+    public bool IsNeed { get; init; }
 }
 
 /// <summary>A client's request.</summary>
@@ -57,7 +64,26 @@ internal sealed record ItemRequest(string Id, string Item, string Site, string U
 
     public long AnsweredAtMs { get; set; }
 
+    /// <summary>The site that its scope <c>only</c> names; null for a common change.</summary>
+    public string? OnlyAt { get; init; }
+
     public bool IsAcknowledged => Status is >= 200 and < 300;
+}
+
+/// <summary>A client has read how often an item was incremented.</summary>
+internal sealed record ItemRead(string Item, string Site, long AtMs, long AnsweredAtMs, int Count);
+
+/// <summary>A person's <c>cheops replicants mode</c>.</summary>
+internal sealed record ModeChange(string Item, string Operator, long AtMs)
+{
+    /// <summary>The status of the response; 0 without one.</summary>
+    public int Status { get; set; }
+
+    /// <summary>Without a response, the time after which no agent begins it any more.</summary>
+    public long AnsweredAtMs { get; set; } = AtMs + 70_000;
+
+    /// <summary>The response's body.</summary>
+    public string Told { get; set; } = "";
 }
 
 /// <summary>A write that a service has executed. A resource that does not exist has no fields.</summary>
@@ -66,12 +92,32 @@ internal sealed record ItemWrite(string Site, string Item, string User, string R
     /// <summary>The requests of which the links could have told this site by then.</summary>
     public IReadOnlyCollection<string> MayKnow { get; init; } = [];
 
+    /// <summary>The value of <see cref="Stores.Own"/> afterwards, which the fields leave out.</summary>
+    public string? Own { get; init; }
+
     public IEnumerable<string> Changed =>
         Before.Keys.Union(After.Keys).Where(name => Before.GetValueOrDefault(name) != After.GetValueOrDefault(name));
 }
 
 /// <summary>A conflict as the API lists it.</summary>
-internal sealed record ToldConflict(string Id, string Kind, string Field, string Lost);
+internal sealed record ToldConflict(string Id, string Kind, string Field, string Lost)
+{
+    /// <summary>The user and the site of what has lost, as <c>ann@Site1</c>. Without an identity service the user is empty.</summary>
+    public string Author { get; init; } = "";
+
+    /// <summary>The id of the request that an action's conflict names; null for another kind.</summary>
+    public string? Request => Kind == "action" && Lost.Split("?request=") is [_, var rest, ..] ? rest.Split(' ', '"', '&')[0] : null;
+
+    /// <summary>The fields of a document's conflict; null for another kind.</summary>
+    public Fields? Document => Kind == "document" ? Documents.FieldsOf(JsonNode.Parse(Lost)!["spec"]) : null;
+
+    /// <summary>Whether it is of a field, or of the list or element that holds the field.</summary>
+    public bool IsOf(string name) => Kind == "field" && (name.Split('[', ']') is [var list, var key, _]
+        ? Field == $"spec.{list}" || Field.StartsWith($"spec.{list}[name={key}]", StringComparison.Ordinal)
+        : Field == name || Field == $"spec.{name}");
+
+    public override string ToString() => $"{Kind} {Field} {Lost} of {Author}";
+}
 
 /// <summary>What a site holds and tells of an item at rest.</summary>
 internal sealed record ItemAtRest(string Site, Fields Replica, IReadOnlyList<ToldConflict> Conflicts)
@@ -81,6 +127,12 @@ internal sealed record ItemAtRest(string Site, Fields Replica, IReadOnlyList<Tol
 
     /// <summary>Whether the API says that this replica differs, is missing, or has failed.</summary>
     public bool IsToldApart { get; init; }
+
+    /// <summary>The operator that the API lists; null without a replicant.</summary>
+    public string? Operator { get; init; }
+
+    /// <summary>The value of <see cref="Stores.Own"/>.</summary>
+    public string? Own { get; init; }
 }
 
 /// <summary>All that clients and services saw, in its order.</summary>
@@ -104,6 +156,10 @@ internal sealed class MergeHistory
     public List<ItemRequest> Requests { get; } = [];
 
     public List<ItemWrite> Writes { get; } = [];
+
+    public List<ItemRead> Reads { get; } = [];
+
+    public List<ModeChange> Modes { get; } = [];
 
     /// <summary>The sites that have lost their disks, and when.</summary>
     public Dictionary<string, long> LostAtMs { get; } = [];

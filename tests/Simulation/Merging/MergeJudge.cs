@@ -22,15 +22,16 @@ internal sealed class MergeJudge
     private readonly MergeHistory _history;
     private readonly Item _item;
     private readonly IReadOnlyList<ItemAtRest> _sites;
+    private readonly Allowances _allowances;
     private readonly Dictionary<string, ItemRequest> _requests;
     private readonly List<ItemWrite> _writes;
 
     // The first write for each request is the user's own. Agents have made all others.
     private readonly List<ItemWrite> _originals;
 
-    public MergeJudge(MergeHistory history, Item item, IReadOnlyList<ItemAtRest> sites)
+    public MergeJudge(MergeHistory history, Item item, IReadOnlyList<ItemAtRest> sites, Allowances allowances)
     {
-        (_history, _item, _sites) = (history, item, sites);
+        (_history, _item, _sites, _allowances) = (history, item, sites, allowances);
         _requests = history.Requests.ToDictionary(request => request.Id);
         _writes = history.Writes.FindAll(write => write.Item == item.Name);
         var first = history.Writes.DistinctBy(write => write.Request).ToDictionary(write => write.Request, write => write.Site);
@@ -44,9 +45,7 @@ internal sealed class MergeJudge
 
     private IEnumerable<ItemAtRest> InStep => _sites.Where(site => !site.IsToldApart);
 
-    // A resource of which only a lost disk knew is its site's own. So is one whose create is told as in doubt.
-    private IEnumerable<ItemAtRest> Replicas => InStep.Where(site =>
-        site.IsListed || site.Replica.Count == 0 || !(_history.LostAtMs.ContainsKey(site.Site) || Conflicts.Any(IsDoubt)));
+    private IEnumerable<ItemAtRest> Replicas => InStep.Where(site => site.IsListed || site.Replica.Count == 0 || !IsOwn(site));
 
     private IReadOnlyList<ToldConflict> Conflicts => _sites[0].Conflicts;
 
@@ -55,26 +54,26 @@ internal sealed class MergeJudge
     private bool WasDeleted =>
         _history.Writes.Exists(write => write.Effect == Effect.Delete && (write.Item == _item.Name || write.Item == _item.Container));
 
-    // Such a site cannot see the item. It goes with its container, as each site's own resources do.
-    private bool IsDeletedFromOutside => _history.Writes.Exists(write => write.Effect == Effect.Delete && write.Item == _item.Container
-        && _requests.TryGetValue(write.Request, out var request) && !_item.Sites.Contains(request.Site));
+    private bool WasContainerDeleted => _history.Writes.Exists(write => write.Effect == Effect.Delete && write.Item == _item.Container);
 
     // Clients change one field at a time, so any more were changed by a request from a stale read.
-    private bool HasStaleWrite =>
-        _originals.Exists(write => write.Effect == Effect.Change && write.Changed.Count(name => name != MergeHistory.Order) > 1);
+    private IEnumerable<ItemWrite> StaleWrites =>
+        _originals.Where(write => write.Effect == Effect.Change && write.Changed.Count(name => name != MergeHistory.Order) > 1);
 
     private bool IsCountSet => _originals.Exists(write => write.Effect == Effect.Change && write.Changed.Contains(MergeHistory.Count));
 
     // No site has a reason to insist, and there is one create.
     private bool MergesFreely => _item.Usage is Usage.OwnFields or Usage.SameFields && !HasLostData;
 
-    /// <summary>The promises that are broken.</summary>
+    /// <summary>The promises that are broken, of those that every operator makes.</summary>
     public IEnumerable<Violation> Judge() =>
     [
         .. JudgeEquality(), .. Broken(Kept, Losses()), .. Broken(NoConflict, NeedlessConflicts()), .. Broken(Once, WrongActions()),
         .. Broken(Deleted, WrongDeletions()), .. Broken(Forward, StepsBack()), .. Broken(AsUser, WrongWriters().Concat(EarlyActions())),
-        .. Broken(Alone, Waits()),
     ];
+
+    /// <summary>Judges whether each site has answered by itself.</summary>
+    public IEnumerable<Violation> JudgeWaits() => Broken(Alone, Waits());
 
     /// <summary>Judges only whether the sites are equal.</summary>
     public IEnumerable<Violation> JudgeEquality() => Broken(Equal, Differences());
@@ -96,22 +95,41 @@ internal sealed class MergeJudge
             yield return $"{site.Site} stays apart with {Show(site.Replica)}, though its service would take the merge";
     }
 
-    private bool IsDoubt(ToldConflict conflict) =>
-        conflict.Kind == "action" && _item.Sites.Any(_history.Troubled.Contains)
-            && (conflict.Lost.Contains("items?", StringComparison.Ordinal)
-            || _history.Requests.Exists(request => request.Item == _item.Name && request.Status is 0 or >= 500));
+    private bool Excuse(Allowance name, string request, bool applies) => _allowances.Excuse(name, request, applies);
 
-    // What a controller writes between the two reads around an action is taken for that action's.
-    private bool HasCause(ToldConflict conflict) => IsDoubt(conflict)
-        || (conflict.Kind == "field" && HasStaleWrite && !_item.IsSequential)
-        || (conflict.Field == "spec.tuned" && _writes.Exists(write => write.Effect == Effect.Action));
+    private bool IsOwn(ItemAtRest site)
+    {
+        var create = site.Replica[MergeHistory.Birth];
+        var isForgotten = _history.LostAtMs.GetValueOrDefault(site.Site, -1) >= _requests[create].AtMs;
+        return Excuse(Allowance.OwnAfterLoss, create, isForgotten)
+            || Excuse(Allowance.OwnAfterDoubt, create, Conflicts.Any(conflict => conflict.Request == create && IsDoubt(conflict)));
+    }
 
-    private bool MayStayApart(string site) => _history.LostAtMs.ContainsKey(site)
-        || (_item.Usage is Usage.Unwanted or Usage.Taken && site == _item.Sites[^1]);
+    // A request's own site may lose its response. Any site may lose that of a create.
+    private bool IsDoubt(ToldConflict conflict) => _requests.GetValueOrDefault(conflict.Request ?? "") is { } request
+        && ((request.Status is 0 or >= 500 && _history.Troubled.Contains(request.Site))
+            || (_originals.Exists(write => write.Request == request.Id && write.Effect == Effect.Create)
+                && _item.Sites.Any(_history.Troubled.Contains)));
+
+    private bool HasCause(ToldConflict conflict)
+    {
+        var isOfStaleWrite = !_item.IsSequential && StaleWrites.Any(write => write.Changed.Any(conflict.IsOf));
+        var isOfController = conflict.IsOf(Stores.Tuned) && _writes.Exists(write => write.Effect == Effect.Action);
+        return Excuse(Allowance.ConflictOfDoubt, conflict.Id, IsDoubt(conflict))
+            || Excuse(Allowance.ConflictOfStaleWrite, conflict.Id, isOfStaleWrite)
+            || Excuse(Allowance.ConflictOfController, conflict.Id, isOfController)
+            || IsOutOfTurn(conflict.Id);
+    }
+
+    private bool IsOutOfTurn(string request) =>
+        Excuse(Allowance.ConflictAfterLoss, request, HasLostData) || Excuse(Allowance.ConflictWithContainer, request, WasContainerDeleted);
+
+    private bool MayStayApart(string site) => Excuse(Allowance.ToldApart, $"{_item.Name} {site}", _history.LostAtMs.ContainsKey(site)
+        || (_item.Usage is Usage.Unwanted or Usage.Taken && site == _item.Sites[^1]));
 
     private IEnumerable<string> Losses() =>
         from write in Acknowledged
-        where write.Effect is Effect.Create or Effect.Change && !IsDeletedFromOutside
+        where write.Effect is Effect.Create or Effect.Change
         from name in write.Changed
         where IsValue(write, name) && !IsKept(write, name) && !IsLostWithDisk(write, name)
         select $"{name} = {write.After.GetValueOrDefault(name, "(removed)")} of {write.Request} does not show, and is no conflict";
@@ -123,26 +141,33 @@ internal sealed class MergeJudge
     private bool IsKept(ItemWrite write, string name)
     {
         var value = write.After.GetValueOrDefault(name);
-        if (_sites.Any(site => site.Replica.GetValueOrDefault(name) == value)) return true;
+        if (_sites.Any(site => site.Replica.Count > 0 && site.Replica.GetValueOrDefault(name) == value)) return true;
         var replacing = _writes.Skip(_writes.IndexOf(write) + 1).Where(one => one.Effect == Effect.Action || _originals.Contains(one));
         var seeing = replacing.Where(later => later.Before.GetValueOrDefault(name) == value);
         if (seeing.Any(later => later.Effect == Effect.Delete || later.Changed.Contains(name))) return true;
-        return Conflicts.Any(conflict => value is null
-            ? conflict.Kind == "document" || conflict.Lost == "(removed)"
-            : Regex.IsMatch(conflict.Lost, $@"(\b|u0022){value}\b"));
+        return value is null ? Excuse(Allowance.RemovalTold, write.Request, IsRemovalTold(write, name)) : IsTold(name, value);
     }
 
-    private bool IsLostWithDisk(ItemWrite write, string name) =>
+    private bool IsTold(string name, string value) => Conflicts.Any(conflict => conflict.Document?.GetValueOrDefault(name) == value
+        || (conflict.IsOf(name) && Regex.IsMatch(conflict.Lost, $@"(\b|u0022){value}\b")));
+
+    // Equal conflicts show once, so the one that shows may be of another request that has removed the same field.
+    private bool IsRemovalTold(ItemWrite write, string name) => Conflicts.Any(conflict => conflict.Document is { } document
+        ? document.GetValueOrDefault(MergeHistory.Birth) == write.After[MergeHistory.Birth] && !document.ContainsKey(name)
+        : conflict.IsOf(name) && conflict.Lost is "(removed)" or "[]");
+
+    private bool IsLostWithDisk(ItemWrite write, string name) => Excuse(
+        Allowance.LostWithDisk,
+        write.Request,
         _history.LostAtMs.GetValueOrDefault(write.Site, -1) >= _requests[write.Request].AtMs && !_writes.Exists(copy =>
-            copy.Site != write.Site && copy.Request == write.Request && copy.Changed.Contains(name));
+            copy.Site != write.Site && copy.Request == write.Request && copy.Changed.Contains(name)));
 
     private IEnumerable<string> NeedlessConflicts()
     {
-        if (HasLostData || (_item.Container is not null && WasDeleted)) yield break;
         if (!_item.IsSequential && _item.Usage != Usage.OwnFields) yield break;
         foreach (var conflict in Conflicts.Where(one => !HasCause(one))) yield return $"no changes have met, and there is {conflict}";
         if (!_item.IsSequential || !Acknowledged.Any() || _item.Usage == Usage.Unwanted || _originals is not [.., var last]) yield break;
-        foreach (var site in Replicas.Where(site => Show(site.Replica) != Show(last.After)))
+        foreach (var site in Replicas.Where(site => Show(site.Replica) != Show(last.After) && !IsOutOfTurn(last.Request)))
             yield return $"the last change left {Show(last.After)}, and {site.Site} has {Show(site.Replica)}";
     }
 
@@ -150,39 +175,47 @@ internal sealed class MergeJudge
     {
         var runs = _writes.Where(write => write.Effect == Effect.Action).ToLookup(write => (write.Request, write.Site));
         foreach (var run in runs.Where(run => run.Count() > 1)) yield return $"{run.Key.Request} ran {run.Count()} times at {run.Key.Site}";
-        if (WasDeleted) yield break;
-        var actions = Acknowledged.Where(write => write.Effect == Effect.Action && !_history.LostAtMs.ContainsKey(write.Site)).ToList();
         var increments = _originals.Count(write => write.Effect == Effect.Action && write.Changed.Contains(MergeHistory.Count));
-        var sure = actions.Count(write => write.Changed.Contains(MergeHistory.Count));
         foreach (var site in InStep.Where(site => site.Replica.Count > 0 && !_history.LostAtMs.ContainsKey(site.Site)))
         {
-            foreach (var action in actions.Where(action => !runs.Contains((action.Request, site.Site))))
+            var actions = Acknowledged
+                .Where(write => write.Effect == Effect.Action && write.After[MergeHistory.Birth] == site.Replica[MergeHistory.Birth])
+                .Where(write => runs.Contains((write.Request, site.Site)) || !IsActionLostWithDisk(write)).ToList();
+            foreach (var action in actions.Select(action => action.Request).Where(action => !runs.Contains((action, site.Site))))
             {
-                if (!Conflicts.Any(conflict => conflict.Kind == "action"))
-                    yield return $"{action.Request} did not run at {site.Site}, and nobody is told";
+                if (!Excuse(Allowance.ActionTold, action, Conflicts.Any(conflict => conflict.Request == action)))
+                    yield return $"{action} did not run at {site.Site}, and nobody is told";
             }
 
             if (IsCountSet) continue;
+            var sure = actions.Count(write => write.Changed.Contains(MergeHistory.Count));
             var count = int.Parse(site.Replica[MergeHistory.Count], CultureInfo.InvariantCulture);
             if (count < sure || count > increments) yield return $"{site.Site} counts {count} after {sure} to {increments} increments";
         }
     }
 
+    private bool IsActionLostWithDisk(ItemWrite action) => IsLostWithDisk(action, action.Changed.FirstOrDefault(MergeHistory.Count));
+
     private IEnumerable<string> WrongDeletions()
     {
-        foreach (var deletion in Acknowledged.Where(write => write.Effect == Effect.Delete && !IsLostWithDisk(write, MergeHistory.Birth)))
+        foreach (var deletion in Acknowledged.Where(write => write.Effect == Effect.Delete))
         {
             var birth = deletion.Before[MergeHistory.Birth];
             var returns = _writes.Skip(_writes.IndexOf(deletion)).Where(write => write.Site == deletion.Site).Select(write => write.After);
             var held = InStep.Where(site => site.IsListed).Select(site => site.Replica).Concat(HasLostData ? [] : returns);
-            if (held.Any(replica => replica.GetValueOrDefault(MergeHistory.Birth) == birth))
+            if (held.Any(replica => replica.GetValueOrDefault(MergeHistory.Birth) == birth)
+                && !IsLostWithDisk(deletion, MergeHistory.Birth))
+            {
                 yield return $"{deletion.Request} deleted what {birth} created, and it is back";
+            }
         }
 
-        if (_sites.Any(site => site.Replica.Count > 0) || (_item.Container is not null && WasDeleted)) yield break;
-        foreach (var create in Acknowledged.Where(write => write.Effect == Effect.Create && !IsLostWithDisk(write, MergeHistory.Birth)))
+        if (_sites.Any(site => site.Replica.Count > 0)) yield break;
+        foreach (var create in Acknowledged.Where(write => write.Effect == Effect.Create))
         {
-            if (!_originals.Exists(write => write.Effect == Effect.Delete && write.MayKnow.Contains(create.Request)))
+            if (_originals.Exists(write => write.Effect == Effect.Delete && write.MayKnow.Contains(create.Request))) continue;
+            if (IsLostWithDisk(create, MergeHistory.Birth)) continue;
+            if (!Excuse(Allowance.CreateTold, create.Request, WasContainerDeleted && IsKept(create, MergeHistory.Birth)))
                 yield return $"what {create.Request} created is gone, and no deletion knew of it";
         }
     }
@@ -193,8 +226,9 @@ internal sealed class MergeJudge
         foreach (var (copy, name, value) in CopiedValues())
         {
             var held = _writes.Take(_writes.IndexOf(copy)).Where(write => write.Site == copy.Site);
-            if (name == "power" && HasStaleWrite) continue;
-            if (!name.Contains('[') && AuthorsOf(name, value).Count() == 1 && held.Any(one => one.Before.GetValueOrDefault(name) == value))
+            if (name.Contains('[') || AuthorsOf(name, value).Count() != 1) continue;
+            if (!held.Any(one => one.Before.GetValueOrDefault(name) == value)) continue;
+            if (!Excuse(Allowance.StaleSetter, copy.Request, name == "power" && StaleWrites.Any(write => write.Changed.Contains(name))))
                 yield return $"{name} went back to {value} at {copy.Site}";
         }
 
@@ -228,20 +262,19 @@ internal sealed class MergeJudge
             yield return $"{write.Request} was written at {write.Site}, outside the scope";
         foreach (var copy in Copies)
         {
-            // After a loss of data, no user's request may be left to write as.
             var isForeign = _requests.TryGetValue(copy.Request, out var request) && request.User != copy.User;
-            if (isForeign || copy.User == MergeHistory.Controller || (copy.User == MergeHistory.Agent && !HasLostData))
+            var isOfAgent = copy.User == MergeHistory.Agent && !Excuse(Allowance.AgentAfterLoss, $"{copy.Item} {copy.Site}", HasLostData);
+            if (isForeign || copy.User == MergeHistory.Controller || isOfAgent)
                 yield return $"an agent wrote {copy.Request} as {copy.User} at {copy.Site}";
         }
 
         if (!MergesFreely) yield break;
         foreach (var (copy, name, value) in CopiedValues())
         {
-            // An element that a user adds anew gets back the newer values within it.
+            if (AuthorsOf(name, value).Any(author => author.User == copy.User)) continue;
             var isAdded = name.Contains('[') && _originals.Exists(write => write.Request == copy.Request && write.Changed.Contains(name)
                 && !write.Before.ContainsKey(name));
-            if (isAdded && AuthorsOf(name, value).Any()) continue;
-            if (AuthorsOf(name, value).All(author => author.User != copy.User))
+            if (!Excuse(Allowance.ElementAddedAnew, copy.Request, isAdded && AuthorsOf(name, value).Any()))
                 yield return $"{name} = {value} was written at {copy.Site} as {copy.User}, who never set it";
         }
     }
@@ -262,8 +295,8 @@ internal sealed class MergeJudge
     private IEnumerable<string> Waits() =>
         from request in _history.Requests
         where request.Item == _item.Name && _item.Sites.Contains(request.Site) && !_history.Troubled.Contains(request.Site)
-        let meetsDeletion = request.Status == 503 && _item.Container is not null && WasDeleted
-        where (request.Status is 0 or >= 500 && !meetsDeletion) || request.AnsweredAtMs - request.AtMs > AnswerMaxMs
+        where request.AnsweredAtMs - request.AtMs > AnswerMaxMs
+            || (request.Status is 0 or >= 500 && !Excuse(Allowance.MeetsDeletion, request.Id, request.Status == 503 && WasContainerDeleted))
         select $"{request.Id} got {request.Status} at {request.Site} after {request.AnsweredAtMs - request.AtMs} ms";
 
     private static string Show(IReadOnlyDictionary<string, string> fields) =>

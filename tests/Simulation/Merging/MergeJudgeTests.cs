@@ -1,3 +1,5 @@
+using Cheops.Tests.Simulation.Checkers;
+
 namespace Cheops.Tests.Simulation.Merging;
 
 /// <summary>Each lie that <see cref="MergeJudge"/> is to find, and the truth next to it. The item begins at sites A and B.</summary>
@@ -6,6 +8,7 @@ public sealed class MergeJudgeTests
     private readonly MergeHistory _history = new();
     private readonly Dictionary<string, Dictionary<string, string>> _replicas = new() { ["A"] = [], ["B"] = [] };
     private readonly List<ToldConflict> _conflicts = [];
+    private readonly Allowances _allowances = new();
     private Item _item = new("item", Usage.SameFields, ["A", "B"]);
 
     public MergeJudgeTests() => Write("AB", "m1", "birth=m1 a=m1 count=0", Effect.Create);
@@ -40,6 +43,58 @@ public sealed class MergeJudgeTests
         Assert.Empty(Broken());
     }
 
+    [Theory]
+    [InlineData("field", "spec.b", "\"m2\"", false)]
+    [InlineData("action", "", "\"PUT /item?request=m2\"", false)]
+    [InlineData("document", "", """{"spec":{"birth":"m1","b":"m2"}}""", false)]
+    [InlineData("document", "", """{"spec":{"birth":"m1","a":"m2"}}""", true)]
+    public void Only_a_conflict_of_its_field_keeps_a_value(string kind, string field, string lost, bool isKept)
+    {
+        Write("A", "m2", "a=m2");
+        Write("BA", "m3", "a=m3");
+        _conflicts.Add(new("1", kind, field, lost));
+        Assert.Equal(isKept ? [] : [MergeJudge.Kept], Broken());
+    }
+
+    [Theory]
+    [InlineData("field", "spec.b", "(removed)", false)]
+    [InlineData("field", "spec.a", "(removed)", true)]
+    [InlineData("document", "", """{"spec":{"birth":"m1","a":"m1"}}""", false)]
+    [InlineData("document", "", """{"spec":{"birth":"m9"}}""", false)]
+    [InlineData("document", "", """{"spec":{"birth":"m1"}}""", true)]
+    public void Only_a_conflict_that_has_a_removal_keeps_it(string kind, string field, string lost, bool isKept)
+    {
+        Write("A", "m2", "a=");
+        Write("BA", "m3", "a=m3");
+        _conflicts.Add(new("1", kind, field, lost));
+        Assert.Equal(isKept ? [] : [MergeJudge.Kept], Broken());
+    }
+
+    [Fact]
+    public void A_container_takes_nothing_unseen_along_without_a_conflict()
+    {
+        _item = _item with { Container = "room" };
+        _history.Requests.Add(new("m2", "room", "C", "ann", 500) { Status = 200 });
+        _history.Writes.Add(new("C", "room", "ann", "m2", Effect.Delete, _replicas["A"], new Dictionary<string, string>()));
+        Write("AB", "m2", "", Effect.Delete);
+        Assert.Equal([MergeJudge.Kept, MergeJudge.Deleted], Broken());
+        _conflicts.Add(new("1", "document", "", """{"spec":{"birth":"m1","a":"m1"}}"""));
+        Assert.Empty(Broken());
+    }
+
+    [Fact]
+    public void A_doubt_excuses_only_the_conflict_of_its_own_request()
+    {
+        _item = _item with { IsSequential = true };
+        _history.Troubled.Add("A");
+        Write("AB", "m2", "a=m2");
+        _history.Requests.Add(new("m3", "item", "A", "ann", 9_000) { Status = 504 });
+        _conflicts.Add(new("1", "action", "", "\"POST /sell?request=m3\""));
+        Assert.Empty(Broken());
+        _conflicts.Add(new("2", "action", "", "\"PUT /item?request=m2\""));
+        Assert.Equal([MergeJudge.NoConflict], Broken());
+    }
+
     [Fact]
     public void A_disk_takes_only_what_it_had()
     {
@@ -67,8 +122,11 @@ public sealed class MergeJudgeTests
     {
         Write("A", "m2", "", Effect.Action);
         Assert.Equal([MergeJudge.Once], Broken());
-        _conflicts.Add(new("1", "action", "", "POST"));
+        _conflicts.Add(new("1", "action", "", "\"POST /increment?request=m22\""));
+        Assert.Equal([MergeJudge.Once], Broken());
+        _conflicts.Add(new("2", "action", "", "\"POST /increment?request=m2\""));
         Assert.Empty(Broken());
+        Assert.Equal(new(Allowance.ActionTold, 1), Assert.Single(_allowances.Counts));
         Write("BB", "m2", "", Effect.Action);
         Assert.Equal([MergeJudge.Once], Broken());
     }
@@ -98,7 +156,7 @@ public sealed class MergeJudgeTests
         _item = _item with { Usage = Usage.Lives };
         Write("AB", "m2", "", Effect.Delete);
         Assert.Empty(Broken());
-        Write("AB", "m1", "birth=m1", Effect.Create);
+        Write("AB", "m1", "birth=m1 count=0", Effect.Create);
         Assert.Equal([MergeJudge.Deleted], Broken());
     }
 
@@ -106,7 +164,7 @@ public sealed class MergeJudgeTests
     public void A_deletion_ends_no_unknown_create()
     {
         Write("AB", "m2", "", Effect.Delete);
-        Write("B", "m3", "birth=m3", Effect.Create);
+        Write("B", "m3", "birth=m3 count=0", Effect.Create);
         Write("B", "m2", "", Effect.Delete);
         Assert.Contains(MergeJudge.Deleted, Broken());
     }
@@ -164,6 +222,7 @@ public sealed class MergeJudgeTests
         {
             Dictionary<string, string> after = effect == Effect.Delete ? [] : new(_replicas[site]);
             foreach (var pair in values.Split(' ', StringSplitOptions.RemoveEmptyEntries)) after[pair.Split('=')[0]] = pair.Split('=')[1];
+            foreach (var removed in after.Keys.Where(name => after[name].Length == 0).ToList()) after.Remove(removed);
             _history.Writes.Add(new(site, "item", user, request, effect, _replicas[site], after) { MayKnow = ["m1"] });
             _replicas[site] = after;
         }
@@ -172,6 +231,7 @@ public sealed class MergeJudgeTests
     private string[] Broken(Func<ItemAtRest, ItemAtRest>? atB = null)
     {
         var (a, b) = (new ItemAtRest("A", _replicas["A"], _conflicts), new ItemAtRest("B", _replicas["B"], _conflicts));
-        return [.. new MergeJudge(_history, _item, [a, atB?.Invoke(b) ?? b]).Judge().Select(violation => violation.Promise).Distinct()];
+        var judge = new MergeJudge(_history, _item, [a, atB?.Invoke(b) ?? b], _allowances);
+        return [.. judge.Judge().Concat(judge.JudgeWaits()).Select(violation => violation.Promise).Distinct()];
     }
 }

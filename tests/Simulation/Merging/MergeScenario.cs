@@ -24,6 +24,7 @@ internal enum Verb
     Set,
     Remove,
     Act,
+    Read,
 }
 
 /// <summary>How a client sends a change of a field.</summary>
@@ -42,7 +43,13 @@ internal sealed record AskOfItem(int AtMs, int Number, string Item, string Site,
     public Form Form { get; init; }
 
     public bool NamesSites { get; init; }
+
+    /// <summary>The site that its scope <c>only</c> names; null for a common change.</summary>
+    public string? OnlyAt { get; init; }
 }
+
+/// <summary>A person changes an item's operator.</summary>
+internal sealed record SetMode(int AtMs, string Item, string Site, string Operator) : Step(AtMs);
 
 /// <summary>An agent ends a few of its steps after its service's next write.</summary>
 internal sealed record CrashAtWrite(int AtMs, string Site, int AfterSteps, int DownMs) : Step(AtMs);
@@ -55,7 +62,11 @@ internal sealed record MergeScenario(Dialect Dialect, ImmutableArray<Item> Items
 {
     private const int TurnMs = 1_000;
     private const int BurstMs = 3_000;
-    private static readonly string[] Users = ["ann", "bob", "eve"];
+
+    public static string[] Users { get; } = ["ann", "bob", "eve"];
+
+    /// <summary>Whether items have other operators too, so that a change may need other sites.</summary>
+    public bool IsMixed { get; init; }
 
     public Item this[string name] => Items.First(item => item.Name == name);
 
@@ -90,7 +101,7 @@ internal sealed record MergeScenario(Dialect Dialect, ImmutableArray<Item> Items
         };
     }
 
-    private static T Any<T>(Random chance, IReadOnlyList<T> all) => all[chance.Next(all.Count)];
+    public static T Any<T>(Random chance, IReadOnlyList<T> all) => all[chance.Next(all.Count)];
 
     private static IEnumerable<Item> ItemsOf(Random chance, ImmutableArray<string> sites, Dialect dialect, int count)
     {
@@ -131,7 +142,7 @@ internal sealed record MergeScenario(Dialect Dialect, ImmutableArray<Item> Items
         };
     }
 
-    private static AskOfItem Change(Random chance, Usage usage, Dialect dialect, AskOfItem ask)
+    public static AskOfItem Change(Random chance, Usage usage, Dialect dialect, AskOfItem ask)
     {
         var key = usage is Usage.OwnFields or Usage.Unwanted ? ask.Site : Any(chance, ["a", "b"]);
         return (usage, chance.Next(12)) switch
@@ -153,7 +164,7 @@ internal sealed record MergeScenario(Dialect Dialect, ImmutableArray<Item> Items
     }
 
     // A site is cut off from all others, or from some.
-    private static IEnumerable<Step> Cuts(Random chance, ImmutableArray<string> sites, int length)
+    public static IEnumerable<Step> Cuts(Random chance, ImmutableArray<string> sites, int length)
     {
         for (var left = chance.Next(1, 5); left > 0; left--)
         {
@@ -167,7 +178,7 @@ internal sealed record MergeScenario(Dialect Dialect, ImmutableArray<Item> Items
     }
 
     // The more harm, the more kinds: 2 has wrong clocks, 3 and 4 agents that end, 5 and 6 bad services. 7 has a lost disk instead.
-    private static IEnumerable<Step> Faults(Random chance, ImmutableArray<string> sites, int length, int harm)
+    public static IEnumerable<Step> Faults(Random chance, ImmutableArray<string> sites, int length, int harm)
     {
         if (harm == 7) yield return new LoseData(chance.Next(length), Any(chance, sites), DataLoss.Everything, chance.Next(1, 8_000));
         for (var left = harm == 1 ? 0 : chance.Next(2, 9); left > 0; left--)

@@ -47,6 +47,33 @@ public sealed class MergeStoryTests
         Assert.Contains("has lost: Site1 has deleted /v1/rooms/room1", story, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void A_crash_after_the_deletion_of_a_container_leaves_no_replicant_of_other_sites_in_it(int deletedAt)
+    {
+        _item = _item with { Container = "room1", Sites = Sites[1..] };
+        Step[] steps = [Create with { Item = "room1" }, Ask(3, 2, Verb.Create), Ask(8, deletedAt, Verb.Delete) with { Item = "room1" }];
+        for (var at = 8_020; at < 8_300; at += 40) Passes([.. steps, new Crash(at, "Site2", 1, 500)]);
+    }
+
+    [Fact]
+    public void A_replicant_is_a_conflict_when_a_site_that_lacks_it_deletes_its_container()
+    {
+        _item = _item with { Container = "room1", Sites = Sites[1..] };
+        var story = Passes([Create with { Item = "room1" }, Ask(3, 2, Verb.Create), Ask(8, 1, Verb.Delete) with { Item = "room1" }]);
+        Assert.Contains("has lost: Site1 has deleted /v1/rooms/room1", story, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_PUT_at_a_site_that_has_not_noticed_its_loss_spreads_nothing_unrecorded()
+    {
+        // Site3 has the create and none of Site1's reports, and Site1 hears it first.
+        Step[] cuts = [Cut(0, 1, 3, seconds: 8), Cut(1, 2, 3) with { AtMs = 1_150 }, Cut(3, 1, 2)];
+        Step[] before = [Ask(1, 2, Verb.Create), Ask(4, 1, Verb.Set, "b"), Lose(5), Ask(6, 2, Verb.Act, "increment")];
+        Passes([.. cuts, .. before, Ask(20, 1, Verb.Set, "c") with { Form = Form.Put }, Ask(24, 1, Verb.Read)]);
+    }
+
     [Fact]
     public void An_edit_at_a_site_that_has_refused_a_change_does_not_take_it_back()
     {

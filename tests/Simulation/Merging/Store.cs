@@ -24,6 +24,8 @@ internal sealed class Store(World world, Stores stores, string site)
     /// <summary>The fields of an item's newest replica; none without one.</summary>
     public Dictionary<string, string> FieldsOf(string item) => Documents.FieldsOf(ReplicasOf(item).LastOrDefault().Value?.Spec);
 
+    public string? OwnOf(string item) => (string?)ReplicasOf(item).LastOrDefault().Value?.Spec[Stores.Own];
+
     public int CountOf(string item) => ReplicasOf(item).Count();
 
     /// <summary>The item that has an id here.</summary>
@@ -160,16 +162,22 @@ internal sealed class Store(World world, Stores stores, string site)
         AtNextWrite = null;
         var name = (before ?? after)!.Name;
         if (before is { IsOwn: true }) world.Violate("what others have is let be", $"{name}: {call.Request} has changed {site}'s own");
-        stores.OnWrite(new(site, name, call.User, call.Request, effect, Documents.FieldsOf(before?.Spec), Documents.FieldsOf(after?.Spec)));
+        stores.OnWrite(new(site, name, call.User, call.Request, effect, Documents.FieldsOf(before?.Spec), Documents.FieldsOf(after?.Spec))
+        {
+            Own = (string?)after?.Spec[Stores.Own],
+        });
     }
 
     private JsonNode Show(Resource resource)
     {
         var (name, id, at, spec) = resource;
+
+        // What only a controller has written, deep does not copy.
+        var manager = stores.Plan[name].IsNeed ? "kubectl" : "kube-controller";
         return JsonNode.Parse(IsCluster
             ? $$"""
                 {"metadata":{"name":"{{name}}","uid":"{{id}}","resourceVersion":"{{resource.Version}}","creationTimestamp":"{{at:s}}Z",
-                   "managedFields":[{"manager":"kube-controller","fieldsV1":{"f:spec":{"f:{{Stores.Tuned}}":{} } } }]},
+                   "managedFields":[{"manager":"{{manager}}","fieldsV1":{"f:spec":{"f:{{Stores.Tuned}}":{} } } }]},
                  "spec":{{spec.ToJsonString()}},"status":{"seen":{{resource.Version}} } }
                 """
             : $$"""{"id":{{id}},"name":"{{name}}","version":{{resource.Version}},"created_at":"{{at:s}}Z","spec":{{spec}} }""")!;

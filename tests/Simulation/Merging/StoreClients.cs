@@ -21,12 +21,15 @@ internal sealed class StoreClients(World world, Stores stores, StoreOperator per
         _waiting++;
         if (await PrepareAsync(ask) is { } call)
         {
-            var request = new ItemRequest(IdOf(ask), ask.Item, ask.Site, ask.User, stores.NowMs);
+            var request = new ItemRequest(IdOf(ask), ask.Item, ask.Site, ask.User, stores.NowMs) { OnlyAt = ask.OnlyAt };
             stores.History.Requests.Add(request);
             world.Tell(ask.Site, ask.Item, $"{ask.User} asks {request.Id}: {ask.Verb} {ask.What} by {call.Method} {call.Target}");
-            var response = await SendAsync(ask, call);
+
+            // Operations and conflicts show the target, so each names its request.
+            var response = await SendAsync(ask, call with { Target = $"{call.Target}?request={request.Id}" });
             (request.Status, request.AnsweredAtMs) = (response?.Status ?? 0, stores.NowMs);
             world.Tell(ask.Site, ask.Item, $"{ask.User} gets {request.Status} for {request.Id} {response?.Field("Cheops-Replicas")}");
+            if (response is { Status: >= 400 }) world.Tell(ask.Site, ask.Item, $"its body is {response.Body}");
             if (ask.Verb == Verb.Create && request.IsAcknowledged && JsonNode.Parse(response!.Body)!["id"] is { } id)
                 person.Paths[ask.Item] = $"/v1/items/{id}";
         }
@@ -43,13 +46,17 @@ internal sealed class StoreClients(World world, Stores stores, StoreOperator per
 
         // To a site that has lost its disk, a replica is its own until it has heard otherwise.
         if (stores.History.LostAtMs.ContainsKey(ask.Site) && !person.KnowsReplica(ask.Site, ask.Item)) return null;
-        if (await SendAsync(ask with { NamesSites = false }, new Call("GET", path)) is not { Status: 200 } read) return null;
+        var began = stores.NowMs;
+        if (await SendAsync(ask with { NamesSites = false, OnlyAt = null }, new Call("GET", path)) is not { Status: 200 } read) return null;
+        var document = JsonNode.Parse(read.Body)!;
+        stores.History.Reads.Add(new(ask.Item, ask.Site, began, stores.NowMs, (int?)document["spec"]![MergeHistory.Count] ?? 0));
         return ask.Verb switch
         {
+            Verb.Read => null,
             Verb.Delete => new Call("DELETE", path),
             Verb.Act when ask.What is "start" or "stop" => new Call("POST", $"{path}/{ask.What}", $$"""{"mode":"{{IdOf(ask)}}"}"""),
-            Verb.Act => new Call("POST", $"{path}/{ask.What}?request={IdOf(ask)}"),
-            _ => ChangeOf(ask, path, JsonNode.Parse(read.Body)!),
+            Verb.Act => new Call("POST", $"{path}/{ask.What}"),
+            _ => ChangeOf(ask, path, document),
         };
     }
 
@@ -59,7 +66,7 @@ internal sealed class StoreClients(World world, Stores stores, StoreOperator per
         var name = stores.Plan.Dialect == Dialect.Cluster ? $"\"metadata\":{{\"name\":\"{ask.Item}\"}}" : $"\"name\":\"{ask.Item}\"";
         var more = item.Usage switch { Usage.Limits => ""","min":3000,"max":8000,"size":0""", Usage.Stock => ""","stock":2""", _ => "" };
         var spec = $$"""{"birth":"{{id}}","a":"{{id}}","env":[{"name":"a","value":"{{id}}"}],"count":0{{more}}}""";
-        return new Call("POST", $"{Stores.CollectionOf(item)}?request={id}", $"{{{name},\"spec\":{spec}}}");
+        return new Call("POST", Stores.CollectionOf(item), $"{{{name},\"spec\":{spec}}}");
     }
 
     // A number ends in that of its request, so no two requests write the same.
@@ -88,6 +95,22 @@ internal sealed class StoreClients(World world, Stores stores, StoreOperator per
     }
 
     // Without a profile, only its scope tells an action from a create below the item.
+    private string? ScopeOf(AskOfItem ask, Call call)
+    {
+        var item = stores.Plan[ask.Item];
+        if (ask.OnlyAt is { } site) return $"only({site})";
+        if (ask.Verb == Verb.Create)
+        {
+            var sites = string.Join($" {item.Operator} ", item.Sites);
+            return item.IsNeed ? null : item.Container is { } room && stores.Plan[room].IsNeed ? $"deep({sites})" : sites;
+        }
+
+        var told = stores.History.Modes.FindLast(mode => mode.Item == item.Name && mode.Status == 200)?.Operator ?? item.Operator;
+        return ask.NamesSites || (call.Method == "POST" && stores.Plan.Dialect == Dialect.Plain)
+            ? string.Join($" {told} ", item.Sites)
+            : null;
+    }
+
     private Task<Message?> SendAsync(AskOfItem ask, Call call)
     {
         List<(string, string)> fields =
@@ -95,8 +118,7 @@ internal sealed class StoreClients(World world, Stores stores, StoreOperator per
             ("Host", Stores.Service), ("Connection", "close"), ("X-Operation", IdOf(ask)), ("X-Thing", ask.Item),
             ("Content-Type", call.Type), ("Authorization", $"Bearer {ask.User}"),
         ];
-        if (ask.NamesSites || ask.Verb == Verb.Create || (call.Method == "POST" && stores.Plan.Dialect == Dialect.Plain))
-            fields.Add(("Scope", $"{Stores.Service}: {string.Join(" &~ ", stores.Plan[ask.Item].Sites)}"));
+        if (ScopeOf(ask, call) is { } scope) fields.Add(("Scope", $"{Stores.Service}: {scope}"));
         var request = Message.Encode($"{call.Method} {call.Target} HTTP/1.1", call.Body, [.. fields]);
         return Exchanges.AskAsync(world, ask.Site, Stores.Service, IdOf(ask), request);
     }

@@ -25,7 +25,7 @@ internal sealed class StoreOperator(World world, Stores stores)
         where !world.Scenario.Sites.Any(one => StepOf(operation, one) == "failed")
         select $"{site} lists {ItemAt((string?)operation["replicant"])} {operation.ToJsonString()}";
 
-    public bool KnowsReplica(string site, string item) => ReplicaOf(site, item)?["localId"] is not null;
+    public bool KnowsReplica(string site, string item) => ReplicantOf(site, item)?["replicas"]![site]?["localId"] is not null;
 
     /// <summary>What the sites of an item hold and tell.</summary>
     public ItemAtRest[] Look(Item item) => [.. item.Sites.Select(site => Look(site, item.Name))];
@@ -41,7 +41,7 @@ internal sealed class StoreOperator(World world, Stores stores)
                 var write = stores.History.Writes.Find(write => write.Site == site && write.Request == request);
                 if (write is { Effect: Effect.Create }) stores[site].UndoCreate(write.Item);
                 var isHopeless = _retried.Count(one => one == $"{site} {operation["id"]}") > 2;
-                var how = write is { Effect: Effect.Action } ? "done" : isHopeless ? "skip" : "retry";
+                var how = write is { Effect: not Effect.Create } ? "done" : isHopeless ? "skip" : "retry";
                 _retried.Add($"{site} {operation["id"]}");
                 Command(site, $"operations/{operation["id"]}/{how}");
             }
@@ -51,16 +51,31 @@ internal sealed class StoreOperator(World world, Stores stores)
     /// <summary>Begins a command.</summary>
     public void Command(string site, string path) => world.Life.Run(() => world.Watch(path, CommandAsync(site, path)));
 
-    private async Task CommandAsync(string site, string path)
+    /// <summary>Begins to change an item's operator.</summary>
+    public void Begin(SetMode step) => world.Life.Run(() => world.Watch($"mode of {step.Item}", SetModeAsync(step)));
+
+    private async Task SetModeAsync(SetMode step)
     {
-        stores.OnWork($"a person says {path} at {site}");
-        var request = new ApiRequest(HttpMethod.Post, Api + path, ImmutableDictionary<string, string>.Empty, MayChange: true);
-        var answer = await world.SiteNamed(site).AskApiAsync(request);
-        var problem = answer is { Status: >= 300 } ? Encoding.UTF8.GetString(answer.Body.ToArray()) : "";
-        world.Tell(site, null, $"a person says {path}: {answer?.Status} {problem}");
+        if (!Paths.TryGetValue(step.Item, out var path) || !world.SiteNamed(step.Site).IsUp) return;
+        var mode = new ModeChange(step.Item, step.Operator, stores.NowMs);
+        stores.History.Modes.Add(mode);
+        world.Tell(step.Site, step.Item, $"a person asks for {step.Operator}");
+        (mode.Status, mode.Told) = await CommandAsync(step.Site, $"replicants/{Uri.EscapeDataString(path)}/mode", step.Item, step.Operator);
+        mode.AnsweredAtMs = stores.NowMs;
     }
 
-    private static string? StepOf(JsonNode operation, string site) => (string?)operation["sites"]![site]?["step"];
+    private async Task<(int Status, string Problem)> CommandAsync(string site, string path, string? item = null, string? symbol = null)
+    {
+        stores.OnWork($"a person says {path} at {site}");
+        var parameters = ImmutableDictionary<string, string>.Empty;
+        if (symbol is not null) parameters = parameters.Add("operator", symbol);
+        var answer = await world.SiteNamed(site).AskApiAsync(new ApiRequest(HttpMethod.Post, Api + path, parameters, MayChange: true));
+        var problem = answer is { Status: > 200 } ? Encoding.UTF8.GetString(answer.Body.ToArray()) : "";
+        world.Tell(site, item, $"a person says {path} {symbol}: {answer?.Status} {problem}");
+        return (answer?.Status ?? 0, problem);
+    }
+
+    private static string? StepOf(JsonNode operation, string site) => (string?)(operation["sites"] as JsonObject)?[site]?["step"];
 
     private string? ItemAt(string? path) => Paths.FirstOrDefault(known => known.Value == path).Key;
 
@@ -70,24 +85,30 @@ internal sealed class StoreOperator(World world, Stores stores)
 
     private ItemAtRest Look(string site, string item)
     {
-        var replica = ReplicaOf(site, item);
+        var replicant = ReplicantOf(site, item);
+        var replica = replicant?["replicas"]![site];
         var conflicts = List(site, "conflicts").Where(one => (ItemAt((string?)one["path"]) ?? ItemOfCreate(one)) == item)
-            .Select(one => new ToldConflict($"{one["id"]}", $"{one["kind"]}", $"{one["field"]}", $"{one["lost"]!["value"]}"));
+            .Select(one => new ToldConflict($"{one["id"]}", $"{one["kind"]}", $"{one["field"]}", $"{one["lost"]!["value"]}")
+            {
+                Author = $"{one["lost"]!["user"]}@{one["lost"]!["site"]}",
+            });
         return new ItemAtRest(site, stores[site].FieldsOf(item), [.. conflicts])
         {
             IsListed = replica is not null,
+            Operator = (string?)replicant?["operator"],
+            Own = stores[site].OwnOf(item),
             IsToldApart = (string?)replica?["state"] is "differs" or "missing"
                 || List(site, "operations").Any(one => ItemAt((string?)one["replicant"]) == item && StepOf(one, site) == "failed"),
         };
     }
 
-    private JsonNode? ReplicaOf(string site, string item)
+    private JsonNode? ReplicantOf(string site, string item)
     {
         foreach (var replicant in List(site, "replicants"))
         {
             var (path, replica) = ((string)replicant["path"]!, replicant["replicas"]![site]);
             if (stores[site].ItemWith((string?)replica?["localId"]) == item) Paths.TryAdd(item, path);
-            if (ItemAt(path) == item) return replica;
+            if (ItemAt(path) == item) return replicant;
         }
 
         return null;

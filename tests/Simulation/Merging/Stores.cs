@@ -14,6 +14,9 @@ internal sealed class Stores
     /// <summary>The field that controllers write.</summary>
     public const string Tuned = "tuned";
 
+    /// <summary>The field that users change with <c>only</c>.</summary>
+    public const string Own = "own";
+
     /// <summary>Longer than any pause between an agent's attempts.</summary>
     public const int SilenceMs = 35_000;
 

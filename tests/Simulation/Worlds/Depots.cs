@@ -35,7 +35,7 @@ internal sealed class Depots(World world)
     private sealed record Box(string Uid, string Value, long MadeAt, bool IsOfSite, long BusyUntil);
 
     /// <summary>Judges what happens.</summary>
-    public BoxJudge Judge { get; } = new();
+    public BoxJudge Judge { get; } = new(world.Allowances);
 
     /// <summary>Whether nothing goes wrong in a world.</summary>
     public static bool IsCalm(Scenario scenario) =>

@@ -46,7 +46,7 @@ internal sealed class Farms
     public Farms(World world)
     {
         _world = world;
-        _judges = world.Scenario.Herds.ToDictionary(herd => herd.Key, herd => new HerdJudge(herd.Key, herd.Value, IsDivided(herd.Key)), StringComparer.Ordinal);
+        _judges = world.Scenario.Herds.ToDictionary(herd => herd.Key, herd => new HerdJudge(herd.Key, herd.Value, IsDivided(herd.Key)) { Allowances = world.Allowances }, StringComparer.Ordinal);
         var chance = world.ChanceFor("farms");
         foreach (var site in world.Scenario.Sites)
         {

@@ -127,7 +127,7 @@ internal sealed class HerdClients(World world, Farms farms, HerdOperators operat
 
         // What has come and gone again since is nowhere else than before.
         moving.UnionWith(farms.Presences.Where(one => one.Until >= began && one.Until != long.MaxValue).Select(one => one.Name));
-        foreach (var wrong in ListJudge.Judge(new JoinedList(names, ask.Scope, missing, began, world.Now, isWhole) { Moving = moving }, farms.Presences)) world.Violate(wrong.Promise, $"{wrong.Detail}, asked at {ask.Site} (list {ask.Number})");
+        foreach (var wrong in ListJudge.Judge(new JoinedList(names, ask.Scope, missing, began, world.Now, isWhole) { Moving = moving, Allowances = world.Allowances }, farms.Presences)) world.Violate(wrong.Promise, $"{wrong.Detail}, asked at {ask.Site} (list {ask.Number})");
     }
 
     // One that broke off in the middle is no JSON, and nobody takes it for whole.

@@ -30,7 +30,7 @@ internal sealed class Markets(World world)
     private int _issued;
 
     /// <summary>Judges what happens.</summary>
-    public OfferJudge Judge { get; } = new();
+    public OfferJudge Judge { get; } = new(world.Allowances);
 
     /// <summary>Whether a path is one of its.</summary>
     public static bool Has(string path) =>

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Cheops.Tests.Simulation.Checkers;
 
 namespace Cheops.Tests.Simulation.Worlds;
 
@@ -12,6 +13,13 @@ internal static class Report
     public static string Line(Scenario scenario, Outcome outcome, TimeSpan took) => string.Create(
         CultureInfo.InvariantCulture,
         $"seed {scenario.Seed}: {(outcome.Violations.IsEmpty ? "ok" : $"FAILED ({outcome.Violations[0].Promise})")}, {outcome.Simulated.TotalSeconds:0} s simulated in {took.TotalMilliseconds:0} ms, {outcome.Counts}, trace {outcome.Trace:x16}");
+
+    /// <summary>How many requests each allowance has excused in some worlds, and in how many of them.</summary>
+    public static string Allowed(IEnumerable<IReadOnlyDictionary<Allowance, int>> worlds) => string.Concat(
+        from made in worlds.SelectMany(world => world)
+        group made.Value by made.Key into counts
+        orderby counts.Key
+        select $"allowed {counts.Key}: {counts.Sum()} requests in {counts.Count()} worlds\n");
 
     /// <summary>All of a run that failed: what it broke, the scenario, the story of what is concerned.</summary>
     public static string Whole(Scenario scenario, Outcome outcome)
@@ -28,7 +36,11 @@ internal static class Report
         }
 
         foreach (var item in scenario.Merges?.Items.Where(item => outcome.Concerned.Contains(item.Name)) ?? [])
-            text.Append(CultureInfo.InvariantCulture, $"    {item.Name}, {item.Usage}, at {string.Join(" &~ ", item.Sites)}\n");
+        {
+            var scope = string.Join($" {item.Operator} ", item.Sites);
+            text.Append(CultureInfo.InvariantCulture, $"    {item.Name}, {item.Usage}, at {scope}\n");
+        }
+
         foreach (var step in scenario.Steps) text.Append(CultureInfo.InvariantCulture, $"    {step}{(step is Ask ask ? $" of {string.Join(" & ", scenario.Things[ask.Thing])}" : step is AskOfBox of ? $" of {string.Join(" & ", scenario.Boxes[of.Box])}" : step is AskOfHerd { Act: Checkers.HerdAct.Make } made ? $" of {string.Join(" % ", scenario.Herds[made.Herd])}" : "")}\n");
         var lines = outcome.Story.About(outcome.Concerned).ToArray();
         text.Append(CultureInfo.InvariantCulture, $"  the story{(outcome.Concerned.Count > 0 ? $" of {string.Join(", ", outcome.Concerned)}" : "")}{(lines.Length > StoryLinesMax ? $", the first {StoryLinesMax} of {lines.Length} lines" : "")}:\n");

@@ -107,6 +107,9 @@ internal sealed record Wishes
     /// <summary>Whether it is a world of <c>&amp;~</c>, to which only the wishes above apply.</summary>
     public bool Merges { get; init; }
 
+    /// <summary>Whether it is a world with all operators at once, and changes between them.</summary>
+    public bool Mixed { get; init; }
+
     /// <summary>Whether what <see cref="Extras"/> adds is there: not in seeds that were kept before it was.</summary>
     public bool HasExtras { get; init; } = true;
 
@@ -218,6 +221,7 @@ internal sealed record Scenario
     /// <summary>Makes one.</summary>
     public static Scenario Of(int seed, Wishes wishes)
     {
+        if (wishes.Mixed) return MixedScenario.Of(seed, wishes);
         if (wishes.Merges) return MergeScenario.Of(seed, wishes);
         var width = wishes.HasExtras ? Width.Of(seed, ref wishes) : new Width();
         var chance = new Random(seed);

@@ -17,7 +17,12 @@ internal static class Shrinker
         var promise = outcome.Violations[0].Promise;
         var runs = 0;
         if (scenario.Merges is not null)
-            Try(scenario with { Steps = scenario.Steps.RemoveAll(one => one is AskOfItem ask && !outcome.Concerned.Contains(ask.Item)) });
+        {
+            var others = scenario.Steps.Where(one => ((one as AskOfItem)?.Item ?? (one as SetMode)?.Item) is { } item
+                && !outcome.Concerned.Contains(item));
+            Try(scenario with { Steps = scenario.Steps.RemoveRange(others) });
+        }
+
         foreach (var calmer in (Func<Scenario, Scenario>[])[
             one => one with { Loss = 0 }, one => one with { Duplication = 0 }, one => one with { JitterMs = 0 }, one => one with { DriftPpm = 0 }, one => one with { BulkDelayMs = 0 },
             one => one with { LeaderLostPerMille = 0 }, one => one with { ForgetsCommit = false }, one => one with { Lines = null }])

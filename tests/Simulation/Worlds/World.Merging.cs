@@ -3,7 +3,7 @@ using Cheops.Tests.Simulation.Merging;
 
 namespace Cheops.Tests.Simulation.Worlds;
 
-/// <summary>The run of a world of <c>&amp;~</c>. It has no groups, so it is at rest when agents have stopped calling and writing.</summary>
+/// <summary>The run of a world with stores. It is at rest when no operation is open, and agents have stopped calling and writing.</summary>
 internal sealed partial class World
 {
     /// <summary>The application of a world of <c>&amp;~</c>; null in any other.</summary>
@@ -52,6 +52,7 @@ internal sealed partial class World
             foreach (var site in _world.Present) site.Crash();
             var counts = $"{Scenario.Sites.Length} sites, {_stores.Plan.Dialect}, {History.Requests.Count(one => one.IsAcknowledged)} "
                 + $"changes, {conflicts} conflicts, {_world._crashes} crashes, {History.LostAtMs.Count} disks lost";
+            if (_stores.Plan.IsMixed) counts += $", {MixedJudge.Counts(History, _stores.Plan)}";
             var named = _stores.Plan.Items.Where(item => Violations.Exists(one => Words(one.Detail).Contains(item.Name)));
             return new Outcome([.. Violations], _world.Story, _world._scheduler.Trace, TimeSpan.FromTicks(_world.Now), counts)
             {
@@ -69,6 +70,9 @@ internal sealed partial class World
             {
                 case AskOfItem ask:
                     _clients.Begin(ask);
+                    break;
+                case SetMode mode:
+                    _person.Begin(mode);
                     break;
                 case CrashAtWrite crash:
                     _stores[crash.Site].AtNextWrite = () => Carry(new Crash(0, crash.Site, crash.AfterSteps, crash.DownMs));
@@ -131,10 +135,14 @@ internal sealed partial class World
             }
         }
 
-        private MergeJudge JudgeOf(Item item) => new(History, item, _person.Look(item));
+        private MergeJudge JudgeOf(Item item) => new(History, item, _person.Look(item), _world.Allowances);
 
         private void Judge(Item item)
         {
+            Violations.AddRange(_stores.Plan.IsMixed
+                ? new MixedJudge(History, item, _person.Look(item), _world.Allowances).Judge(_stores.Plan.Items)
+                : JudgeOf(item).JudgeWaits());
+            if (item.IsNeed) return;
             Violations.AddRange(JudgeOf(item).Judge());
             foreach (var site in item.Sites.Where(site => _stores[site].CountOf(item.Name) > 1 && !History.LostAtMs.ContainsKey(site)))
                 _world.Violate("ids one to one", $"{item.Name}: {site} has several replicas");

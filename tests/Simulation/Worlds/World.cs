@@ -20,6 +20,9 @@ internal sealed record Outcome(ImmutableArray<Violation> Violations, Story Story
 {
     /// <summary>The things that violations speak of.</summary>
     public required ImmutableSortedSet<string> Concerned { get; init; }
+
+    /// <summary>How many requests each allowance of the judges has excused.</summary>
+    public IReadOnlyDictionary<Allowance, int> Allowed { get; init; } = ImmutableDictionary<Allowance, int>.Empty;
 }
 
 /// <summary>
@@ -135,6 +138,8 @@ internal sealed partial class World
 
     public History History { get; } = new();
 
+    public Allowances Allowances { get; } = new();
+
     public Story Story { get; } = new();
 
     public Places Places { get; }
@@ -235,7 +240,8 @@ internal sealed partial class World
     public static Outcome Run(Scenario scenario)
     {
         var world = new World(scenario);
-        return BrokenInvariants.Told(broken => world.Violate("invariants hold", broken.Message), world.Run);
+        var outcome = BrokenInvariants.Told(broken => world.Violate("invariants hold", broken.Message), world.Run);
+        return outcome with { Allowed = world.Allowances.Counts };
     }
 
     private Outcome Run()

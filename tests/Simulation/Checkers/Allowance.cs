@@ -1,0 +1,94 @@
+namespace Cheops.Tests.Simulation.Checkers;
+
+/// <summary>A reason for which a judge lets pass what would break a promise.</summary>
+public enum Allowance
+{
+    /// <summary>A resource stays its site's own, since only a lost disk knew of it.</summary>
+    OwnAfterLoss,
+
+    /// <summary>A resource stays its site's own, since a conflict tells its create as in doubt.</summary>
+    OwnAfterDoubt,
+
+    /// <summary>A replica differs, and its site says so: it has lost its disk, refuses a value, or has the name itself.</summary>
+    ToldApart,
+
+    /// <summary>A change is lost that only a lost disk had.</summary>
+    LostWithDisk,
+
+    /// <summary>An action has not run at a site, and a conflict names its request.</summary>
+    ActionTold,
+
+    /// <summary>A removal does not show, and a conflict has it: as that field from that user, or as a document without the field.</summary>
+    RemovalTold,
+
+    /// <summary>A create has gone with its container, and a conflict has it.</summary>
+    CreateTold,
+
+    /// <summary>A conflict names a request whose outcome a site with faults of its own could not know.</summary>
+    ConflictOfDoubt,
+
+    /// <summary>A conflict has a value that a request from a stale read has written or replaced.</summary>
+    ConflictOfStaleWrite,
+
+    /// <summary>A conflict has what a controller wrote between the two reads around an action.</summary>
+    ConflictOfController,
+
+    /// <summary>Changes in turn have met, since a site has forgotten which it had.</summary>
+    ConflictAfterLoss,
+
+    /// <summary>Changes in turn have met the deletion of their container.</summary>
+    ConflictWithContainer,
+
+    /// <summary>A request from a stale read has brought back the value of a setter.</summary>
+    StaleSetter,
+
+    /// <summary>An element that one user adds anew is written with newer values of other users that the site has accepted.</summary>
+    ElementAddedAnew,
+
+    /// <summary>The agent's own user writes after a loss of data, where no user's request is left.</summary>
+    AgentAfterLoss,
+
+    /// <summary>A request gets 503 while its container is deleted.</summary>
+    MeetsDeletion,
+
+    /// <summary>A change with <c>only</c> has no response, so its site may not know the value as its own.</summary>
+    OnlyInDoubt,
+
+    /// <summary>A site's people have put a resource of their own in the place of the replica.</summary>
+    Meddled,
+
+    /// <summary>A site has not executed an earlier create or deletion of the resource.</summary>
+    NoReplica,
+
+    /// <summary>A site leaves out a change, since a later deletion was accepted or executed.</summary>
+    RemovedLater,
+
+    /// <summary>A site is told as done with a change while a later deletion is under way.</summary>
+    BeingRemoved,
+
+    /// <summary>A site leaves out a change whose number names something else there.</summary>
+    Unfit,
+
+    /// <summary>A divided resource is not where its operator was last told, since a move has had no clear end.</summary>
+    MoveInDoubt,
+
+    /// <summary>A list has a resource twice or not at all while that comes to a site or leaves one.</summary>
+    ListedWhileMoving,
+}
+
+/// <summary>The allowances that the judges of one world have made. Each counts once for each request that it excuses.</summary>
+public sealed class Allowances
+{
+    private readonly HashSet<(Allowance Name, string Request)> _made = [];
+
+    /// <summary>How many requests each has excused.</summary>
+    public IReadOnlyDictionary<Allowance, int> Counts => _made.CountBy(made => made.Name).ToDictionary();
+
+    /// <summary>Counts an allowance if it applies. A judge asks last, when it would report a violation otherwise.</summary>
+    /// <returns><paramref name="applies"/>.</returns>
+    public bool Excuse(Allowance name, string request, bool applies)
+    {
+        if (applies) _made.Add((name, request));
+        return applies;
+    }
+}
