@@ -79,7 +79,8 @@ internal sealed class NumberedReferences(ReplicationContext context, ReplicaRead
             var (reply, key) = (await ReadAsync(operation, referent, cancellation), referent.Key);
 
             // A path that only looks like an item's may fail for good with a 500.
-            if (reply.Response is not { } response || (ServiceStatus.IsBusy(response.Status) && response.Status is not (500 or 501)))
+            var isNoItem = referent.Resource == None && reply.Response?.Status is 500 or 501;
+            if (reply.Response is not { } response || (ServiceStatus.IsBusy(response.Status) && !isNoItem))
                 throw new IOException($"{key.DisplayPath()} cannot be read: {reply.Describe()}");
             if (LikenessOf(referent, response) is not { } likeness) continue;
             if (referent.Resource == None && !Likeness.Shows(response.Body, key.MetaId)) continue;

@@ -96,6 +96,15 @@ public sealed class NumberedReferencesTests
     }
 
     [Fact]
+    public async Task A_number_that_its_own_site_fails_to_read_goes_nowhere()
+    {
+        _first.ReadStatus = 500;
+        await using var pair = await StartAsync();
+        var response = await pair.AskAsync("POST", "/products", Both + Json, Product);
+        Assert.Equal((503, 0, 0), (StatusOf(response), _first.Writes, _second.Writes));
+    }
+
+    [Fact]
     public async Task So_is_a_number_that_another_site_lacks()
     {
         _second.Clear();
