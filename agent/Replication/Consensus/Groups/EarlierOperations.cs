@@ -56,7 +56,12 @@ internal sealed class EarlierOperations(GroupRunnerParts parts, GuardedState gro
         var isIncluded = ServiceFilter(decides);
         return group.Read(now => now.PendingBefore(operation.Position, service => service == key.Service && isIncluded(service))
             .Take(Bounds.NestedEarlierMax)
+            .Concat(decides && isIncluded(key.Service) ? now.Open.Where(IsUndecided) : [])
             .LastOrDefault(earlier => NestedPaths.MayOverlap(operation, earlier.View, above?.Record?.Key))?.Id);
+
+        // The other sites would execute it first, if it is accepted.
+        bool IsUndecided(OperationState earlier) =>
+            earlier.Decision is null && earlier.Index < operation.Position && earlier.StepAt(parts.Site) == SiteStep.Pending;
     }
 
     /// <summary>Waits until an operation is done here or, at a deciding site, until its service is unreachable.</summary>

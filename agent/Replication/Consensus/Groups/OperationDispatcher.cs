@@ -445,7 +445,8 @@ internal sealed class OperationDispatcher
 
         public bool IsBehindNestedOperation()
         {
-            if (ArePredecessorsDone || dispatcher._earlier.FindNested(Operation, decides) is not { } earlier) return false;
+            if (!decides && ArePredecessorsDone) return false;
+            if (dispatcher._earlier.FindNested(Operation, decides) is not { } earlier) return false;
             _blockedBy = earlier;
             ReportWaiting(dispatcher._parts.Shared.Context.IsOfRun(Operation)
                 ? $"operation {earlier}, whose result it may need, comes first"
