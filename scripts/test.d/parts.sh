@@ -34,7 +34,8 @@ part seeds long "unit and integration tests with a fresh seed"
 worlds worlds-1 1500 "of all kinds"
 worlds worlds-2 1500 "of all kinds"
 worlds worlds-slow 500 "on slow lines" --slow 1
-worlds worlds-merging 1500 "of &~" --merges 1
+worlds worlds-merging 1000 "of &~" --merges 1
+worlds worlds-mixed 500 "with all operators at once, mode, only and deep" --mixed 1
 part fuzzing long "each fuzzing target, from a fresh seed"
 
 # Each planted fault costs a build. More faults make more parts.
