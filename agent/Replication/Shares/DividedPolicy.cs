@@ -96,7 +96,7 @@ internal sealed class DividedPolicy(
         return response with { Body = body, Whole = null };
     }
 
-    private static WriteOutcome TooLarge() => NotDivisible($"its body has more than {Bounds.BodyMemorySizeMax} bytes");
+    private static WriteOutcome.Reject TooLarge() => new(NotDivisible($"its body has more than {Bounds.BodyMemorySizeMax} bytes"));
 
     private bool IsContainer(WriteContext write) => context.ResourceOf(write.Operation) is { HoldsOthers: true };
 
