@@ -195,7 +195,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             new DeepAddition(context, groups, outcomes, finder, Index, needs, carrier, siteCommands, service => OfOneSite(service)),
             new ResetCommand(context, groups, finder, checks, differenceCalls),
             AtRisk,
-            new ModeCommand(context, groups, finder, Index, instance, handovers),
+            new ModeCommand(context, groups, finder, Index, instance, probe, handovers),
             new OperationCommands(context, groups, administration, Status, waits),
             new ConflictCommands(context, groups, Index, Merging),
             new GroupCommands(context, groups, administration, Status, Vitals, parts.RemoveFromMesh));

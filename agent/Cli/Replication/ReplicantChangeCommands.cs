@@ -77,9 +77,10 @@ internal static class ReplicantChangeCommands
     private static string ModeText(JsonElement root)
     {
         var (path, symbol, parts) = (Text(root, "path"), Text(root, "operator"), Number(root, "parts"));
-        return root.GetProperty("done").GetBoolean()
+        var state = root.GetProperty("done").GetBoolean()
             ? $"{path} has {symbol} at {string.Join(", ", SitesOf(root))}{(parts == "0" ? "" : $"; so have its parts ({parts})")}\n"
             : $"{path} is still changing to {symbol}; repeat this to wait for it ({Text(root, "problem")})\n";
+        return root.TryGetProperty("warning", out _) ? $"{state}warning: {Text(root, "warning")}\n" : state;
     }
 
     private static Task<int> RunDivideAsync(Invocation invocation) => ChangeAsync(

@@ -4,6 +4,7 @@ using Cheops.Agent.Replication.Handovers;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Replication.Status;
 using Cheops.Proto.Operations;
 
@@ -16,8 +17,12 @@ internal sealed class ModeCommand(
     ReplicantFinder finder,
     ResourceIndex index,
     LocalInstance instance,
+    ReplicaProbe probe,
     HandoverRequests handovers)
 {
+    private const string Uncompared = "the replicas were not compared, since the agent may not read them: set CHEOPS_SERVICE_CREDENTIAL. "
+        + "Replicas that differ stay different";
+
     private readonly ReplicantParts _parts = new(context, index);
 
     /// <summary>Takes <c>operator=…</c>, and <c>force=1</c> for replicas that may differ.</summary>
@@ -34,8 +39,9 @@ internal sealed class ModeCommand(
         var record = finder.Find(name, request.Parameter("service"));
         if (WhyNot(record, wanted) is { } refusal) throw new CommandException(422, refusal);
 
-        var options = request.Flag("force") ? MoveOptions.WithoutCopy : MoveOptions.None;
         using var deadline = context.GroupDeadlineIn(ReplicantCommands.ServiceWaitMs);
+        var isUncompared = wanted != 0 && wanted != record.Operator && await LacksCredentialAsync(record, deadline.Token);
+        var options = isUncompared || request.Flag("force") ? MoveOptions.WithoutCopy : MoveOptions.None;
         var (sites, current, parts, problem) = (SitesFor(record, wanted), record, 0, "");
         try
         {
@@ -64,7 +70,20 @@ internal sealed class ModeCommand(
             json.WriteBoolean("done", problem.Length == 0);
             json.WriteNumber("parts", parts);
             json.WriteUnlessEmpty("problem", problem);
+            json.WriteUnlessEmpty("warning", isUncompared ? Uncompared : "");
         });
+    }
+
+    // A site that can never compare must still be able to change an operator.
+    private async Task<bool> LacksCredentialAsync(ReplicantRecord record, CancellationToken cancellation)
+    {
+        var reader = instance.Operations.Read(Principal.OperatorOf(record, context.ProfileOf(record.Key)), record);
+        if (reader.User.Length > 0 || instance.Client.HasSiteCredential(record.Key.Service)) return false;
+        if (!record.LocalIds.TryGetValue(context.Site, out var localId)) return false;
+
+        var query = new ContentQuery(reader, localId);
+        var reply = (await instance.Contents.ReadAsync(query, cancellation)).Reply;
+        return reply.Response?.Status is 401 or 403 || (reply.Response?.Status == 404 && !probe.WouldShow(query, reply));
     }
 
     private string? WhyNot(ReplicantRecord record, byte wanted) =>

@@ -32,7 +32,14 @@ internal sealed class RemoteValues(StepParts parts)
 
         if (attempt.Replica is not { Replicant.IsTerminating: false } replica) return attempt.Pass();
         if (!attempt.IsOfReplica && !_store.Read(() => change.Creates.Any(slot.Record.IsLive))) return attempt.Pass();
-        if (replica.Replicant.IsProvisionalAt(_site)) return attempt.End(await attempt.SendAsync(request));
+
+        // Only the user's own request shows the right to tie. It may overwrite newer values, which a rebase then brings back.
+        if (replica.Replicant.IsProvisionalAt(_site))
+        {
+            var deviation = attempt.IsConcurrent ? Deviation.Stale : Deviation.None;
+            return attempt.End(await attempt.SendAsync(request), edit => edit.Mark(deviation));
+        }
+
         if (!_store.Read(() => _store.Durable.Covers(change.Dot))) await _store.SyncAsync();
 
         // A request below the item cannot be fitted. Nor can data.

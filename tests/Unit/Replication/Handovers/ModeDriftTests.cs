@@ -38,13 +38,21 @@ public sealed class ModeDriftTests : StockedSites
         await FailsAsync(ModeAsync("&&"), "the replica at Site3 is missing");
     }
 
-    [Theory]
-    [InlineData("Site1")]
-    [InlineData("Site3")]
-    public async Task Replicas_that_cannot_be_read_are_not_taken_for_equal(string hiding)
+    [Fact]
+    public async Task A_site_without_a_credential_changes_the_operator_and_says_that_it_has_not_compared()
     {
         await CreateAsync("&");
-        Refuses = (site, method) => site == hiding && method == "GET";
+        Refuses = static (_, method) => method == "GET";
+        var (status, told) = await ModeAsync("&&");
+        Assert.Equal((200, "&& && &&"), (status, Operators()));
+        Assert.Contains("were not compared", told, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_replica_that_cannot_be_read_is_not_taken_for_equal()
+    {
+        await CreateAsync("&");
+        Refuses = static (site, method) => site == "Site3" && method == "GET";
         await FailsAsync(ModeAsync("&&"), "cannot be compared");
         await SetPriceAsync("Site2", 2);
         await SucceedsAsync(ModeAsync("&&", more: "&force=1"));
