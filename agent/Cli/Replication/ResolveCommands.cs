@@ -13,7 +13,7 @@ internal static class ResolveCommands
 
     private static readonly Option AtSite = new("--site", "SITE", "the site at which it failed or is in doubt (default: this one)");
 
-    private static readonly Option LocalId = new("--local-id", "ID", "of a create: the id that the service there gave to what was created");
+    private static readonly Option LocalId = new("--local-id", "ID", "of a POST: the id that the service there gave; none for an action");
 
     private static readonly Positional Id =
         new("ID", "the operation's id, from 'cheops operations' or the header Cheops-Operation; or its beginning");

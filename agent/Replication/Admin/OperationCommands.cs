@@ -16,6 +16,9 @@ namespace Cheops.Agent.Replication.Admin;
 internal sealed class OperationCommands(
     ReplicationContext context, GroupRegistry groups, IGroupMoves administration, ReplicationStatus status, RunWaits waits)
 {
+    // Without a profile, every POST is recorded as a create.
+    private const string NoId = "none";
+
     private readonly string _site = context.Site;
 
     public ApiAnswer List(ApiRequest request)
@@ -60,7 +63,8 @@ internal sealed class OperationCommands(
 
         if (status.FindOperation(id) is not var (group, operation)) return Unknown(text);
 
-        var (site, localId) = (request.Query.GetValueOrDefault("site", _site), request.Parameter("localId"));
+        var (site, hasMadeNothing) = (request.Query.GetValueOrDefault("site", _site), request.Parameter("localId") == NoId);
+        var localId = hasMadeNothing ? "" : request.Parameter("localId");
         if (!operation.Sites.Contains(site)) return ApiRequests.NoMember(_site, site, operation.Sites);
         var (step, resolution) = (operation.StepAt(site), new OperationResolution(id, site, how, how == Resolve.Done ? localId : ""));
         if (how == Resolve.Skip && step == SiteStep.Pending && await waits.GiveUpAsync(group.Id, operation, site) is { } run)
@@ -82,9 +86,10 @@ internal sealed class OperationCommands(
             }
         }
         else if (Encoding.UTF8.GetByteCount(localId) > Bounds.LocalIdSizeMax
-            || (how == Resolve.Done && localId.Length == 0 && LacksLocalId(operation, site)))
+            || (how == Resolve.Done && localId.Length == 0 && !hasMadeNothing && LacksLocalId(operation, site)))
         {
-            var advice = $"tell with localId (--local-id) which id the service at {site} gave it, of at most {Bounds.LocalIdSizeMax} bytes";
+            var advice = $"tell with localId (--local-id) which id the service at {site} gave it, of at most {Bounds.LocalIdSizeMax} bytes"
+                + $", or {NoId} if the request was an action and has created nothing";
             return ApiAnswer.Failure(_site, 422, "local-id", "The id of what was created is needed", advice);
         }
         else

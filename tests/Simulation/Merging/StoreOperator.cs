@@ -69,6 +69,9 @@ internal sealed class StoreOperator(World world, Stores stores)
         stores.OnWork($"a person says {path} at {site}");
         var parameters = ImmutableDictionary<string, string>.Empty;
         if (symbol is not null) parameters = parameters.Add("operator", symbol);
+
+        // The person says 'done' only of what has created nothing.
+        if (path.EndsWith("/done", StringComparison.Ordinal)) parameters = parameters.Add("localId", "none");
         var answer = await world.SiteNamed(site).AskApiAsync(new ApiRequest(HttpMethod.Post, Api + path, parameters, MayChange: true));
         var problem = answer is { Status: > 200 } ? Encoding.UTF8.GetString(answer.Body.ToArray()) : "";
         world.Tell(site, item, $"a person says {path} {symbol}: {answer?.Status} {problem}");

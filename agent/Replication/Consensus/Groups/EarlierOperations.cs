@@ -17,7 +17,13 @@ namespace Cheops.Agent.Replication.Consensus.Groups;
 /// </remarks>
 internal sealed class EarlierOperations(GroupRunnerParts parts, GuardedState group, OperationPayloadCache payloads)
 {
-    private readonly Dictionary<(OperationId Id, bool Decides), List<TaskCompletionSource>> _waiters = [];
+    private readonly Dictionary<Wait, List<TaskCompletionSource>> _waiters = [];
+
+    /// <summary>What a later operation waits for.</summary>
+    /// <param name="Id">The earlier operation.</param>
+    /// <param name="Decides">Whether this site decides the later one.</param>
+    /// <param name="IsForOrder">Whether it waits while the earlier one is in doubt too, as it would in one replicant's queue.</param>
+    public readonly record struct Wait(OperationId Id, bool Decides, bool IsForOrder = false);
 
     /// <summary>Whether this site is done with the accepted operations that precede an index.</summary>
     public bool AreDone(long index, bool decides) => group.Read(state => state.IsCaughtUp(index, ServiceFilter(decides)));
@@ -47,31 +53,33 @@ internal sealed class EarlierOperations(GroupRunnerParts parts, GuardedState gro
     }
 
     /// <summary>Finds an earlier operation that must come first, by <see cref="NestedPaths"/> or before a run; null for none.</summary>
-    public OperationId? FindNested(OperationView operation, bool decides)
+    public Wait? FindNested(OperationView operation, bool decides)
     {
-        var key = operation.Key;
-        if (!decides && operation.Kind == OperationKind.Create && parts.Shared.Context.IsOfRun(operation)) return FindNeeded(operation);
-        if (parts.Shared.Context.ResourceOf(key, operation.Resource) is not { Collection.IsConvention: true }) return null;
-        var above = operation.Method == "POST" ? parts.Index.FindAbove(key.Service, Encoding.UTF8.GetBytes(key.Collection)) : null;
-        var isIncluded = ServiceFilter(decides);
-        return group.Read(now => now.PendingBefore(operation.Position, service => service == key.Service && isIncluded(service))
-            .Take(Bounds.NestedEarlierMax)
-            .Concat(decides && isIncluded(key.Service) ? now.Open.Where(IsUndecided) : [])
-            .LastOrDefault(earlier => NestedPaths.MayOverlap(operation, earlier.View, above?.Record?.Key))?.Id);
+        var (key, context) = (operation.Key, parts.Shared.Context);
+        if (!decides && operation.Kind == OperationKind.Create && context.IsOfRun(operation))
+            return FindNeeded(operation) is { } needed ? new(needed, decides) : null;
+        if (context.ResourceOf(key, operation.Resource) is not { Collection.IsConvention: true }) return null;
+        if (!ServiceFilter(decides)(key.Service) || !group.Read(now => OpenBefore(now).Any())) return null;
 
-        // The other sites would execute it first, if it is accepted.
-        bool IsUndecided(OperationState earlier) =>
-            earlier.Decision is null && earlier.Index < operation.Position && earlier.StepAt(parts.Site) == SiteStep.Pending;
+        var above = operation.Method == "POST" ? parts.Index.FindAbove(key.Service, Encoding.UTF8.GetBytes(key.Collection)) : null;
+        var earlier = group.Read(now =>
+            OpenBefore(now).FirstOrDefault(open => NestedPaths.MayOverlap(operation, open.View, above?.Record?.Key)));
+        return earlier is null ? null : new(earlier.Id, decides, IsForOrder: true);
+
+        // One that is undecided or in doubt counts, since the other sites execute it first if it is accepted.
+        IEnumerable<OperationState> OpenBefore(GroupState now) =>
+            now.OpenBefore(operation.Position, key.Service, areDeletions: false).Take(Bounds.NestedEarlierMax)
+                .Concat(now.OpenBefore(operation.Position, key.Service, areDeletions: true).Take(Bounds.NestedEarlierMax));
     }
 
     /// <summary>Waits until an operation is done here or, at a deciding site, until its service is unreachable.</summary>
-    public Task WaitAsync(OperationId id, bool decides)
+    public Task WaitAsync(Wait wait)
     {
         lock (group.Gate)
         {
-            if (IsWaitOver(id, decides)) return Task.CompletedTask;
+            if (IsOver(wait)) return Task.CompletedTask;
             var waiter = GuardedState.NewSignal();
-            if (!_waiters.TryGetValue((id, decides), out var waiters)) _waiters[(id, decides)] = waiters = [];
+            if (!_waiters.TryGetValue(wait, out var waiters)) _waiters[wait] = waiters = [];
             waiters.Add(waiter);
             return waiter.Task.OrCancelled(parts.Closing);
         }
@@ -81,9 +89,9 @@ internal sealed class EarlierOperations(GroupRunnerParts parts, GuardedState gro
     public void WakeWaiters()
     {
         if (_waiters.Count == 0) return;
-        foreach (var awaited in _waiters.Keys.Where(awaited => IsWaitOver(awaited.Id, awaited.Decides)).ToArray())
+        foreach (var wait in _waiters.Keys.Where(IsOver).ToArray())
         {
-            _waiters.Remove(awaited, out var waiters);
+            _waiters.Remove(wait, out var waiters);
             foreach (var waiter in waiters!) waiter.SetResult();
         }
     }
@@ -114,8 +122,8 @@ internal sealed class EarlierOperations(GroupRunnerParts parts, GuardedState gro
         }
     }
 
-    private bool IsWaitOver(OperationId id, bool decides) =>
-        !group.Now.TryFind(id, out var state) || state.StepAt(parts.Site) != SiteStep.Pending || !ServiceFilter(decides)(state.Key.Service);
+    private bool IsOver(Wait wait) => !group.Now.TryFind(wait.Id, out var state) || !ServiceFilter(wait.Decides)(state.Key.Service)
+        || (wait.IsForOrder ? !state.IsOpenAt(parts.Site) : state.StepAt(parts.Site) != SiteStep.Pending);
 
     private OperationDependencies DependenciesOf(Operation operation) =>
         new(parts.Shared.Context.ProfileOf(operation.Replicant), operation);

@@ -84,8 +84,15 @@ internal sealed class GroupProposer(
         }
 
         var entry = new ResolvedEntry(resolution.Id, resolution.Site, resolution.How, resolution.LocalId);
-        if (resolution.LocalId.Length > 0 && ViewOf(resolution.Id) is { Key.MetaId: "" } create)
-            entry = entry with { MetaId = parts.Shared.Instance.Ids.NewMetaId(create.Key, create.Resource, resolution.LocalId) };
+        if (resolution.How == Resolve.Done && ViewOf(resolution.Id) is { Key.MetaId: "" } create)
+        {
+            // A POST that has made nothing is named by its operation, as when its response has no id.
+            var metaId = resolution.LocalId.Length > 0
+                ? parts.Shared.Instance.Ids.NewMetaId(create.Key, create.Resource, resolution.LocalId)
+                : create.Id.ToString();
+            entry = entry with { MetaId = metaId };
+        }
+
         return ProposeAsync(entry, cancellation);
     }
 

@@ -379,7 +379,7 @@ internal sealed class OperationDispatcher
     private sealed class Run(OperationDispatcher dispatcher, OperationState state, bool decides, bool mayBeExecuted) : IExecutionContext
     {
         private long _doneBeforeAttempt;
-        private OperationId _blockedBy;
+        private EarlierOperations.Wait _wait;
 
         public OperationState State => state;
 
@@ -439,22 +439,21 @@ internal sealed class OperationDispatcher
         {
             var found = await dispatcher._earlier.FindCauseAsync(operation, state, refusal, decides, _doneBeforeAttempt);
             if (found is not { } cause) return false;
-            _blockedBy = cause;
+            _wait = new(cause, decides);
             return true;
         }
 
         public bool IsBehindNestedOperation()
         {
-            if (!decides && ArePredecessorsDone) return false;
-            if (dispatcher._earlier.FindNested(Operation, decides) is not { } earlier) return false;
-            _blockedBy = earlier;
+            if (dispatcher._earlier.FindNested(Operation, decides) is not { Id: var earlier } wait) return false;
+            _wait = wait;
             ReportWaiting(dispatcher._parts.Shared.Context.IsOfRun(Operation)
                 ? $"operation {earlier}, whose result it may need, comes first"
                 : $"operation {earlier}, on a path above or below, comes first");
             return true;
         }
 
-        public Task WaitForPredecessorAsync() => dispatcher._earlier.WaitAsync(_blockedBy, decides);
+        public Task WaitForPredecessorAsync() => dispatcher._earlier.WaitAsync(_wait);
 
         public async Task<IReadOnlyList<Operation>> ReadSuccessorsAsync()
         {
