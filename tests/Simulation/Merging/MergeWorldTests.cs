@@ -19,6 +19,7 @@ public sealed class MergeWorldTests
 
     [Theory]
     [InlineData(158, "the backoff of a refused change began anew with each retry")]
+    [InlineData(188, "another group's container took an item along, and no conflict had what an action had set")]
     [InlineData(304, "an insistence took out values that its replica had never shown")]
     [InlineData(340, "a create in doubt was deleted, and left its resource without a word")]
     [InlineData(1517, "a full table lacked a replicant after a start, and changes stayed at their site")]

@@ -93,7 +93,14 @@ internal sealed class Deletions(StepParts parts)
             return;
 
         var note = parts.DocumentNote(edit, null, unseen.Author, $"{deletion.Origin} has deleted {taken.Container.DisplayPath()}");
-        AddOnce(edit, note with { KeptBy = new(deletion.UserName(), deletion.Origin, deletion.AtUnixMs) });
+        note = note with { KeptBy = new(deletion.UserName(), deletion.Origin, deletion.AtUnixMs) };
+        AddOnce(edit, note);
+
+        // The replica is gone, so the document is the record's, which lacks what requests below the item have set.
+        var outside = new MergedDocument(edit.Record).Shown
+            .Where(static value => value.Field.IsOpaque && value.Field.Path != FieldPointer.Opaque("")).ToList();
+        foreach (var (change, field) in outside)
+            AddOnce(edit, new(ConflictKind.Field, field, change.Author, note.Reason) { Request = change.Request, KeptBy = note.KeptBy });
     });
 
     /// <summary>Records that this site's replica was deleted.</summary>
