@@ -18,8 +18,7 @@ internal static class MutationCommand
         --list     tells which there are, after a look whether each can still be made
         --layer    tries only this project's tests (Unit, Integration, Simulation, System), where a fault names
                    them; System needs root, and a network of its own if others test on this machine
-        --table    writes what came of each to FILE; those that FILE tells of already are not tried, unless --again,
-                   or they could not be built
+        --table    writes what came of each to FILE; those that FILE has as found are not tried, unless --again
 
         Exit code: 0 every one was found, 1 not every one, 2 the list cannot be used.
         """;
@@ -39,7 +38,12 @@ internal static class MutationCommand
             foreach (var mutation in all) mutation.Apply(File.ReadAllText(Path.Combine(source, mutation.File)));
             var chosen = all.Where(options.Chooses).Where((_, index) => index % options.Shares == options.Share - 1).ToList();
             if (!options.IsList) return Try(source, all, chosen, options);
-            foreach (var mutation in chosen) Console.WriteLine($"{mutation.Name,-78} {mutation.File}");
+            foreach (var mutation in chosen)
+            {
+                var canSwitch = Switchboard.CanSwitch(File.ReadAllText(Path.Combine(source, mutation.File)), mutation);
+                Console.WriteLine($"{mutation.Name,-78} {mutation.File}{(canSwitch ? "" : " (needs a build of its own)")}");
+            }
+
             return 0;
         }
         catch (Exception e) when (e is FormatException or IOException or UnusableException)
@@ -56,10 +60,8 @@ internal static class MutationCommand
     {
         var table = options.Table is null ? null : FoundTable.Open(options.Table, all);
 
-        // By project, since taking a mutation back builds its project once more.
-        var left = chosen.Where(one => options.IsAgain || table?.Of(one.Name) is not { } row || row.IsBroken)
-            .OrderBy(one => one.File.Split('/')[0], StringComparer.Ordinal).ToList();
-        using var workshop = new Workshop(source);
+        var left = chosen.Where(one => options.IsAgain || table?.Of(one.Name) is not { IsFound: true }).ToList();
+        using var workshop = new Workshop(source, left);
         foreach (var project in left.SelectMany(options.LayersOf).Select(layer => layer.Project).Distinct()) workshop.Prepare(project);
         var search = new Search(workshop, FoundTable.Open(Path.Combine(source, "tests", "Mutation", "FOUND.md"), all));
         var results = new List<Found>();

@@ -24,15 +24,14 @@ internal sealed class Search(Workshop workshop, FoundTable earlier)
 
     private (string Project, string Filter, TestRun Run) RunUntilFailure(Mutation mutation, TestLayer[] layers)
     {
-        using var undo = workshop.Make(mutation);
         var built = new HashSet<string>();
         foreach (var (project, filter, isListed) in Candidates(mutation, layers))
         {
-            if (built.Add(project) && workshop.Build(project) is { } error)
+            if (!workshop.HasSwitch(mutation) && built.Add(project) && workshop.BuildWith(mutation, project) is { } error)
                 return (project, filter, new TestRun(Unusable: $"does not compile: {error}"));
 
             // The test that found it before may have another name by now.
-            var run = workshop.Test(project, filter, isMutated: true);
+            var run = workshop.Test(project, filter, mutation);
             if (run != new TestRun() && (isListed || run.Unusable.Length == 0)) return (project, filter, run);
         }
 
@@ -49,6 +48,6 @@ internal sealed class Search(Workshop workshop, FoundTable earlier)
     private bool PassesUnmutated(string project, string filter)
     {
         if (_passesUnmutated.TryGetValue((project, filter), out var passes)) return passes;
-        return _passesUnmutated[(project, filter)] = workshop.Test(project, filter, isMutated: false) == new TestRun();
+        return _passesUnmutated[(project, filter)] = workshop.Test(project, filter, mutation: null) == new TestRun();
     }
 }

@@ -28,13 +28,21 @@ internal sealed partial class Workshop : IDisposable
 
     private readonly string _root = Directory.CreateTempSubdirectory("cheops-mutate-").FullName;
 
-    /// <summary>Copies the source.</summary>
-    public Workshop(string source) => Copy(new DirectoryInfo(source), _root);
+    private readonly string _source;
+
+    /// <summary>Copies the source, with a switch for each of the mutations that can have one.</summary>
+    public Workshop(string source, IEnumerable<Mutation> mutations)
+    {
+        _source = source;
+        Copy(new DirectoryInfo(source), _root);
+        foreach (var ofFile in mutations.GroupBy(one => one.File))
+            File.WriteAllText(Path.Combine(_root, ofFile.Key), Switchboard.Combine(Original(ofFile.Key), ofFile));
+    }
 
     [GeneratedRegex(@"^\s+Failed (?<name>[^\s(]+)", RegexOptions.Multiline | RegexOptions.ExplicitCapture)]
     private static partial Regex FailedTest { get; }
 
-    [GeneratedRegex(@"error [A-Z]+[0-9]+: [^\[\n]*")]
+    [GeneratedRegex(@"[^/\n]*error [A-Z]+[0-9]+: [^\[\n]*")]
     private static partial Regex CompilerError { get; }
 
     private static void Copy(DirectoryInfo from, string to)
@@ -45,48 +53,55 @@ internal sealed partial class Workshop : IDisposable
             Copy(directory, Path.Combine(to, directory.Name));
     }
 
-    /// <summary>Makes a mutation; disposing of what it gives takes it back.</summary>
-    public IDisposable Make(Mutation mutation)
-    {
-        var file = Path.Combine(_root, mutation.File);
-        var original = File.ReadAllText(file);
-        File.WriteAllText(file, mutation.Apply(original));
-        return new Undo(file, original);
-    }
+    private string Original(string file) => File.ReadAllText(Path.Combine(_source, file));
 
-    /// <summary>Builds a project of tests as it is, and keeps the result for runs without a mutation.</summary>
+    /// <summary>Whether the prepared build has a mutation, so that it needs no build of its own.</summary>
+    public bool HasSwitch(Mutation mutation) => Switchboard.CanSwitch(Original(mutation.File), mutation);
+
+    /// <summary>Builds a project of tests with all switches, and keeps the result.</summary>
     /// <exception cref="UnusableException">It does not build.</exception>
     public void Prepare(string project)
     {
         if (Build(project, []) is { } error) throw new UnusableException($"tests/{project} does not build: {error}");
-        Copy(new DirectoryInfo(OutputOf(project, isMutated: true)), OutputOf(project, isMutated: false));
+        Copy(new DirectoryInfo(OutputOf(project, isPrepared: false)), OutputOf(project, isPrepared: true));
     }
 
-    /// <summary>Builds what has changed of a project that was prepared.</summary>
+    /// <summary>Builds a prepared project with a mutation that has no switch.</summary>
     /// <returns>Null when it builds, else what the compiler says.</returns>
-    public string? Build(string project) => Build(project, ["--no-restore"]);
+    public string? BuildWith(Mutation mutation, string project)
+    {
+        var file = Path.Combine(_root, mutation.File);
+        var prepared = File.ReadAllText(file);
+        File.WriteAllText(file, mutation.Apply(Original(mutation.File)));
+        var error = Build(project, ["--no-restore"]);
+        File.WriteAllText(file, prepared);
+        return error;
+    }
 
     private string? Build(string project, string[] options)
     {
         var start = new ProcessStartInfo(
             "dotnet", ["build", Path.Combine(_root, "tests", project), "-c", "Release", "-v", "quiet", "-nologo", .. Cheap, .. options]);
         var (code, output) = Run(start);
-        return code == 0 ? null : CompilerError.Match(output) is { Success: true } found ? found.Value : Tail(output);
+        if (code == 0) return null;
+        var errors = CompilerError.Matches(output).Select(error => error.Value).Distinct().ToList();
+        return errors.Count > 0 ? string.Join("; ", errors) : Tail(output);
     }
 
-    /// <summary>Runs tests until the first that fails: as they were built last, or as they were prepared.</summary>
-    public TestRun Test(string project, string filter, bool isMutated)
+    /// <summary>Runs tests until the first that fails, with a mutation or with none.</summary>
+    public TestRun Test(string project, string filter, Mutation? mutation)
     {
-        var folder = OutputOf(project, isMutated);
+        var folder = OutputOf(project, isPrepared: mutation is null || HasSwitch(mutation));
         var start = new ProcessStartInfo("dotnet",
         [
             "test", Path.Combine(folder, $"Cheops.Tests.{project}.dll"), "--nologo", "--filter", filter,
             "--results-directory", Path.Combine(_root, "TestResults"), "--blame-hang-timeout", TestTimeMax,
-            "--blame-hang-dump-type", "none", "--", "xUnit.StopOnFail=true",
+            "--blame-hang-dump-type", "none", "--", "xUnit.StopOnFail=true", "xUnit.PreEnumerateTheories=false",
         ]);
 
         // The system tests run the agent that was copied beside them.
         start.Environment["CHEOPS_BIN"] = Path.Combine(folder, "cheops");
+        start.Environment[Switchboard.Variable] = mutation?.Name;
         var (code, output) = Run(start);
         if (FailedTest.Match(output) is { Success: true } failed) return new TestRun(Failed: failed.Groups["name"].Value);
         if (code == null || output.Contains("inactivity time", StringComparison.Ordinal)) return new TestRun(Ended: "(they do not end)");
@@ -94,8 +109,8 @@ internal sealed partial class Workshop : IDisposable
         return code == 0 && output.Contains("Passed!", StringComparison.Ordinal) ? new TestRun() : new TestRun(Unusable: Tail(output));
     }
 
-    private string OutputOf(string project, bool isMutated) =>
-        Path.Combine(_root, "tests", project, "bin", "Release", isMutated ? "net10.0" : "unmutated");
+    private string OutputOf(string project, bool isPrepared) =>
+        Path.Combine(_root, "tests", project, "bin", "Release", isPrepared ? "prepared" : "net10.0");
 
     // Null for the code: it took too long.
     private static (int? Code, string Output) Run(ProcessStartInfo start)
@@ -114,9 +129,4 @@ internal sealed partial class Workshop : IDisposable
     private static string Tail(string output) => string.Join(' ', output.Split('\n', StringSplitOptions.RemoveEmptyEntries).TakeLast(4));
 
     public void Dispose() => Directory.Delete(_root, recursive: true);
-
-    private sealed class Undo(string file, string original) : IDisposable
-    {
-        public void Dispose() => File.WriteAllText(file, original);
-    }
 }
