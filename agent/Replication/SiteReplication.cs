@@ -74,7 +74,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         var sender = new DirectSender(context, instance.Client, requests, parts.Journal);
         var differences = new DifferenceParts(context, groups, Index, instance, requests, sender);
         var keeper = new OwnFieldKeeper(differences);
-        var variants = new ReplicaVariants(new ShareVariant(context, groups), keeper, new CopiedWriters(differences));
+        var variants = new ReplicaVariants(new ShareVariant(context, groups, Index.Skipped), keeper, new CopiedWriters(differences));
         var differenceCalls = new DifferenceCalls(differences, keeper);
         instance.Contents.OwnFields = keeper;
         var probe = new ReplicaProbe(context, new ReplicaComparer(context, groups, Index, instance, variants));

@@ -90,7 +90,7 @@ internal static class RequestProblems
     public static Problem NotKnownYet(string detail) => new()
     {
         Kind = "just-started",
-        Title = "The agent has just started, and does not know yet which replicant this is",
+        Title = "The agent does not know yet whether this is a replicant",
         Status = 503,
         Detail = detail,
         Stage = Stage.Plan,

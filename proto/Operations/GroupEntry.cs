@@ -236,9 +236,12 @@ public enum Resolve : byte
 /// <param name="Site">The site.</param>
 /// <param name="How">What is to be done there, or was.</param>
 /// <param name="LocalId">The id that the replica got there, of a create that was executed; else empty.</param>
-/// <param name="MetaId">The replicant's meta-id, where it has none yet; else empty.</param>
+/// <param name="MetaId">The replicant's meta-id, where it has none yet; <see cref="Superseded"/>; else empty.</param>
 public sealed record ResolvedEntry(OperationId Id, string Site, Resolve How, string LocalId = "", string MetaId = "") : GroupEntry
 {
+    /// <summary>The <see cref="MetaId"/> of a skip that follows a repair. Earlier agents read no meta-id in a skip.</summary>
+    public const string Superseded = "superseded";
+
     /// <inheritdoc/>
     public override byte Needs => How == Resolve.Permit ? Operators : (byte)1;
 

@@ -90,9 +90,7 @@ internal sealed class ModeCommand(
         record.Operator == Operation.Divided ? $"{record.Key} is divided between its sites (%), so its replicas are not to be equal"
         : wanted == Operation.Mergeable && context.ResourceOf(record) is { IsVerbatim: true } or { Upload: not null }
             ? $"{record.Key} is stored byte for byte, and has no fields that &~ could merge"
-        : wanted == Operation.Strong
-            && record.LocalIds.Keys.FirstOrDefault(site => index.Differences.NamesAt(record, site) is not []) is { } own
-            ? $"{record.Key} differs at {own} on purpose, and && is one copy: say {record.Key.Advice("reset", "--site", own)} first"
+        : wanted == Operation.Strong ? index.Differences.WhyNotOneCopy(record, record.LocalIds.Keys)
         : null;
 
     // A new group leaves the removed sites out.

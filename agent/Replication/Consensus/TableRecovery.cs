@@ -1,11 +1,13 @@
 using Cheops.Agent.Replication.Consensus.Groups;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Support;
 using Cheops.Proto;
+using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Consensus;
 
-/// <summary>After a start, holds up those requests that may name a replicant which the table does not have yet.</summary>
+/// <summary>Holds up the requests that may name a replicant which the table does not have yet, as after a start.</summary>
 /// <remarks>
 /// The table may be as old as its last checkpoint. First the entries that are known as committed are replayed, and meanwhile every item of
 /// a kind that may be shared is held up. Then only the replicants in the rest of the logs are, until a quorum has reported how far those
@@ -42,6 +44,8 @@ internal sealed class TableRecovery(ResourceIndex index, ReplicaGroups groups, R
             await _replayed.OrCancelled(Bound, context.Time, context.Closing);
             if (index.ExpectedAt(service, path.Span) is not { } expected || groups.Find(expected.Group) is not { } runner) return null;
             var waitMs = context.TimeoutMs(Bounds.RecoveryTimeMaxMs, 6, runner.Founding.Sites);
+            if (expected.Undecided is { } create) return isRead ? null : await WhyUndecidedAsync(runner, create, waitMs);
+
             var reason = await runner.WhyNotRecoveredAsync(TimeSpan.FromMilliseconds(waitMs));
 
             // If the service knows the replica by another id than the path has, it would respond that the resource does not exist.
@@ -58,5 +62,14 @@ internal sealed class TableRecovery(ResourceIndex index, ReplicaGroups groups, R
         {
             return "the agent ends";
         }
+    }
+
+    private async Task<string?> WhyUndecidedAsync(GroupRunner runner, OperationId create, int waitMs)
+    {
+        using var deadline = context.DeadlineIn(waitMs, context.Closing);
+        await runner.WaitAsync(create, static state => state.Decision is not null, deadline.Token).IgnoringErrors();
+        return runner.Read(state => state.TryFind(create, out var found) && found.Decision is null)
+            ? $"operation {create} has created it here, and {string.Join(" & ", runner.Founding.Sites)} have not agreed on that yet"
+            : null;
     }
 }

@@ -3,6 +3,7 @@ using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
 using Cheops.Proto;
+using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Handovers;
 
@@ -30,6 +31,11 @@ internal sealed class HandoverSite(ProtocolParts parts, GroupRegistry groups)
     {
         var handover = open.Handover;
         if (_gate.IsEntered(handover.Key)) return new(open.Phase, false, $"a change of it is under way at {_site}");
+
+        // A change with 'only' may have been under way when the command looked.
+        if (handover.Operator == Operation.Strong && parts.Index.Differences.WhyNotOneCopy(handover.Record, [_site]) is { } differs)
+            throw new CommandException(409, differs);
+
         var state = "";
         if (handover.From.Contains(_site))
         {
@@ -109,7 +115,7 @@ internal sealed class HandoverSite(ProtocolParts parts, GroupRegistry groups)
     private string? WhyUnsettled(Handover handover, ISiteGroup group)
     {
         var (backlog, waiting) = (group.BacklogOf(handover.Key), (string?)null);
-        foreach (var operation in backlog.Queue.AddRange(backlog.Failed))
+        foreach (var operation in backlog.Queue.AddRange(backlog.Failed).AddRange(group.Open(MayBeAction)))
         {
             foreach (var site in group.RemainingSites)
             {
@@ -124,5 +130,9 @@ internal sealed class HandoverSite(ProtocolParts parts, GroupRegistry groups)
 
         var isUnverified = handover.Source != handover.Target && parts.Index.Unverified.Find(handover.Key) is not null;
         return waiting ?? (isUnverified && handover.To.Contains(_site) ? $"{_site} has not verified its replica yet" : null);
+
+        // Without a profile, an action is recorded as a create below its replicant, and has no id unless it has created something.
+        bool MayBeAction(OperationView operation) => operation.Key.IsBelow(handover.Key)
+            && (operation.Key.MetaId.Length == 0 || operation.Key.MetaId == operation.Id.ToString());
     }
 }

@@ -94,6 +94,12 @@ internal sealed class DifferenceTable
     public string[] NamesAt(ReplicantRecord record, string site) =>
         record.LocalIds.ContainsKey(site) ? Find(record)?.Names.GetValueOrDefault(site) ?? [] : [];
 
+    /// <summary>Why a replicant cannot get <c>&amp;&amp;</c>; null when none of the sites is known to have own fields.</summary>
+    public string? WhyNotOneCopy(ReplicantRecord record, IEnumerable<string> sites) =>
+        sites.FirstOrDefault(site => NamesAt(record, site) is not []) is { } own
+            ? $"{record.Key} differs at {own} on purpose, and && is one copy: say {record.Key.Advice("reset", "--site", own)} first"
+            : null;
+
     /// <exception cref="TableException">The table does not take it.</exception>
     public void Edit(ReplicantRecord record, Action<DifferenceEntry> edit)
     {

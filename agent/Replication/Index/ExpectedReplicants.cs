@@ -8,12 +8,14 @@ namespace Cheops.Agent.Replication.Index;
 /// <summary>A replicant that a path may name once the index has recovered.</summary>
 /// <param name="Group">The group whose log has the replicant.</param>
 /// <param name="HasAnotherId">Whether this site's service knows the replica by another id than the path has.</param>
-internal sealed record Expectation(GroupId Group, bool HasAnotherId);
+/// <param name="Undecided">The create whose decision tells whether it is a replicant; null when the recovery tells.</param>
+internal sealed record Expectation(GroupId Group, bool HasAnotherId, OperationId? Undecided);
 
 /// <summary>The paths of replicants that the table may still lack after a start, since it is only as new as its last checkpoint.</summary>
 /// <remarks>
 /// While committed entries are replayed, every item of a kind that may be shared is expected. After that, only the replicants in the
-/// rest of the logs are, until a quorum has said how far those are committed.
+/// rest of the logs are, until a quorum has said how far those are committed. At any time, what this site has just created is expected
+/// until its group has decided.
 /// </remarks>
 internal sealed class ExpectedReplicants(ProfileSet profiles)
 {
@@ -31,13 +33,13 @@ internal sealed class ExpectedReplicants(ProfileSet profiles)
     public bool IsRecovered => !_isReplaying && Volatile.Read(ref _expected).IsEmpty;
 
     /// <summary>Expects a replicant by its meta-id and by its replica's id here, which is empty when it is not known.</summary>
-    public void Expect(GroupId group, ReplicantKey key, string localId)
+    public void Expect(GroupId group, ReplicantKey key, string localId, OperationId? undecided = null)
     {
-        var byMetaId = new Expectation(group, HasAnotherId: localId.Length > 0 && localId != key.MetaId);
+        var byMetaId = new Expectation(group, HasAnotherId: localId.Length > 0 && localId != key.MetaId, undecided);
         ImmutableInterlocked.AddOrUpdate(
             ref _expected, NameOf(key, key.MetaId), byMetaId, (_, known) => localId.Length > 0 ? byMetaId : known with { Group = group });
         if (!byMetaId.HasAnotherId) return;
-        var byLocalId = new Expectation(group, HasAnotherId: false);
+        var byLocalId = new Expectation(group, HasAnotherId: false, undecided);
         ImmutableInterlocked.Update(ref _expected, expected => expected.SetItem(NameOf(key, localId), byLocalId));
     }
 

@@ -34,9 +34,9 @@ internal sealed class RecordUpdater(string site, ReplicantStore store, GroupNote
             {
                 var changed = existing with { Shares = Division.Changed(existing.Shares, create.Shares) };
 
-                // The deciding site lets no PUT cross into or out of '&&'. So the record is of a deleted replicant that lingers here.
-                if ((create.Operator == Operation.Strong) != (existing.Operator == Operation.Strong))
-                    changed = changed with { Operator = create.Operator, Version = 0 };
+                // The deciding site lets no PUT change an operator. So the record is of a deleted replicant that lingers here.
+                if (create.Operator != existing.Operator)
+                    changed = changed with { Operator = create.Operator, Shares = create.Shares, Version = 0 };
                 if (atSite == site) store.Runs.Begin(changed, create.Makes, localId, identity);
                 store.Write(WithReplica(changed, atSite, localId, identity), updatesAliases: atSite == site);
                 return;

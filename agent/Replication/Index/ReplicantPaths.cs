@@ -15,6 +15,11 @@ internal static class ReplicantPaths
     /// <summary>The request path of a replicant by its meta-id.</summary>
     public static string ItemPath(this ReplicantKey key) => key.ItemPath(key.MetaId);
 
+    /// <summary>Whether a key's collection lies below a replicant's path.</summary>
+    public static bool IsBelow(this ReplicantKey key, ReplicantKey item) =>
+        item.MetaId.Length > 0 && key.Service == item.Service && key.Collection.Length > item.Collection.Length
+        && $"{key.Collection}/".StartsWith($"{item.ItemPath()}/", StringComparison.Ordinal);
+
     /// <summary>How a site identifies its replica; null when it has none.</summary>
     public static ReplicaAddress? AddressAt(this ReplicantRecord record, string site) =>
         record.LocalIds.TryGetValue(site, out var localId) ? ReplicaAddress.Parse(localId) : null;

@@ -32,6 +32,7 @@ internal sealed class ResourceIndex : IReplicantIndex
         Unverified = new UnverifiedReplicas(table);
         Handovers = new HandoverGate(table);
         Kept = new KeptReplicas(site, table);
+        Skipped = new SkippedChanges(table);
         Differences = new DifferenceTable(table);
         Store = new ReplicantStore(site, profiles, table, Unverified);
         Expected = new ExpectedReplicants(profiles);
@@ -45,6 +46,8 @@ internal sealed class ResourceIndex : IReplicantIndex
     public UnverifiedReplicas Unverified { get; }
 
     public KeptReplicas Kept { get; }
+
+    public SkippedChanges Skipped { get; }
 
     public DifferenceTable Differences { get; }
 

@@ -139,4 +139,8 @@ internal interface ISiteGroup : IOperationBacklog
 /// <param name="Site">The site.</param>
 /// <param name="How">The decision.</param>
 /// <param name="LocalId">For a create that is taken for done: the id of the resource at the site.</param>
-internal sealed record OperationResolution(OperationId Id, string Site, Resolve How, string LocalId = "");
+internal sealed record OperationResolution(OperationId Id, string Site, Resolve How, string LocalId = "")
+{
+    /// <summary>For a skip: whether the site's replica has the current state, so that it lacks nothing.</summary>
+    public bool IsSuperseded { get; init; }
+}

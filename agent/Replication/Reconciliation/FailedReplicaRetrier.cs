@@ -78,7 +78,7 @@ internal sealed class FailedReplicaRetrier
             foreach (var site in group.Sites.Where(site => IsRetriableAt(refused[0], site)))
                 await group.ResolveAsync(new OperationResolution(refused[0].Id, site, Resolve.Retry), closing);
         }
-        else if (remedy != RefusalRemedy.None)
+        else if (remedy == RefusalRemedy.Copy || (remedy == RefusalRemedy.Overwrite && !LacksSkippedChange()))
         {
             // Users of one name may differ in their impersonation, the limits of their tokens, or the site where they have entered.
             var isCopy = remedy == RefusalRemedy.Copy;
@@ -98,6 +98,10 @@ internal sealed class FailedReplicaRetrier
         }
 
         return WorkResult.Retry;
+
+        // The current state has the values of that change, whose user the site has not accepted.
+        bool LacksSkippedChange() =>
+            group.Sites.Any(site => refused.Any(one => one.StepAt(site) == SiteStep.Failed) && _index.Skipped.Has(record, site));
 
         static bool IsAssertedCreate(OperationView operation) => operation is { Kind: OperationKind.Create, User.Length: > 0 };
     }

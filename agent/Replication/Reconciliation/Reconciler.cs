@@ -412,7 +412,7 @@ internal sealed class Reconciler(
         foreach (var operation in failed)
         {
             foreach (var site in sites.Where(site => operation.StepAt(site) == SiteStep.Failed))
-                await group.ResolveAsync(new OperationResolution(operation.Id, site, Resolve.Skip), cancellation);
+                await group.ResolveAsync(new(operation.Id, site, Resolve.Skip) { IsSuperseded = true }, cancellation);
         }
     }
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Json;
@@ -10,7 +11,7 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Shares;
 
 /// <summary>Replaces the totals in a divided resource's operation by this site's shares.</summary>
-internal sealed class ShareVariant(ReplicationContext context, GroupRegistry groups) : IReplicaVariant
+internal sealed class ShareVariant(ReplicationContext context, GroupRegistry groups, SkippedChanges skipped) : IReplicaVariant
 {
     /// <inheritdoc/>
     public Operation ForThisSite(Operation operation, ReplicantRecord? replicant, bool isDecided)
@@ -63,13 +64,17 @@ internal sealed class ShareVariant(ReplicationContext context, GroupRegistry gro
         return DividedNumbers.Change(desired, fields, (field, share) => shares.FirstOrDefault(own => own.Name == field)?.Number ?? share);
     }
 
-    // Whether another accepted change of the totals has failed here, or comes after the operation.
-    private bool AwaitsVerdict(Operation operation, ReplicantRecord replicant) =>
-        groups.Find(replicant.Group)?.BacklogOf(replicant.Key) is { } backlog
-        && backlog.Queue.SkipWhile(open => open.Id != operation.Id)
-            .Concat(backlog.Failed.Where(failed => failed.StepAt(context.Site) == SiteStep.Failed))
-            .Any(other => other.Id != operation.Id && other is { Decision: Decision.Accepted, Kind: OperationKind.Update }
-                && Division.ParseChange(other.Shares) is { Totals.IsEmpty: false });
+    // Whether another accepted change of the totals has failed here, was skipped here, or comes after the operation.
+    private bool AwaitsVerdict(Operation operation, ReplicantRecord replicant)
+    {
+        if (skipped.HasTotals(replicant, context.Site)) return true;
+
+        return groups.Find(replicant.Group)?.BacklogOf(replicant.Key) is { } backlog
+            && backlog.Queue.SkipWhile(open => open.Id != operation.Id)
+                .Concat(backlog.Failed.Where(failed => failed.StepAt(context.Site) == SiteStep.Failed))
+                .Any(other => other.Id != operation.Id && other is { Decision: Decision.Accepted, Kind: OperationKind.Update }
+                    && Division.ParseChange(other.Shares) is { Totals.IsEmpty: false });
+    }
 
     private ImmutableArray<FieldPath> DividedFields(Operation operation) =>
         operation.Operator == Operation.Divided ? context.ResourceOf(operation)?.Divisible ?? [] : [];

@@ -74,6 +74,15 @@ public enum Allowance
 
     /// <summary>A list has a resource twice or not at all while that comes to a site or leaves one.</summary>
     ListedWhileMoving,
+
+    /// <summary>A value that a site refuses from its author comes there in a copy that a client has asked for.</summary>
+    AskedCopy,
+
+    /// <summary>A change is told as left out at a site that has executed it, with the remark that it may have.</summary>
+    SkippedMayBeDone,
+
+    /// <summary>A replica of <c>&amp;~</c> counts more pending changes than are listed, as those without a request are not.</summary>
+    PendingWithoutRequest,
 }
 
 /// <summary>The allowances that the judges of one world have made. Each counts once for each request that it excuses.</summary>

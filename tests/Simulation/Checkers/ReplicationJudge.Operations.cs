@@ -16,7 +16,8 @@ public sealed partial class ReplicationJudge
         {
             var isDone = truth.History.HasApplied(site, operation);
             if (step == "applied" && !isDone) yield return $"{operation} was told as applied at {site}, whose service has not carried it out";
-            if (step is "failed" or "refused" or "skipped" && isDone && !(step == "skipped" && mayBeDone(site))) yield return $"{operation} was told as {step} at {site}, whose service has carried it out";
+            if (step is "failed" or "refused" or "skipped" && isDone && !IsExcused(operation, step == "skipped" && mayBeDone(site)))
+                yield return $"{operation} was told as {step} at {site}, whose service has carried it out";
         }
     }
 
@@ -67,7 +68,11 @@ public sealed partial class ReplicationJudge
         // One that another site decides instead of may have done it, until it is known there.
         var isRefused = decision is "refused" or "notExecuted";
         foreach (var site in done.Where(site => isRefused && !steps.Any(one => one.Site == site && IsWaiting(one.Step)))) yield return $"{tells} is {decision}, and the service of {site} has carried it out";
-        foreach (var (site, _) in steps.Where(one => decision == "accepted" && one.Step == "skipped" && done.Contains(one.Site) && !MayBeDone(told, one.Site))) yield return $"{tells} is left out at {site}, whose service has carried it out";
+        foreach (var (site, _) in steps.Where(one => decision == "accepted" && one.Step == "skipped" && done.Contains(one.Site)))
+        {
+            if (!IsExcused(operation, MayBeDone(told, site)))
+                yield return $"{tells} is left out at {site}, whose service has carried it out";
+        }
 
         var client = truth.History.ToldOf(operation);
         if ((isRefused && client == Told.Accepted) || (decision == "accepted" && client == Told.Refused)) yield return $"{tells} is {decision}, and its client was told that it is {(isRefused ? "accepted" : "refused")}";
@@ -82,6 +87,8 @@ public sealed partial class ReplicationJudge
     /// <param name="site">The site.</param>
     public static bool MayBeDone(JsonElement operation, string site) =>
         operation.GetProperty("sites").GetProperty(site).TryGetProperty("answer", out var answer) && answer.GetString()!.StartsWith("it may have been carried out", StringComparison.Ordinal);
+
+    private bool IsExcused(string operation, bool mayBeDone) => Allowances.Excuse(Allowance.SkippedMayBeDone, operation, mayBeDone);
 
     private static IEnumerable<string> JudgeItself(string tells, JsonElement told)
     {

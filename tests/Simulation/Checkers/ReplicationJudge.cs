@@ -42,6 +42,12 @@ public sealed record ToldReplication(string Site, JsonElement Groups, JsonElemen
 /// <param name="truth">What is true.</param>
 public sealed partial class ReplicationJudge(IReplicationTruth truth)
 {
+    // A replica of &~ counts its next changes only.
+    private const int MergeCountedMax = 8;
+
+    /// <summary>Counts what is let pass.</summary>
+    public Allowances Allowances { get; init; } = new();
+
     /// <summary>The lies in what is told at any moment.</summary>
     public IEnumerable<string> Judge(ToldReplication told) =>
         told.Groups.EnumerateArray().SelectMany(group => JudgeGroup(told.Site, group, told.Operations))
@@ -95,15 +101,18 @@ public sealed partial class ReplicationJudge(IReplicationTruth truth)
         if (!truth.SitesMayChange && keys.Count == 1 && truth.History.FirstSitesOf(keys.Min!) is { } asked && !asked.SetEquals(at))
             yield return $"{here} tells that {path} is at {string.Join(" & ", at)}, and {keys.Min} was asked for at {string.Join(" & ", asked.Order(StringComparer.Ordinal))}";
 
-        // With &~ the count has the changes without a request, and the list has the requests that are not recorded yet.
-        if (told.TryGetProperty("operator", out var replication) && replication.GetString() == "&~") yield break;
+        // With &~, a request is a change only once its own site's service has executed it.
+        var merges = told.TryGetProperty("operator", out var replication) && replication.GetString() == "&~";
 
         // Those of the group that has it; another one that it has left, or comes to, is of other sites.
         var waiting = operations.EnumerateArray().Where(one => !IsMove(one) && TextOf(one, "replicant") == path && StepsOf(one).Select(step => step.Site).Order(StringComparer.Ordinal).SequenceEqual(at))
+            .Where(one => !merges || TextOf(one, "decision") != "none")
             .SelectMany(StepsOf).Where(one => IsWaiting(one.Step)).CountBy(one => one.Site).ToDictionary();
         foreach (var replica in replicas)
         {
             var (pending, listed) = (replica.Value.GetProperty("pendingOperations").GetInt32(), waiting.GetValueOrDefault(replica.Name));
+            if (merges && Math.Min(pending, listed) >= MergeCountedMax) continue;
+            if (Allowances.Excuse(Allowance.PendingWithoutRequest, $"{path} {replica.Name}", merges && pending > listed)) continue;
             if (pending != listed) yield return $"{here} tells that {pending} operations on {path} are pending at {replica.Name}, and lists {listed}";
         }
     }

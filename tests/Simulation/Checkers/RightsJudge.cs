@@ -43,9 +43,6 @@ public sealed record SafeDeed(string Id, string Safe, SafeAct Act, Sender User, 
 
     /// <summary>Its method.</summary>
     public string Method { get; init; } = "PATCH";
-
-    /// <summary>Whether the safe's operator is <c>&amp;~</c>.</summary>
-    public bool Merges { get; init; }
 }
 
 /// <summary>A request that a service has got.</summary>
@@ -98,21 +95,15 @@ public sealed class RightsJudge(SiteRights rights)
 
     // For each request that has its response, how many had been asked by then.
     private readonly Dictionary<string, int> _answered = [];
-    private readonly HashSet<(string Site, string Safe)> _skipped = [];
-    private int _askedCopies;
-    private int _afterSkips;
 
-    /// <summary>How often a refused author's value was allowed, and why, for people.</summary>
-    public string Allowances => $" {_askedCopies} refused values in copies that were asked for, {_afterSkips} after a skip,";
+    /// <summary>Counts what is let pass.</summary>
+    public Allowances Allowances { get; init; } = new();
 
     /// <summary>A client asks.</summary>
     public void OnAsked(SafeDeed deed) => _deeds.Add(deed);
 
     /// <summary>A client has its response, or has lost its connection.</summary>
     public void OnAnswered(SafeDeed deed) => _answered[deed.Id] = _deeds.Count;
-
-    /// <summary>A person gives up a change of a safe at a site.</summary>
-    public void OnSkipped(string site, string safe) => _skipped.Add((site, safe));
 
     /// <summary>A service gets a request.</summary>
     public void OnRequest(SafeRequest got)
@@ -168,9 +159,8 @@ public sealed class RightsJudge(SiteRights rights)
         var isAllowed = rights.Allows(got.Site, SenderAt(author, got.Site), author.Method) || IsSentAs(author, got);
         if (isAllowed && MayWriteAt(author, got.Site)) return;
 
-        if (got.Deed.Length == 0 && _deeds.Exists(AsksForCopy)) _askedCopies++;
-        else if (got.Deed.Length == 0 && !author.Merges && _skipped.Contains((got.Site, got.Safe))) _afterSkips++;
-        else _broken.Add(new("no value of a refused author", $"{what} as {got.Sender}, with the value of {author.User} in {author.Id}"));
+        if (!Allowances.Excuse(Allowance.AskedCopy, author.Id, got.Deed.Length == 0 && _deeds.Exists(AsksForCopy)))
+            _broken.Add(new("no value of a refused author", $"{what} as {got.Sender}, with the value of {author.User} in {author.Id}"));
 
         bool AsksForCopy(SafeDeed deed) => deed is { Act: SafeAct.Change, NamesSites: true } && deed.Safe == got.Safe && IsSentAs(deed, got)
             && _answered.GetValueOrDefault(deed.Id, int.MaxValue) > _deeds.IndexOf(author);

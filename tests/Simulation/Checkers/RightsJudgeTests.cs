@@ -87,14 +87,12 @@ public sealed class RightsJudgeTests
     [InlineData("GET", "s2", "", true)]
     [InlineData("GET", "", "", false)]
     [InlineData("GET", "", "is answered", true)]
-    [InlineData("GET", "", "is answered, and a person skips", false)]
     public void A_value_comes_only_from_an_allowed_author_or_in_a_copy_that_was_asked_for(
         string annAtB, string deed, string then, bool isBroken)
     {
         _judge = JudgeOf(annAtB);
         var carrier = Ask("s2", SafeAct.Change, Root);
         if (then.Length > 0) _judge.OnAnswered(carrier);
-        if (then.EndsWith("skips", StringComparison.Ordinal)) _judge.OnSkipped("B", "safe1");
         Ask("s1", SafeAct.Change, Ann);
         _judge.OnRequest(new SafeRequest("B", "safe1", Root, deed, Changes: true, IsOfSite: false) { Brings = ["s1"] });
         AssertBroken(isBroken ? "no value of a refused author" : "");

@@ -8,6 +8,8 @@ public sealed class MixedWorldTests
     private const int Seeds = 60;
     private const int SeedsOfFirstTier = 12;
 
+    private static readonly AskOfItem Create = new(1_000, 1, "item1", "Site1", "ann", Verb.Create);
+
     [Fact]
     public void Some_mixed_worlds_break_no_promise() => AllPass(1, SeedsOfFirstTier);
 
@@ -20,15 +22,66 @@ public sealed class MixedWorldTests
     [InlineData("Site2")]
     public void An_action_that_no_profile_describes_keeps_its_place_beside_an_undecided_change(string actingSite)
     {
-        var create = new AskOfItem(1_000, 1, "item1", "Site1", "ann", Verb.Create);
-        var put = create with { AtMs = 6_000, Number = 2, Verb = Verb.Set, What = "a", Form = Form.Put };
-        var act = create with { AtMs = 6_000, Number = 3, Verb = Verb.Act, What = "increment", Site = actingSite };
+        var put = Create with { AtMs = 6_000, Number = 2, Verb = Verb.Set, What = "a", Form = Form.Put };
+        var act = Create with { AtMs = 6_000, Number = 3, Verb = Verb.Act, What = "increment", Site = actingSite };
         for (var seed = 0; seed < 6; seed++)
         {
-            var scenario = Scenario.Of(seed, new Wishes { Mixed = true, Sites = 3 }) with { Steps = [create, put, act], Loss = 0 };
+            var scenario = Scenario.Of(seed, new Wishes { Mixed = true, Sites = 3 }) with { Steps = [Create, put, act], Loss = 0 };
             Item item = new("item1", Usage.SameFields, scenario.Sites) { Operator = "&" };
             Passes(scenario with { Merges = new(Dialect.Plain, [item], HasDetour: false) { IsMixed = true } }, "");
         }
+    }
+
+    [Theory]
+    [InlineData("&")]
+    [InlineData("&&")]
+    public void A_change_without_a_scope_right_behind_its_create_reaches_all_sites(string symbol)
+    {
+        for (var at = 1_010; at < 1_200; at += 20) Passes(symbol, Dialect.Cluster, Create, Set(2, at, "Site1", "a"));
+    }
+
+    [Fact]
+    public void A_change_without_a_scope_waits_while_the_site_that_has_created_its_resource_is_cut_off()
+    {
+        Step[] steps = [Create, Set(2, 3_000, "Site1", "a"), new Crash(3_500, "Site1", 1, 500), Set(3, 4_500, "Site1", "b")];
+        for (var at = 1_010; at < 1_200; at += 20) Passes("&", Dialect.Cluster, [.. steps, CutOff(at, "Site2"), CutOff(at, "Site3")]);
+
+        static Cut CutOff(int at, string from) => new(at, "Site1", from, BothWays: true, 4_000, 0);
+    }
+
+    [Theory]
+    [InlineData("Site1")]
+    [InlineData("Site2")]
+    public void A_replicant_does_not_become_one_copy_beside_a_change_with_only(string commanded)
+    {
+        var only = Set(2, 6_000, "Site1", Stores.Own) with { OnlyAt = "Site1" };
+        for (var at = 6_000; at < 6_100; at += 10) Passes("&", Dialect.Cluster, Create, only, new SetMode(at, "item1", commanded, "&&"));
+    }
+
+    [Fact]
+    public void A_change_of_operator_waits_for_an_action_that_no_profile_describes()
+    {
+        var act = Set(2, 6_000, "Site1", "increment") with { Verb = Verb.Act };
+        Passes("&", Dialect.Plain, Create, new Trouble(5_900, "Site2", Mishap.Fails, 600), act, new SetMode(9_000, "item1", "Site1", "&~"));
+    }
+
+    [Fact]
+    public void A_value_that_is_replaced_while_a_site_fits_it_is_not_written_as_the_later_user()
+    {
+        Step[] concurrent = [Create, Set(2, 6_000, "Site2", "b"), Set(3, 6_000, "Site1", "a")];
+        for (var at = 6_010; at < 6_130; at += 10)
+            Passes("&~", Dialect.Cluster, [.. concurrent, Set(4, at, "Site1", "a") with { User = "bob" }]);
+    }
+
+    private static AskOfItem Set(int number, int atMs, string site, string what) =>
+        new(atMs, number, "item1", site, "ann", Verb.Set, what) { Form = Form.MergePatch };
+
+    private static void Passes(string symbol, Dialect dialect, params Step[] steps)
+    {
+        var scenario = Scenario.Of(1, new Wishes { Mixed = true, Sites = 3 });
+        Item item = new("item1", Usage.SameFields, scenario.Sites) { Operator = symbol };
+        var merges = new MergeScenario(dialect, [item], HasDetour: false) { IsMixed = true };
+        Passes(scenario with { Steps = [.. steps.OrderBy(step => step.AtMs)], Loss = 0, Merges = merges }, "");
     }
 
     private static void AllPass(int first, int count) =>

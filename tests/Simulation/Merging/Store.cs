@@ -40,6 +40,12 @@ internal sealed class Store(World world, Stores stores, string site)
         foreach (var (path, _) in ReplicasOf(item).ToList()) _resources.Remove(path);
     }
 
+    /// <summary>A person takes the last change of an item back.</summary>
+    public void UndoChange(string item)
+    {
+        foreach (var (path, now) in ReplicasOf(item).ToList()) _resources[path] = now with { Spec = now.Previous!, Version = ++_issued };
+    }
+
     public (int Status, string Body) Answer(Message asked)
     {
         var (method, path) = (asked.First.Split(' ')[0], asked.First.Split(' ')[1].Split('?')[0]);
@@ -151,7 +157,7 @@ internal sealed class Store(World world, Stores stores, string site)
         if (spec[Stores.Unwanted] is not null && stores.Plan[after.Name].Sites[^1] == site) return Refusal(422, "not wanted here");
         if (spec["env"] is JsonArray list && list.Select(one => (string?)one!["name"]).OfType<string>().Distinct().Count() < list.Count)
             return Refusal(422, "elements need distinct names");
-        _resources[call.Path] = after = after with { Version = ++_issued };
+        _resources[call.Path] = after = after with { Version = ++_issued, Previous = before?.Spec };
         Record(call, effect, before, after);
         return (before is null ? 201 : 200, Show(after).ToJsonString());
     }
@@ -188,6 +194,8 @@ internal sealed class Store(World world, Stores stores, string site)
     private sealed record Resource(string Name, int Id, DateTimeOffset At, JsonNode Spec)
     {
         public int Version { get; init; }
+
+        public JsonNode? Previous { get; init; }
 
         public bool IsOwn { get; init; }
     }

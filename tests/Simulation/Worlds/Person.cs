@@ -93,7 +93,6 @@ internal static class Person
         var step = state.StepAt(site.Name);
         if (step is not (SiteStep.Failed or SiteStep.InDoubt)) return;
         var how = step == SiteStep.InDoubt && !state.IsRefused && retried.Add((site.Name, state.Id)) ? "retry" : "skip";
-        if (how == "skip") world.Vaults!.Judge.OnSkipped(site.Name, state.Key.MetaId);
         await ResolveAsync(world, site, state.Id, how, $"{state.Method} on {state.Key.MetaId} {OperationView.NameOf(step)}");
     }
 

@@ -35,7 +35,7 @@ internal sealed class StatusWatch : IReplicationTruth
         var lineMs = scenario.Lines?.MsFor(Bounds.FramePayloadSizeMax) ?? 0;
         var queuedMs = scenario.Lines is { } slow ? slow.RoundTripMs + QueueMs : 0;
         (_world, _sites) = (world, sites);
-        _replicationJudge = new ReplicationJudge(this);
+        _replicationJudge = new ReplicationJudge(this) { Allowances = world.Allowances };
         _sitesJudge = new SitesJudge(scenario.Sites, world.Reachability, new SitesPromise(
             SilentMax: Ms(everyMs * (Bounds.HeartbeatsMissedMax + 1) + (2 * Bounds.LinkTickMs) + (Bounds.LinkSilenceRoundTrips * queuedMs)),
             DelayMax: Ms(scenario.JitterMs + scenario.BulkDelayMs + 3 + lineMs),

@@ -57,7 +57,8 @@ internal sealed class Vaults
         Judge = new RightsJudge(new SiteRights(Allows, guards.Prefixing, guards.ReadOnly, guards.Narrowing)
         {
             IsShutOut = guards.IsShutOut,
-        });
+        })
+        { Allowances = world.Allowances };
     }
 
     private sealed record Safe(string Uid, string Value, bool IsOfSite, DateTimeOffset At)
@@ -98,7 +99,7 @@ internal sealed class Vaults
     public RightsJudge Judge { get; }
 
     /// <summary>What has happened, for people.</summary>
-    public string Counts => $" {_copies} copies and repairs of safes, {_followed} changes of sites' own,{Judge.Allowances}";
+    public string Counts => $" {_copies} copies and repairs of safes, {_followed} changes of sites' own,";
 
     private DateTimeOffset Now => _world.Clock.GetUtcNow();
 

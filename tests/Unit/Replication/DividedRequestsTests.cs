@@ -57,8 +57,10 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
 
     private static int Replicas(JsonNode of) => (int)of["spec"]!["replicas"]!;
 
-    [Fact]
-    public async Task A_total_that_a_site_refuses_does_not_come_with_another_change_or_a_new_division()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_total_that_a_site_refuses_does_not_come_with_another_change_or_a_new_division(bool isSkipped)
     {
         const string Three = "Scope: Site1 % Site2 % Site3\r\n";
         await AskAsync("Site1", "POST", Deployments, Json + Three, """{"metadata":{"name":"web"},"spec":{"replicas":3}}""");
@@ -72,10 +74,19 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
         status = 403;
         await _sites.PassAsync(60_000);
         await HaveAsync("20 2 20");
+        if (isSkipped) await _sites.SkipFailedAsync("Site2");
 
         _sites.Down.Add("Site3");
         await _sites.PassAsync(60_000);
         await HaveAsync("30 2 20");
+        if (!isSkipped) return;
+
+        // The site accepts the same total from another user, and so follows new divisions again.
+        await AskAsync("Site1", "PATCH", Web, Patch, """{"spec":{"replicas":60,"image":"b"}}""");
+        await HaveAsync("30 30 20");
+        _sites.Down.Clear();
+        await _sites.PassAsync(120_000);
+        await HaveAsync("20 20 20");
     }
 
     [Fact]

@@ -4,6 +4,7 @@ using Cheops.Agent.Replication.Shares;
 using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Shares;
 using Cheops.Proto.Operations;
+using Cheops.Store.Table;
 using CsCheck;
 
 namespace Cheops.Tests.Unit.Replication;
@@ -190,7 +191,7 @@ public sealed class DivisionTests
             Method = "POST",
             Target = "/apis/apps/v1/namespaces/a/deployments",
         };
-        var sent = new ShareVariant(context, new(context)).Align(
+        var sent = new ShareVariant(context, new(context), new(new MemoryReplicantTable())).Align(
             create, "{\"spec\":{\"replicas\":3,\"image\":\"a\"}}"u8.ToArray(), "{\"spec\":{\"replicas\":4,\"image\":\"b\"}}"u8.ToArray());
         Assert.Equal("{\"spec\":{\"replicas\":4,\"image\":\"a\"}}", System.Text.Encoding.UTF8.GetString(sent.Span));
     }

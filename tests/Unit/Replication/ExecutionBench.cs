@@ -42,7 +42,7 @@ internal sealed class ExecutionBench : IDisposable
         Instance = new LocalInstance(context, shop, Ids, _seal, own ?? NoServiceCredentials.Instance, bytes => bytes.Fill(7));
         var requests = new RequestBuilder(context, null!, Instance.Ids, new OwnerTranslator("Site1", Profiles, Index));
         var journal = new Journal.Recovery().Open(new MemoryOperationLog(), new LogRetention());
-        var variants = new ReplicaVariants(new ShareVariant(context, new(context)));
+        var variants = new ReplicaVariants(new ShareVariant(context, new(context), Index.Skipped));
         Execution = new OperationExecutor(context, Instance, requests, journal, variants);
     }
 

@@ -222,6 +222,32 @@ public sealed class PlaceInOrderTests : CommandedSites
         Assert.Equal("new, new", Seen(Tea, "shelf"));
     }
 
+    [Theory]
+    [InlineData("&")]
+    [InlineData("&~")]
+    public async Task A_site_that_lags_refuses_the_deletion_of_a_collection_until_it_has_caught_up(string symbol)
+    {
+        await StockAsync(symbol);
+        var move = await MoveAsync();
+        Assert.Contains(move, (await AskAsync(503, "DELETE", "/v1/shelves", site: "Site2")).Content, StringComparison.Ordinal);
+        Assert.Equal(("new, old", "1, 1"), (Seen(Tea, "shelf"), Seen(Old, "height")));
+    }
+
+    [Fact]
+    public async Task A_site_that_lags_behind_a_deletion_and_a_create_by_put_takes_the_new_operator()
+    {
+        await StockAsync("%");
+        Second.Instead = (_, _) => 503;
+        await AskAsync(204, "DELETE", Tea);
+        _scope = "Site1 & Site2";
+        await AskAsync(201, "PUT", Tea, "{'shelf':'new','count':4}");
+        await RecoverAsync();
+
+        await Sites.WithTimeAsync(BeginAsync("Site2", "PATCH", Tea, "{'count':6}"));
+        await Sites.PassAsync(2000);
+        Assert.Equal("6, 6", Seen(Tea, "count"));
+    }
+
     [Fact]
     public async Task A_deletion_waits_for_an_earlier_change_that_another_site_is_still_deciding()
     {

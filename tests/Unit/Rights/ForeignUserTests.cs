@@ -96,6 +96,31 @@ public sealed class ForeignUserTests : GuardedSites
         Assert.Equal(copied, Clusters["Site2"].Of("web"));
     }
 
+    [Theory]
+    [InlineData(false, "one")]
+    [InlineData(true, "now")]
+    public async Task No_automatic_repair_brings_the_value_of_a_skipped_change_before_a_person_has_repaired(bool isRepaired, string of)
+    {
+        await KubeAsync("Site1", "admin", "POST", Maps, Both + Json, MapCluster.Object("web", "one"));
+        Rights[("Site1", "ann")] = Rights[("Site1", "bob")] = All;
+        await KubeAsync("Site1", "ann", "PATCH", Web, Merge, """{"data":{"by":"ann"}}""");
+        await FailureAtAsync("Site2");
+        await Sites.SkipFailedAsync("Site2");
+        if (isRepaired)
+        {
+            await KubeAsync("Site1", "ann", "PATCH", Web, Merge, """{"data":{"by":"ann again"}}""");
+            await FailureAtAsync("Site2");
+            await Sites.SayAsync("Site1", $"{Agent.Api.ReplicationPaths.Replicants}/{Uri.EscapeDataString(Web)}/repair");
+        }
+
+        foreach (var value in (string[])["two", "now"])
+            await KubeAsync("Site1", "bob", "PATCH", Web, Merge, $$$"""{"data":{"of":"{{{value}}}"}}""");
+        await Sites.PassAsync(200_000);
+        Rights[("Site2", "bob")] = All;
+        await Sites.PassAsync(400_000);
+        Assert.Equal((of, isRepaired), (Clusters["Site2"].Of("web"), Clusters["Site2"].Of("web", "by") is not null));
+    }
+
     [Fact]
     public async Task Another_sites_operator_has_the_prefix_too()
     {

@@ -34,6 +34,11 @@ internal sealed class EffectHandler(
                     && IsTaken(decided.Key, decided, index))
                 {
                     parts.Index.Divide(founding.Id, decided.View);
+                    if (Division.ParseChange(decided.View.Shares) is { Totals.IsEmpty: false }
+                        && parts.Index.Find(decided.Key) is { } divided)
+                    {
+                        parts.Index.Skipped.RemoveTotals(divided);
+                    }
                 }
 
                 if (_hasReplicas && decided.View is { Decision: Decision.Accepted, Operator: Operation.Strong })
@@ -114,6 +119,10 @@ internal sealed class EffectHandler(
             case ReplicaReplaced { Operation: var change, Site: var atSite, LocalId: var localId }:
                 var isFirstHand = atSite == parts.Site && dispatcher.HasExecuted(change.Id);
                 parts.Index.ReplaceReplica(founding.Id, change.View, atSite, localId, isFirstHand ? null : index);
+                break;
+            case ChangeSkipped skipped when parts.Index.Find(skipped.Operation.Key) is { } record:
+                if (skipped.IsSuperseded) parts.Index.Skipped.Remove(record, skipped.Site);
+                else parts.Index.Skipped.Add(record, skipped.Site, skipped.Operation.View.Shares);
                 break;
             case ReplicaConfirmed { Entry: var confirmed }:
                 parts.Index.Confirm(founding.Id, confirmed);

@@ -84,6 +84,7 @@ internal sealed class GroupProposer(
         }
 
         var entry = new ResolvedEntry(resolution.Id, resolution.Site, resolution.How, resolution.LocalId);
+        if (resolution.IsSuperseded) entry = entry with { MetaId = ResolvedEntry.Superseded };
         if (resolution.How == Resolve.Done && ViewOf(resolution.Id) is { Key.MetaId: "" } create)
         {
             // A POST that has made nothing is named by its operation, as when its response has no id.

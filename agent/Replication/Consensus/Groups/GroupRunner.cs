@@ -20,6 +20,7 @@ internal sealed class GroupRunner : IGroupMachine
     private readonly OperationPayloadCache _payloads;
     private readonly GroupSnapshots _snapshots;
     private readonly GroupStart _start;
+    private readonly UndecidedCreates _undecided;
     private readonly OperationDispatcher _dispatcher;
     private readonly EffectHandler _handler;
     private readonly LapseDetector _lapses;
@@ -48,6 +49,7 @@ internal sealed class GroupRunner : IGroupMachine
         _payloads = new OperationPayloadCache(founding, parts, _state, _member);
         _snapshots = new GroupSnapshots(founding, parts, _state, _payloads);
         _start = new GroupStart(founding, parts, _state, _member);
+        _undecided = new UndecidedCreates(founding.Id, parts, _state);
         Replicas = new GroupReplicas(founding, parts, _state);
         _dispatcher = new OperationDispatcher(founding, parts, _state, _member, _payloads, Replicas) { Created = OnCreated };
         _lapses = new LapseDetector(founding, parts, _state, _dispatcher);
@@ -192,6 +194,7 @@ internal sealed class GroupRunner : IGroupMachine
             // The suspicions come first, since the effects begin operations that have to wait for them.
             if (_effectsDone == 0) _lapses.After(index, _effects);
             for (; _effectsDone < _effects.Count; _effectsDone++) Handle(_effects[_effectsDone], index);
+            _undecided.RemoveDecided();
         }
         catch (IOException) when (_founding.Sites.Contains(_parts.Site))
         {
@@ -225,6 +228,7 @@ internal sealed class GroupRunner : IGroupMachine
     {
         lock (_state.Gate)
         {
+            _undecided.Note(create, _dispatcher.OutcomeOf(create.Id));
             if (_state.IsAheadOfTable) ExpectCreated(create);
         }
     }
@@ -385,6 +389,7 @@ internal sealed class GroupRunner : IGroupMachine
             _effects.Clear();
             _payloads.Restored(index, snapshot.PieceNumbers);
             _state.Replace(snapshot.State);
+            _undecided.RemoveDecided();
             _handler.WakeAll();
             _dispatcher.Restored(index);
         }

@@ -16,10 +16,6 @@ internal static class NestedPaths
     /// <param name="above">The replicant that the operation's path is below; null for none.</param>
     public static bool MayOverlap(OperationView operation, OperationView earlier, ReplicantKey? above) =>
         earlier.Key.Service == operation.Key.Service
-        && (IsBelow(operation.Key, earlier.Key) || IsBelow(earlier.Key, operation.Key)
-            || (above is not null && operation.Method == "POST" && earlier.Method == "POST" && IsBelow(earlier.Key, above)));
-
-    private static bool IsBelow(ReplicantKey key, ReplicantKey item) =>
-        item.MetaId.Length > 0 && key.Collection.Length > item.Collection.Length
-        && $"{key.Collection}/".StartsWith($"{item.ItemPath()}/", StringComparison.Ordinal);
+        && (operation.Key.IsBelow(earlier.Key) || earlier.Key.IsBelow(operation.Key)
+            || (above is not null && operation.Method == "POST" && earlier.Method == "POST" && earlier.Key.IsBelow(above)));
 }

@@ -21,6 +21,12 @@ public sealed record Decided(OperationState Operation) : Effect;
 /// <summary>An operation's step at some site has changed.</summary>
 public sealed record StepChanged(OperationState Operation) : Effect;
 
+/// <summary>A site leaves an accepted change out.</summary>
+/// <param name="Operation">The change.</param>
+/// <param name="Site">The site.</param>
+/// <param name="IsSuperseded">Whether its replica has the current state instead. Otherwise a person has decided so.</param>
+public sealed record ChangeSkipped(OperationState Operation, string Site, bool IsSuperseded) : Effect;
+
 /// <summary>No site has anything left to do for an operation.</summary>
 public sealed record Finished(OperationState Operation) : Effect;
 

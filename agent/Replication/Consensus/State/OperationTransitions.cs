@@ -155,7 +155,15 @@ internal sealed class OperationTransitions(
             _ => SiteStep.InDoubt,
         };
         if (step == SiteStep.Skipped) NoteMissingReplica(operation, applied.Site, applied.Answer, effects);
+        if (step == SiteStep.Skipped && applied.Answer.Status == 0) NoteSkipped(operation, applied.Site, isSuperseded: false, effects);
         SetStep(operation, applied.Site, step, applied.Answer, effects);
+    }
+
+    // A lapse and a repair have no values of their own.
+    private static void NoteSkipped(OperationState operation, string site, bool isSuperseded, List<Effect> effects)
+    {
+        if (operation.View is { Kind: OperationKind.Update, IsLapse: false, IsRepair: false })
+            effects.Add(new ChangeSkipped(operation, site, isSuperseded));
     }
 
     private void SetStep(OperationState operation, string site, SiteStep step, ServiceResult result, List<Effect> effects)
@@ -218,6 +226,7 @@ internal sealed class OperationTransitions(
         };
         if (operation.Decision is not null)
         {
+            if (!isDone) NoteSkipped(operation, resolved.Site, resolved.MetaId == ResolvedEntry.Superseded, effects);
             SetStep(operation, resolved.Site, isDone ? SiteStep.Applied : SiteStep.Skipped, result, effects);
         }
         else if (!isDone)

@@ -23,14 +23,18 @@ internal sealed class FittedWriter(StepParts parts, RecordSlot slot, ReplicantRe
     private sealed record Share(Operation Request, string Manager, List<Field> Values);
 
     /// <param name="request">The request of the step. It writes its user's values, and those that need nobody's rights.</param>
-    /// <param name="plan">Gives the values for the replica as it is.</param>
+    /// <param name="plan">Gives the values for the replica and the record as they are. It runs under the group's lock.</param>
     /// <returns>Null when another resource has the replica's name.</returns>
     /// <exception cref="IOException">The service gives no verdict now.</exception>
     public Task<WriteResult?> WriteAsync(Operation request, Func<Document, ValueWrite> plan) => AsUserAsync(request, async (form, read) =>
     {
-        var write = plan(read.Document!);
-        var lacking = write.Values.FindAll(value => value.Kind != FieldKind.Order && !read.Document!.Fields.Shows(value));
-        var (shares, forbidden) = _store.Read(() => Divide(form, request, lacking));
+        // A change that arrived between the plan and the search for authors would pass for the author of the value that it replaces.
+        var (write, (shares, forbidden)) = _store.Read(() =>
+        {
+            var planned = plan(read.Document!);
+            var lacking = planned.Values.FindAll(value => value.Kind != FieldKind.Order && !read.Document!.Fields.Shows(value));
+            return (planned, Divide(form, request, lacking));
+        });
         if (forbidden is not null)
             return new WriteResult(null, $"{FieldPointer.Display(forbidden.Path)}, since {parts.Site} has forbidden an action on it");
 

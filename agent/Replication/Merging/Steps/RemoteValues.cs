@@ -75,7 +75,8 @@ internal sealed class RemoteValues(StepParts parts)
         var write = Plan([change], isSent);
         if (write.Values.Count == 0) return attempt.Pass(edit => Merged(attempt, edit));
 
-        return await JudgeAsync(attempt, await FitAsync(attempt, request, _ => write), write.Values);
+        var result = await FitAsync(attempt, request, _ => write = Plan([change], isSent));
+        return await JudgeAsync(attempt, result, write.Values);
 
         ValueWrite Plan(List<Change> changes, bool restoresWinners = false) =>
             _store.Read(() => WritePlans.OfChanges(slot.Record, _site, changes, restoresWinners));

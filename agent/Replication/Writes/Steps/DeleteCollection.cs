@@ -4,7 +4,9 @@ using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Ids;
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Proto.Scopes;
 
@@ -53,7 +55,12 @@ internal sealed class DeleteCollection(
 
             // Nothing is deleted here while the other sites could not follow.
             foreach (var group in write.Members.Select(member => groups.Find(member.Record!.Group)).OfType<ISiteGroup>().Distinct())
+            {
                 await group.RequireWritableAsync(context.Closing);
+                if (await FindOvertakenAsync(write, group) is { } earlier)
+                    return ReplicationProblems.NotExecuted(operation.Id, DeletionOrder.Refusal(earlier, site).Result);
+            }
+
             var reply = await sender.SendAsync(operation, null, write.Spools);
             write.MayBeExecuted |= reply.MayBeExecuted();
             result = WriteOutcome.Of(reply, site, write.Request.Service);
@@ -88,6 +95,22 @@ internal sealed class DeleteCollection(
 
         await WarnOfRemainingAsync(write, accepted);
         return result;
+    }
+
+    // The other sites will execute the group's open changes before these deletions. Null once this site has executed them too.
+    private async Task<OperationView?> FindOvertakenAsync(WriteContext write, ISiteGroup group)
+    {
+        var deleted = write.Members.Select(static member => member.Record!.Key).ToHashSet();
+        var orders = deleted.Select(key => new DeletionOrder(write.Request.Profile, write.Operation with { Replicant = key })).ToList();
+        using var patience = context.GroupDeadlineIn(group.Merges ? Timeouts.MergeDeletionMs : Bounds.DeletionWaitMaxMs, context.Closing);
+        foreach (var open in group.Open(IsLeft).Where(one => deleted.Contains(one.Key) || orders.Exists(order => order.Follows(one, null))))
+        {
+            if (IsLeft(await group.WaitAsync(open, now => !IsLeft(now), patience.Token))) return open;
+        }
+
+        return null;
+
+        bool IsLeft(OperationView operation) => operation.IsOpenAt(context.Site);
     }
 
     // One wait serves all deletions, and one warning stands for all that a site has not executed.

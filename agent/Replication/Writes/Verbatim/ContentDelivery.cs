@@ -175,7 +175,7 @@ internal sealed class ContentDelivery(VerbatimParts parts, WriteContext write)
             foreach (var failed in write.Group.Open(open => open.Key == done.Key && open.IsDiverged && open.Position < done.Position))
             {
                 foreach (var site in done.Sites.Where(at => failed.StepAt(at) == SiteStep.Failed && done.StepAt(at) == SiteStep.Applied))
-                    await write.Group.ResolveAsync(new OperationResolution(failed.Id, site, Resolve.Skip), deadline.Token);
+                    await write.Group.ResolveAsync(new(failed.Id, site, Resolve.Skip) { IsSuperseded = true }, deadline.Token);
             }
         }
         catch (Exception e) when (e is GroupException or OperationCanceledException)
