@@ -20,6 +20,9 @@ internal interface IReplicants
     /// <summary>Why the replicant that a path names is not served, since its group's data cannot be read; else null.</summary>
     string? WhyUnreadable(string service, ReadOnlySpan<byte> path) => null;
 
+    /// <summary>Whether a path names what this site may have created for a group that has not decided on it yet.</summary>
+    bool IsUndecided(string service, ReadOnlySpan<byte> path) => false;
+
     /// <summary>Whether all is known that was known before the start: asked first, since it costs nothing.</summary>
     bool AreKnown { get; }
 

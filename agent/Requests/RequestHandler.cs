@@ -48,6 +48,8 @@ internal sealed class RequestSteps
 /// </summary>
 internal sealed class RequestHandler(RequestSteps steps) : IExchangeHandler
 {
+    private static readonly AllPlan Anywhere = new(ReplicationOperator.Eventual, []);
+
     // It becomes null once it is over, so that it costs a request one read.
     private StartHold? _hold = steps.Replicants.Hold;
 
@@ -72,9 +74,17 @@ internal sealed class RequestHandler(RequestSteps steps) : IExchangeHandler
 
     private async ValueTask HoldAsync(StartHold hold, Exchange exchange, ServiceProfile profile, FoundScope found)
     {
+        // A service's call within a workflow belongs to a request that has passed already.
         if (hold.IsOver) _hold = null;
-        else if (!await StartHold.IsExemptAsync(exchange, profile, found, steps.Users)) await hold.PassAsync(exchange);
+        else if (found.Workflow is null && !await MeansOwnAsync(exchange, profile, found)) await hold.PassAsync(exchange);
         await FindResourceAsync(exchange, profile, found);
+    }
+
+    // Whether a request means this site's resource as it is: it says 'here', or is a controller's.
+    private async ValueTask<bool> MeansOwnAsync(Exchange exchange, ServiceProfile profile, FoundScope found)
+    {
+        if (found.Scope?.LocationOf(exchange.Origin.Service) is { } location) return location is SiteLocation { MentionsHere: true };
+        return !profile.OfSite.IsEmpty && profile.IsOfSite((await steps.Users.FindAsync(exchange, profile, Anywhere)).User?.Name);
     }
 
     private ValueTask FindResourceAsync(Exchange exchange, ServiceProfile profile, in FoundScope found) =>
@@ -96,7 +106,14 @@ internal sealed class RequestHandler(RequestSteps steps) : IExchangeHandler
     private async ValueTask HandleNamedAsync(Exchange exchange, ServiceProfile profile, FoundScope found)
     {
         await Scheduling.Yield();
-        if (await steps.Replicants.IsKnownAsync(exchange, exchange.Origin.Service)) await PlanAsync(exchange, profile, found, mayNameReplicant: true);
+        var service = exchange.Origin.Service;
+
+        // A request that names its sites is ordered behind an undecided create anyhow, and a service's call may be a part of that.
+        var needsNoDecision = steps.Replicants.IsUndecided(service, exchange.ResourcePath)
+            && (found.Workflow is not null || found.Scope?.LocationOf(service) is AllLocation
+                || await MeansOwnAsync(exchange, profile, found));
+        if (needsNoDecision || await steps.Replicants.IsKnownAsync(exchange, service))
+            await PlanAsync(exchange, profile, found, mayNameReplicant: true);
     }
 
     private ValueTask PlanAsync(Exchange exchange, ServiceProfile profile, FoundScope found, bool mayNameReplicant)

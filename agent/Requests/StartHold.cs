@@ -1,8 +1,5 @@
 using Cheops.Agent.Calls;
 using Cheops.Agent.Interception;
-using Cheops.Agent.Planning;
-using Cheops.Agent.Profiles;
-using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Requests;
 
@@ -13,8 +10,6 @@ namespace Cheops.Agent.Requests;
 /// <param name="site">This site.</param>
 internal sealed class StartHold(string site)
 {
-    private static readonly AllPlan Anywhere = new(ReplicationOperator.Eventual, []);
-
     private readonly TaskCompletionSource _released = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly string _warning = WarningHeader.Of(
         site,
@@ -43,14 +38,5 @@ internal sealed class StartHold(string site)
     {
         await _released.Task;
         if (!_isOver) exchange.ResponseEdits.Added.Add("Warning"u8, _warning);
-    }
-
-    /// <summary>Whether a client's request means this site's resource as it is: it says <c>here</c>, or is a controller's.</summary>
-    /// <remarks>A service's call within a workflow belongs to a request that has passed already.</remarks>
-    public static async ValueTask<bool> IsExemptAsync(Exchange exchange, ServiceProfile profile, FoundScope found, UserFinder users)
-    {
-        if (found.Workflow is not null) return true;
-        if (found.Scope?.LocationOf(exchange.Origin.Service) is { } location) return location is SiteLocation { MentionsHere: true };
-        return !profile.OfSite.IsEmpty && profile.IsOfSite((await users.FindAsync(exchange, profile, Anywhere)).User?.Name);
     }
 }

@@ -1,4 +1,5 @@
 using Cheops.Agent.Replication.Consensus.Groups;
+using Cheops.Agent.Replication.Consensus.State;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
@@ -67,9 +68,11 @@ internal sealed class TableRecovery(ResourceIndex index, ReplicaGroups groups, R
     private async Task<string?> WhyUndecidedAsync(GroupRunner runner, OperationId create, int waitMs)
     {
         using var deadline = context.DeadlineIn(waitMs, context.Closing);
-        await runner.WaitAsync(create, static state => state.Decision is not null, deadline.Token).IgnoringErrors();
-        return runner.Read(state => state.TryFind(create, out var found) && found.Decision is null)
-            ? $"operation {create} has created it here, and {string.Join(" & ", runner.Founding.Sites)} have not agreed on that yet"
-            : null;
+        await runner.WaitAsync(create, state => state.Decision is not null || IsInDoubt(state), deadline.Token).IgnoringErrors();
+        return runner.Read(state => !state.TryFind(create, out var found) || found.Decision is not null ? null
+            : IsInDoubt(found) ? $"its create is in doubt: resolve operation {create}, or use the scope 'here' for this site's resource"
+            : $"operation {create} may have created it here, and is not decided yet: 'cheops operations' tells why");
+
+        bool IsInDoubt(OperationState state) => state.StepAt(context.Site) == SiteStep.InDoubt;
     }
 }

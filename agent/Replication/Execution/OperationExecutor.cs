@@ -132,6 +132,9 @@ internal sealed class OperationExecutor
         var result = await Attempts.RunAsync(new Attempt(job, execution, retry, _context.Closing));
         if (result.Outcome is { Kind: var kind }) traced?.Conclude(WordFor(kind), kind is not (OutcomeKind.Done or OutcomeKind.Absent));
         var operation = job.Operation;
+
+        // A person resolves a doubt by a look at the service, which proves nothing while the request is in flight.
+        if (result.Outcome is { Kind: OutcomeKind.InDoubt }) await _instance.Client.InFlight.OverAsync(operation, _context.Closing);
         if (result.Outcome is not { Kind: OutcomeKind.Done } done || operation.Kind == OperationKind.Delete || operation.IsRepair())
             return result;
 

@@ -115,7 +115,8 @@ internal sealed class HandoverSite(ProtocolParts parts, GroupRegistry groups)
     private string? WhyUnsettled(Handover handover, ISiteGroup group)
     {
         var (backlog, waiting) = (group.BacklogOf(handover.Key), (string?)null);
-        foreach (var operation in backlog.Queue.AddRange(backlog.Failed).AddRange(group.Open(MayBeAction)))
+        var actions = group.Open(operation => operation.MayBeAction && operation.Key.IsBelow(handover.Key));
+        foreach (var operation in backlog.Queue.AddRange(backlog.Failed).AddRange(actions))
         {
             foreach (var site in group.RemainingSites)
             {
@@ -130,9 +131,5 @@ internal sealed class HandoverSite(ProtocolParts parts, GroupRegistry groups)
 
         var isUnverified = handover.Source != handover.Target && parts.Index.Unverified.Find(handover.Key) is not null;
         return waiting ?? (isUnverified && handover.To.Contains(_site) ? $"{_site} has not verified its replica yet" : null);
-
-        // Without a profile, an action is recorded as a create below its replicant, and has no id unless it has created something.
-        bool MayBeAction(OperationView operation) => operation.Key.IsBelow(handover.Key)
-            && (operation.Key.MetaId.Length == 0 || operation.Key.MetaId == operation.Id.ToString());
     }
 }

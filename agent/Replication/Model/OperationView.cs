@@ -93,6 +93,10 @@ public sealed record OperationView
     /// <summary>Whether the decision is that no site executes the operation.</summary>
     public bool IsRefused => Decision is Proto.Operations.Decision.Refused or Proto.Operations.Decision.NotExecuted;
 
+    /// <summary>Whether it is a POST that has shown no id. Without a profile, an action is recorded as such a create.</summary>
+    public bool MayBeAction =>
+        Kind == OperationKind.Create && (Key.MetaId.Length == 0 || (OperationId.TryParse(Key.MetaId, out var id) && id == Id));
+
     /// <summary>Whether it brings replicas to one site's content (<see cref="OperationHeaders.IsRepair"/>).</summary>
     public bool IsRepair => this is { Kind: OperationKind.Update, Method: "GET", RetrySafety: RetrySafety.JournalFirst };
 

@@ -29,6 +29,10 @@ internal sealed class KnownReplicants(
             : null;
 
     /// <inheritdoc/>
+    public bool IsUndecided(string service, ReadOnlySpan<byte> path) =>
+        !index.Expected.IsRecovered && index.ExpectedAt(service, path) is { Undecided: not null };
+
+    /// <inheritdoc/>
     public async ValueTask<string?> WhyUnknownAsync(string service, ReadOnlyMemory<byte> path, bool isRead)
     {
         var reason = await groups.WaitForRecoveryAsync(service, path, isRead);

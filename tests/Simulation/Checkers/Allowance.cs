@@ -21,6 +21,12 @@ public enum Allowance
     /// <summary>A removal does not show, and a conflict has it: as that field from that user, or as a document without the field.</summary>
     RemovalTold,
 
+    /// <summary>A change has gone with its container before a read could find it again, and a conflict names its request.</summary>
+    ChangeTold,
+
+    /// <summary>A removal does not show, since its whole resource is deleted.</summary>
+    RemovalDeleted,
+
     /// <summary>A create has gone with its container, and a conflict has it.</summary>
     CreateTold,
 
@@ -32,6 +38,9 @@ public enum Allowance
 
     /// <summary>A conflict has what a controller wrote between the two reads around an action.</summary>
     ConflictOfController,
+
+    /// <summary>A conflict has the result of an action without a response, which a controller's write made look executed.</summary>
+    ConflictOfPresumedAction,
 
     /// <summary>Changes in turn have met, since a site has forgotten which it had.</summary>
     ConflictAfterLoss,
@@ -47,6 +56,9 @@ public enum Allowance
 
     /// <summary>The agent's own user writes after a loss of data, where no user's request is left.</summary>
     AgentAfterLoss,
+
+    /// <summary>The agent's own user writes nothing but a site's own value back, as its request is not kept.</summary>
+    AgentRestoresOwn,
 
     /// <summary>A request gets 503 while its container is deleted.</summary>
     MeetsDeletion,

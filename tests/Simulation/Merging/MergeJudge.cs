@@ -115,11 +115,17 @@ internal sealed class MergeJudge
     {
         var isOfStaleWrite = !_item.IsSequential && StaleWrites.Any(write => write.Changed.Any(conflict.IsOf));
         var isOfController = conflict.IsOf(Stores.Tuned) && _writes.Exists(write => write.Effect == Effect.Action);
+        var isOfPresumed = _writes.Exists(run => IsPresumed(run) && run.Changed.Any(conflict.IsOf));
         return Excuse(Allowance.ConflictOfDoubt, conflict.Id, IsDoubt(conflict))
             || Excuse(Allowance.ConflictOfStaleWrite, conflict.Id, isOfStaleWrite)
             || Excuse(Allowance.ConflictOfController, conflict.Id, isOfController)
+            || Excuse(Allowance.ConflictOfPresumedAction, conflict.Id, isOfPresumed)
             || IsOutOfTurn(conflict.Id);
     }
+
+    private bool IsPresumed(ItemWrite run) => run.Effect == Effect.Action && _requests[run.Request] is { IsAcknowledged: false } request
+        && !_writes.Exists(write => write.Request == request.Id && write.Site == request.Site)
+        && _writes.Exists(write => write.User == MergeHistory.Controller && write.Site == request.Site);
 
     private bool IsOutOfTurn(string request) =>
         Excuse(Allowance.ConflictAfterLoss, request, HasLostData) || Excuse(Allowance.ConflictWithContainer, request, WasContainerDeleted);
@@ -145,7 +151,14 @@ internal sealed class MergeJudge
         var replacing = _writes.Skip(_writes.IndexOf(write) + 1).Where(one => one.Effect == Effect.Action || _originals.Contains(one));
         var seeing = replacing.Where(later => later.Before.GetValueOrDefault(name) == value);
         if (seeing.Any(later => later.Effect == Effect.Delete || later.Changed.Contains(name))) return true;
-        return value is null ? Excuse(Allowance.RemovalTold, write.Request, IsRemovalTold(write, name)) : IsTold(name, value);
+        if (value is not null)
+        {
+            var isNamed = WasContainerDeleted && Conflicts.Any(conflict => conflict.Request == write.Request);
+            return IsTold(name, value) || Excuse(Allowance.ChangeTold, write.Request, isNamed);
+        }
+
+        return Excuse(Allowance.RemovalTold, write.Request, IsRemovalTold(write, name))
+            || Excuse(Allowance.RemovalDeleted, write.Request, WasDeleted && _sites.All(site => site.Replica.Count == 0));
     }
 
     private bool IsTold(string name, string value) => Conflicts.Any(conflict => conflict.Document?.GetValueOrDefault(name) == value
@@ -263,7 +276,8 @@ internal sealed class MergeJudge
         foreach (var copy in Copies)
         {
             var isForeign = _requests.TryGetValue(copy.Request, out var request) && request.User != copy.User;
-            var isOfAgent = copy.User == MergeHistory.Agent && !Excuse(Allowance.AgentAfterLoss, $"{copy.Item} {copy.Site}", HasLostData);
+            var isOfAgent = copy.User == MergeHistory.Agent && !Excuse(Allowance.AgentAfterLoss, $"{copy.Item} {copy.Site}", HasLostData)
+                && !Excuse(Allowance.AgentRestoresOwn, copy.Own ?? "", RestoresOwn(copy));
             if (isForeign || copy.User == MergeHistory.Controller || isOfAgent)
                 yield return $"an agent wrote {copy.Request} as {copy.User} at {copy.Site}";
         }
@@ -278,6 +292,8 @@ internal sealed class MergeJudge
                 yield return $"{name} = {value} was written at {copy.Site} as {copy.User}, who never set it";
         }
     }
+
+    private bool RestoresOwn(ItemWrite write) => !write.Changed.Any() && _requests.GetValueOrDefault(write.Own ?? "")?.OnlyAt == write.Site;
 
     private IEnumerable<string> EarlyActions()
     {

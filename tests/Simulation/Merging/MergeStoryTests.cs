@@ -66,6 +66,23 @@ public sealed class MergeStoryTests
     }
 
     [Fact]
+    public void A_change_that_a_crash_has_left_unrecorded_is_a_conflict_when_another_groups_container_takes_it_along()
+    {
+        _item = _item with { Container = "room1", Sites = Sites[1..] };
+        Step[] steps = [Create with { Item = "room1" }, Ask(3, 2, Verb.Create), Ask(8, 1, Verb.Delete) with { Item = "room1" }];
+        Step[] cuts = [Cut(6, 1, 2, seconds: 5), Cut(6, 2, 3, seconds: 5)];
+        for (var after = 0; after < 40; after += 3)
+            Passes([.. steps, .. cuts, new CrashAtWrite(8_900, "Site2", after, 500), Ask(9, 2, Verb.Set)]);
+    }
+
+    [Fact]
+    public void An_action_is_not_in_doubt_while_its_service_may_still_execute_it()
+    {
+        for (var seed = 0; seed < 8; seed++)
+            Passes([Create, new Trouble(5_060, "Site2", Mishap.Drops, 200), Ask(5, 1, Verb.Act, "increment")], seed);
+    }
+
+    [Fact]
     public void A_PUT_at_a_site_that_has_not_noticed_its_loss_spreads_nothing_unrecorded()
     {
         // Site3 has the create and none of Site1's reports, and Site1 hears it first.

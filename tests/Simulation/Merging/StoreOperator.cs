@@ -25,6 +25,13 @@ internal sealed class StoreOperator(World world, Stores stores)
         where !world.Scenario.Sites.Any(one => StepOf(operation, one) == "failed")
         select $"{site} lists {ItemAt((string?)operation["replicant"])} {operation.ToJsonString()}";
 
+    /// <summary>The replicants that sites list for actions, which create nothing.</summary>
+    public IEnumerable<string> ListedActions =>
+        from site in world.Scenario.Sites
+        from replicant in List(site, "replicants")
+        where ((string)replicant["path"]!).Contains("/increment/", StringComparison.Ordinal)
+        select $"{site} lists {replicant["path"]}";
+
     public bool KnowsReplica(string site, string item) => ReplicantOf(site, item)?["replicas"]![site]?["localId"] is not null;
 
     /// <summary>What the sites of an item hold and tell.</summary>

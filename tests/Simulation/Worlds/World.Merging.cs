@@ -46,6 +46,7 @@ internal sealed partial class World
             if (_stores.Plan.HasDetour) TakeDetour();
             Settle(SilenceMs);
             foreach (var item in _stores.Plan.Items) Judge(item);
+            foreach (var listed in _person.ListedActions) _world.Violate("an action leaves no replicant", listed);
             var conflicts = _stores.Plan.Items.Sum(item => _person.Look(item)[0].Conflicts.Count);
             if (Violations.Count == 0) EndConflicts();
             if (_world._scheduler.Escape is { } escape) _world.Violate("one thread", escape);

@@ -19,7 +19,7 @@ internal sealed class CascadingShop
     /// <summary>Whether what is deleted stays until <see cref="Remove"/>.</summary>
     public bool Lingers { get; set; }
 
-    /// <summary>Whether it executes the next PUT with a default value, and then breaks the connection off.</summary>
+    /// <summary>Whether it executes the next create with a default value, and then breaks the connection off.</summary>
     public bool LosesNextResponse { get; set; }
 
     public JsonObject? this[string path] => _things.GetValueOrDefault(path);
@@ -37,7 +37,7 @@ internal sealed class CascadingShop
         }
 
         var (status, body) = Execute(method, path, asked.Content.Length > 0 ? JsonNode.Parse(asked.Content)!.AsObject() : []);
-        if (method != "PUT" || !LosesNextResponse) return PairOfSites.Answer(status, body?.ToJsonString() ?? "");
+        if (method is not ("PUT" or "POST") || !LosesNextResponse) return PairOfSites.Answer(status, body?.ToJsonString() ?? "");
         (LosesNextResponse, body!["colour"]) = (false, "white");
         return null;
     }

@@ -233,6 +233,23 @@ public sealed class PlaceInOrderTests : CommandedSites
         Assert.Equal(("new, old", "1, 1"), (Seen(Tea, "shelf"), Seen(Old, "height")));
     }
 
+    [Theory]
+    [InlineData(false, "is not decided yet")]
+    [InlineData(true, "its create is in doubt")]
+    public async Task An_undecided_create_holds_changes_without_a_scope_but_not_those_for_here(bool isRead, string reason)
+    {
+        First.LosesNextResponse = true;
+        First.Instead = (method, _) => method == "GET" && First[Tea] is not null && !isRead ? 503 : null;
+        var create = BeginAsync("Site1", "POST", "/v1/products", "{'id':'tea','shelf':'old'}", isScoped: true);
+        await Sites.UntilAsync("it exists", () => First[Tea] is not null);
+        First[Tea]!["shelf"] = "normalized";
+        await Sites.WithTimeAsync(create);
+        Assert.Contains(reason, (await AskAsync(503, "PATCH", Tea, "{'shelf':'new'}")).Content, StringComparison.Ordinal);
+
+        await Sites.WithTimeAsync(Sites["Site1"].AskAsync(_service, "PATCH", Tea, $"{Json}Scope: here\r\n", """{"shelf":"own"}"""));
+        Assert.Equal("own, none", Seen(Tea, "shelf"));
+    }
+
     [Fact]
     public async Task A_site_that_lags_behind_a_deletion_and_a_create_by_put_takes_the_new_operator()
     {

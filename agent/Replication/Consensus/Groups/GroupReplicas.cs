@@ -137,8 +137,11 @@ internal sealed class GroupReplicas(GroupFounding founding, GroupRunnerParts par
     public void DropIfLost(OperationState finished)
     {
         var (key, state) = (finished.Key, group.Now);
-        if (key.MetaId.Length == 0 || finished.Steps.All(step => step == SiteStep.Applied)) return;
-        if (parts.Index.Find(founding.Id, key) is not { LocalIds.IsEmpty: true }) return;
+        var mayBeAction = finished.View.MayBeAction;
+        if (key.MetaId.Length == 0 || (!mayBeAction && finished.Steps.All(step => step == SiteStep.Applied))) return;
+
+        // A site whose response has named nothing that it has created has the meta-id on record.
+        if (parts.Index.Find(founding.Id, key)?.LocalIds.Values.All(id => mayBeAction && id == key.MetaId) != true) return;
 
         // A failed operation stays open, since a person may retry it.
         if (state.QueueOf(key).Count == 0 && state.MoveOf(key) is null && !state.Open.Any(open => open.Key == key))

@@ -216,6 +216,8 @@ internal sealed class GroupRunner : IGroupMachine
     {
         try
         {
+            if (effect is StepChanged { Operation: var changed } && changed.StepAt(_parts.Site) == SiteStep.InDoubt)
+                _undecided.Note(changed, null);
             _handler.Handle(effect, index);
         }
         catch (TableException e) when (e.Error == TableError.TooLarge)

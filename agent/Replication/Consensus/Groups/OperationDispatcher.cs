@@ -69,7 +69,7 @@ internal sealed class OperationDispatcher
     /// <summary>The exception that interrupted an open operation, for a person; empty when there is none.</summary>
     public string Problem => _problems.Values.FirstOrDefault("");
 
-    /// <summary>Called when this site has executed a create, or an earlier run may have, before the outcome is recorded.</summary>
+    /// <summary>Called when this site begins to decide a create, and when it has any create's outcome, before that is recorded.</summary>
     public Action<OperationState>? Created { get; set; }
 
     /// <summary>Why the last attempt of an operation did not succeed; null when nothing is wrong.</summary>
@@ -188,7 +188,7 @@ internal sealed class OperationDispatcher
     {
         await Scheduling.Yield();
         var state = run.State;
-        if (run is { Decides: true, MayBeExecuted: true } && state.Kind == OperationKind.Create) Created?.Invoke(state);
+        if (run is { Decides: true, State.Kind: OperationKind.Create }) Created?.Invoke(state);
         try
         {
             // This site's own result may be committed and not applied yet, and a service may still work on a request of the earlier run.

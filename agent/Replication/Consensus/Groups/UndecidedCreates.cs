@@ -5,20 +5,22 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Consensus.Groups;
 
 /// <summary>
-/// The creates that this site's service has executed, and whose decisions the group has not recorded yet. The index expects their
-/// resources meanwhile, since a change without a scope would reach this site alone. The group's lock guards this class.
+/// The creates that this site's service has executed or may have, and whose decisions the group has not recorded yet. The index expects
+/// their resources meanwhile, since a change without a scope would reach this site alone. The group's lock guards this class.
 /// </summary>
 internal sealed class UndecidedCreates(GroupId id, GroupRunnerParts parts, GuardedState group)
 {
     private readonly Dictionary<OperationId, (ReplicantKey Key, string LocalId)> _expected = [];
 
-    /// <param name="create">A create that this site decides.</param>
-    /// <param name="outcome">Its outcome; null while an earlier run of the agent may have executed it.</param>
+    /// <param name="create">An operation of this site.</param>
+    /// <param name="outcome">Its outcome; null while there is none.</param>
     public void Note(OperationState create, ExecutionOutcome? outcome)
     {
+        if (create.Kind != OperationKind.Create) return;
+
         Remove(create.Id);
         var key = create.Key.MetaId.Length > 0 ? create.Key : create.Key with { MetaId = outcome?.MetaId ?? "" };
-        if (create.Decision is not null || key.MetaId.Length == 0 || outcome is { Kind: not OutcomeKind.Done }) return;
+        if (create.Decision is not null || key.MetaId.Length == 0 || outcome is { Kind: not (OutcomeKind.Done or OutcomeKind.InDoubt) }) return;
 
         var localId = outcome?.Result.LocalId ?? "";
         _expected[create.Id] = (key, localId);

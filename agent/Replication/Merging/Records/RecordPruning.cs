@@ -42,10 +42,14 @@ internal static class RecordPruning
         bool IsDone(Change change) => progresses.All(progress => progress.IsPast(change));
 
         bool NeedsAuthors() => progresses.Any(progress => progress.Deviates(Deviation.Stale) || record.Edits.Any(edit =>
-            !progress.IsPast(edit) || (!progress.Holds(edit) && !edit.Values.IsEmpty && record.ReplicaOf(progress.Site) is not null)));
+            !progress.IsPast(edit)
+            || (!progress.Holds(edit) && !edit.Values.IsEmpty && !IsOrphan(record, edit) && record.ReplicaOf(progress.Site) is not null)));
     }
 
     private static bool IsNeeded(Change change) => change.Kind == ChangeKind.Create || !change.Values.IsEmpty;
+
+    private static bool IsOrphan(MergeRecord record, Change change) =>
+        change.Kind != ChangeKind.Create && !change.Creates.Any(record.IsLive);
 
     private static bool IsRemoval(Field value) => value.Content is null;
 
@@ -54,7 +58,7 @@ internal static class RecordPruning
     {
         var values = change.Values.RemoveAll(value =>
             IsRemoval(value) && !IsBelowOpen(value) && !HasRival(value, static other => !IsRemoval(other)));
-        var isOrphan = change.Kind != ChangeKind.Create && !change.Creates.Any(record.IsLive);
+        var isOrphan = IsOrphan(record, change);
         var keepsRequest = values.Any(value => value.IsOpaque
             && (isOrphan || IsBelowOpen(value) || HasRival(value, other => other.Content != value.Content)));
         var settled = change with

@@ -114,7 +114,7 @@ internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder)
             : effect is { IsVisible: true } && (!effect.IsAction || form.EditsItem) ? done
             : !IsVerifiedByRead(form, before) ? await parts.Shared.Executor.FindOutcomeAsync(
                 ExecutionOf(slot, request, mayBeExecuted: true))
-            : effect is { IsAction: true } or { Values.Count: > 0 } && !read!.IsGone ? ExecutionOutcome.InDoubt("")
+            : read is { IsGone: true } || effect is { IsAction: true } or { Values.Count: > 0 } ? ExecutionOutcome.InDoubt("")
             : null;
 
         // An action whose fields have changed is taken to have run. The sites compare in case a controller has changed them.
