@@ -9,7 +9,7 @@ public enum Allowance
     /// <summary>A resource stays its site's own, since a conflict tells its create as in doubt.</summary>
     OwnAfterDoubt,
 
-    /// <summary>A replica differs, and its site says so: it has lost its disk, refuses a value, or has the name itself.</summary>
+    /// <summary>A replica is told to differ: a lost disk had its values or limits, it refuses a value, or has the name itself.</summary>
     ToldApart,
 
     /// <summary>A change is lost that only a lost disk had.</summary>

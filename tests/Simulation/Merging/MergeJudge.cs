@@ -131,7 +131,7 @@ internal sealed class MergeJudge
         Excuse(Allowance.ConflictAfterLoss, request, HasLostData) || Excuse(Allowance.ConflictWithContainer, request, WasContainerDeleted);
 
     private bool MayStayApart(string site) => Excuse(Allowance.ToldApart, $"{_item.Name} {site}", _history.LostAtMs.ContainsKey(site)
-        || (_item.Usage is Usage.Unwanted or Usage.Taken && site == _item.Sites[^1]));
+        || (_item.Usage == Usage.Limits && HasLostData) || (_item.Usage is Usage.Unwanted or Usage.Taken && site == _item.Sites[^1]));
 
     private IEnumerable<string> Losses() =>
         from write in Acknowledged
