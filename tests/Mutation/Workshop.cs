@@ -12,9 +12,6 @@ internal sealed record TestRun(string Failed = "", string Ended = "", string Unu
 /// <summary>A copy of the source in which mutations are made, built and tested, so that the source itself is never touched.</summary>
 internal sealed partial class Workshop : IDisposable
 {
-    // A run in which no test ends for so long hangs.
-    private const string TestTimeMax = "5m";
-
     private static readonly TimeSpan RunTimeMax = TimeSpan.FromMinutes(30);
 
     private static readonly string[] NotCopied = [".git", ".work", "bin", "obj", "out", "TestResults"];
@@ -95,7 +92,7 @@ internal sealed partial class Workshop : IDisposable
         var start = new ProcessStartInfo("dotnet",
         [
             "test", Path.Combine(folder, $"Cheops.Tests.{project}.dll"), "--nologo", "--filter", filter,
-            "--results-directory", Path.Combine(_root, "TestResults"), "--blame-hang-timeout", TestTimeMax,
+            "--results-directory", Path.Combine(_root, "TestResults"), "--blame-hang-timeout", TestTimeMaxIn(project),
             "--blame-hang-dump-type", "none", "--", "xUnit.StopOnFail=true", "xUnit.PreEnumerateTheories=false",
         ]);
 
@@ -108,6 +105,9 @@ internal sealed partial class Workshop : IDisposable
         if (code != 0 && output.Contains("aborted", StringComparison.Ordinal)) return new TestRun(Ended: "(the test process ended)");
         return code == 0 && output.Contains("Passed!", StringComparison.Ordinal) ? new TestRun() : new TestRun(Unusable: Tail(output));
     }
+
+    // A run in which no test ends for so long hangs. One test of the simulation may run hundreds of worlds.
+    private static string TestTimeMaxIn(string project) => project == "Unit" ? "90s" : "5m";
 
     private string OutputOf(string project, bool isPrepared) =>
         Path.Combine(_root, "tests", project, "bin", "Release", isPrepared ? "prepared" : "net10.0");

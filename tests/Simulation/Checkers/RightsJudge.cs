@@ -117,7 +117,7 @@ public sealed class RightsJudge(SiteRights rights)
             return;
         }
 
-        SafeDeed[] causes = [.. _deeds.Where(deed => deed.Safe == got.Safe && MayCause(deed, got) && IsSentAs(deed, got))];
+        SafeDeed[] causes = [.. _deeds.Where(deed => Concerns(deed, got) && MayCause(deed, got) && IsSentAs(deed, got))];
         if (causes.Length == 0) _broken.Add(new("as exactly that user", $"{what} as {got.Sender}, who has not caused it"));
         if (causes.Length > 0 && rights.IsShutOut && !causes.Any(deed => MayWriteAt(deed, got.Site)) && !got.Changes)
             _broken.Add(new("from a site that may", $"{what}, where {rights.ReadOnly} may do nothing"));
@@ -165,6 +165,10 @@ public sealed class RightsJudge(SiteRights rights)
         bool AsksForCopy(SafeDeed deed) => deed is { Act: SafeAct.Change, NamesSites: true } && deed.Safe == got.Safe && IsSentAs(deed, got)
             && _answered.GetValueOrDefault(deed.Id, int.MaxValue) > _deeds.IndexOf(author);
     }
+
+    // The warning of a deletion names the safes whose changes it waits for, if a read shows them to its user.
+    private static bool Concerns(SafeDeed deed, SafeRequest got) =>
+        deed.Safe == got.Safe || (deed.Act == SafeAct.Remove && got is { Changes: false, Deed: "" });
 
     // Copies and repairs are made for a change that names the sites, and for a write that some site has not carried out.
     private bool MayCause(SafeDeed deed, SafeRequest got) => got.Deed.Length > 0

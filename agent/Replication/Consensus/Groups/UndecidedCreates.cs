@@ -20,7 +20,8 @@ internal sealed class UndecidedCreates(GroupId id, GroupRunnerParts parts, Guard
 
         Remove(create.Id);
         var key = create.Key.MetaId.Length > 0 ? create.Key : create.Key with { MetaId = outcome?.MetaId ?? "" };
-        if (create.Decision is not null || key.MetaId.Length == 0 || outcome is { Kind: not (OutcomeKind.Done or OutcomeKind.InDoubt) }) return;
+        var mayExist = outcome is null or { Kind: OutcomeKind.Done or OutcomeKind.InDoubt };
+        if (create.Decision is not null || key.MetaId.Length == 0 || !mayExist) return;
 
         var localId = outcome?.Result.LocalId ?? "";
         _expected[create.Id] = (key, localId);
