@@ -99,9 +99,10 @@ internal sealed class JoinedLists(string site, Places places, IReplicantIndex re
         var refusing = asked.Throttling ?? asked.All.FirstOrDefault(
             one => lists.Next is { IsMarker: true } && one.Status is 400 or 404 && page.PlaceOf(one.Site).From.Length > 0);
 
-        // What was begun and is away now would be missing from the middle. Who names a version has seen a list, and would take what is
-        // missing for deleted.
-        var isLost = asked.Missing.Any(one => page.PlaceOf(one.Site) is { HasBegun: true } or { Version.Length: > 0 });
+        // What was begun and is away now would be missing from the middle, and so would the other sites' replicas that were left to it.
+        // Who names a version has seen a list, and would take what is missing for deleted.
+        var isLost = asked.Missing.Any(one =>
+            one.Site == page.Leading || page.PlaceOf(one.Site) is { HasBegun: true } or { Version.Length: > 0 });
         var isPart = asked.Missing.Any() && (isLost || query.Version.IsSpecific || PartialLists.AreRefused(exchange.Request));
         if (problem is null && refusing is null && !isPart) return false;
 

@@ -107,7 +107,9 @@ internal sealed class KnownReplicants(
             var isUp = mesh.FirstOrDefault(known => known.Name == site) is { State: SiteState.Up or SiteState.Draining };
             if (site != context.Site && !isUp) return "unreachable";
             if (backlog.Queue.Count(operation => operation.IsLeftAt(site)) is > 0 and var behind) return $"pending({behind})";
-            if (site == context.Site && index.Unverified.Find(record.Key) is { HasLapsed: true }) return "behind";
+
+            // A site that was away while the replicant moved on can verify its replica only as a member of the new group.
+            if (site == context.Site && index.Unverified.Find(record.Key) is { } own && (own.HasLapsed || backlog.HasLeft)) return "behind";
             if (backlog.HasLapsedAt(site)) return "behind";
             if (backlog.HasFailedAt(site) && record.LocalIds.ContainsKey(site)) return "failed";
             return record.LocalIds.ContainsKey(site) || backlog.IsAwaitedAt(site) ? "applied" : "missing";

@@ -12,6 +12,9 @@ public sealed record ListPage(ImmutableArray<ListPlace> Asked, ImmutableArray<Li
     /// <summary>All sites, in the order in which they show what they share: first those of the earlier pages, in their order.</summary>
     public ImmutableArray<string> Ranked { get; private init; } = [];
 
+    /// <summary>The site that ranked first on the earlier pages, which have left its replicants to it; null on the first page.</summary>
+    public string? Leading { get; private init; }
+
     /// <summary>The place of a site that is asked.</summary>
     public ListPlace PlaceOf(string site) => Asked.First(place => place.Site == site);
 
@@ -36,6 +39,10 @@ public sealed record ListPage(ImmutableArray<ListPlace> Asked, ImmutableArray<Li
         var page = lists.Next is { IsMarker: false } && query.Sort.IsEmpty && !begun.IsEmpty
             ? new ListPage(begun, done, left.RemoveAll(place => place.HasBegun))
             : new ListPage(left, done, []);
-        return page with { Ranked = [.. places.Concat(all).Select(place => place.Site).Distinct()] };
+        return page with
+        {
+            Ranked = [.. places.Concat(all).Select(place => place.Site).Distinct()],
+            Leading = places.FirstOrDefault()?.Site,
+        };
     }
 }
