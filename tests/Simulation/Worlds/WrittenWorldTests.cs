@@ -1,0 +1,50 @@
+using Cheops.Tests.Simulation.Checkers;
+
+namespace Cheops.Tests.Simulation.Worlds;
+
+/// <summary>Written worlds of <c>&amp;</c> and <c>%</c>, for what seeds seldom draw. All heals after the last step.</summary>
+public sealed class WrittenWorldTests
+{
+    private static readonly Wishes Calm = new()
+    {
+        Sites = 4,
+        Changes = false,
+        Neighbours = false,
+        Herds = false,
+        RealIds = false,
+        Offers = false,
+        Strong = false,
+        Rights = false,
+        Cascades = false,
+        Slow = false,
+    };
+
+    [Fact]
+    public void A_list_lacks_no_replicant_when_the_site_that_was_to_show_it_fails_between_two_pages()
+    {
+        var scenario = Scenario.Of(1, Calm with { Herds = true });
+        scenario = scenario with { Herds = scenario.Herds.Clear().Add("herd1", ["Site1", "Site4"]) };
+        Step[] steps = [new AskOfHerd(0, 1, "herd1", HerdAct.Make, 4, "Site1"), new ListHerds(4_000, 2, "Site4", scenario.Sites, 1)];
+        for (var at = 4_020; at < 4_200; at += 40) Passes(scenario, [.. steps, new Trouble(at, "Site4", Mishap.Fails, 2_000)]);
+    }
+
+    [Fact]
+    public void A_site_that_joins_again_does_not_show_as_applied_what_has_moved_and_changed_without_it()
+    {
+        for (var seed = 0; seed < 6; seed++)
+        {
+            var scenario = Scenario.Of(seed, Calm with { Changes = true });
+            var create = new Ask(0, 1, "Site1", Deed.Create, "name1", SaysScope: true, AbortsAfterMs: 0);
+            Step[] away = [new LoseSite(2_000, "Site4", 12_000), new ChangeSites(6_000, "Site1", "name1", "Site2", DeletesReplica: true)];
+            var change = create with { AtMs = 20_000, Number = 2, Deed = Deed.Put, SaysScope = false };
+            Passes(scenario with { Things = scenario.Things.SetItem("name1", scenario.Sites) }, [create, .. away, change]);
+        }
+    }
+
+    private static void Passes(Scenario scenario, Step[] steps)
+    {
+        scenario = scenario with { Steps = [.. steps], Loss = 0, LeaderLostPerMille = 0 };
+        var outcome = World.Run(scenario);
+        if (!outcome.Violations.IsEmpty) Assert.Fail(Report.Whole(scenario, outcome));
+    }
+}
