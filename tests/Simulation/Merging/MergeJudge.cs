@@ -305,6 +305,8 @@ internal sealed class MergeJudge
             where _requests[cause].IsAcknowledged
             from site in runs
             where site.SkipWhile(request => request != action.Request).Contains(cause)
+            let areApart = _requests[cause].IsStrongPost != _requests[action.Request].IsStrongPost
+            where !Excuse(Allowance.StrongBelowMerging, action.Request, areApart)
             select $"{action.Request} ran before its cause {cause} at {site.Key}";
     }
 

@@ -66,6 +66,23 @@ public sealed class MixedWorldTests
     }
 
     [Fact]
+    public void A_read_of_one_copy_waits_for_an_action_that_no_profile_describes()
+    {
+        var act = Set(2, 6_000, "Site1", "increment") with { Verb = Verb.Act };
+        for (var at = 6_010; at < 6_100; at += 10)
+            Passes("&&", Dialect.Plain, Create, act, new Crash(at, "Site2", 1, 500), Set(3, 9_500, "Site2", "a") with { Form = Form.Put });
+    }
+
+    [Fact]
+    public void An_action_that_may_have_run_is_not_repeated_after_the_doubt_about_another()
+    {
+        var act = Set(2, 6_000, "Site2", "increment") with { Verb = Verb.Act };
+        var trouble = new Trouble(5_000, "Site1", Mishap.FailsAfterwards, 3_000);
+        for (var at = 5_940; at < 6_070; at += 5)
+            Passes("&~", Dialect.Cloud, Create, trouble, act, act with { AtMs = at, Number = 3, Site = "Site3" });
+    }
+
+    [Fact]
     public void A_value_that_is_replaced_while_a_site_fits_it_is_not_written_as_the_later_user()
     {
         Step[] concurrent = [Create, Set(2, 6_000, "Site2", "b"), Set(3, 6_000, "Site1", "a")];

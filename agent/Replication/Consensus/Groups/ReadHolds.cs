@@ -1,4 +1,5 @@
 using Cheops.Agent.Replication.Consensus.State;
+using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
 using Cheops.Proto;
@@ -104,13 +105,15 @@ internal sealed class ReadHolds(
             return true;
         }
 
-        foreach (var operation in state.QueueOf(key))
+        var actions = PossibleActionsOn(key, hold.Before);
+        foreach (var operation in state.QueueOf(key).Concat(actions))
         {
             if (operation.Index >= hold.Before || !operation.IsOpenAt(site)) continue;
             if ((operation.StepAt(site) == SiteStep.InDoubt ? "it is in doubt" : whyWaiting(operation.Id)) is { } reason)
                 hold.WhyUnfit = $"{site} has not executed operation {operation.Id}: {reason}";
         }
 
+        if (hold.WhyUnfit is null && actions.Count > 0) return false;
         if (hold.WhyUnfit is null && !state.IsDrained(key, hold.Before, site)) return false;
 
         // The table may be ahead by now, with what other sites have decided after this read.
@@ -123,6 +126,14 @@ internal sealed class ReadHolds(
             hold.Record = record with { Version = version };
         return true;
     }
+
+    // A request below the item that no profile describes has a queue of its own, and may have changed the item.
+    private List<OperationState> PossibleActionsOn(ReplicantKey key, long before) =>
+    [
+        .. group.Now.OpenBefore(before, key.Service, areDeletions: false).Take(Bounds.NestedEarlierMax).Where(open =>
+            open.Decision == Decision.Accepted && open.Key.IsBelow(key)
+            && parts.Shared.Context.ResourceOf(open.Key, open.View.Resource) is { Collection.IsConvention: true }),
+    ];
 
     private sealed class Hold(GuardedState group, List<Hold> all, ReplicantKey key) : ReplicaHold
     {

@@ -28,9 +28,6 @@ internal sealed class StepRunner(StepParts parts, LocalChanges local, RemoteChan
 
         public RetryState Retry { get; set; } = new(0, false);
 
-        /// <summary>The changes that may have been sent, while others have come before them.</summary>
-        public HashSet<Dot> Sent { get; } = [];
-
         /// <summary>Completes when the prerequisite of the step has changed; null when it has none.</summary>
         public Task? Prerequisite { get; set; }
     }
@@ -133,7 +130,7 @@ internal sealed class StepRunner(StepParts parts, LocalChanges local, RemoteChan
             var isOver = await StepAsync(work);
             slot.Waiting = isOver ? null : slot.Waiting ?? "its service has not finished it";
             slot.IsStalled = !isOver && work.Prerequisite is null;
-            if (isOver) work.Step = null;
+            if (isOver) (work.Step, slot.Sent) = (null, work.Step?.Change is { } over ? slot.Sent.Remove(over.Dot) : slot.Sent);
             return isOver;
         }
         catch (Exception e) when (e is not OperationCanceledException)
@@ -148,6 +145,11 @@ internal sealed class StepRunner(StepParts parts, LocalChanges local, RemoteChan
                     ? new OperationWaiting(_store.ViewOf(slot, change), reason)
                     : new MergeWaiting(slot.Key, reason));
             return false;
+        }
+        finally
+        {
+            if (work.Step?.Change is { } open && (work.Retry.MayBeExecuted || work.Retry.Accepted is not null))
+                slot.Sent = slot.Sent.Add(open.Dot);
         }
     }
 
@@ -218,11 +220,9 @@ internal sealed class StepRunner(StepParts parts, LocalChanges local, RemoteChan
     {
         var (last, next) = (work.Step, NextOf(work.Slot));
         work.Step = next;
-        if (last?.Change is { } interrupted && (work.Retry.MayBeExecuted || work.Retry.Accepted is not null))
-            work.Sent.Add(interrupted.Dot);
         if (last is not null && last.Kind == next?.Kind && last.Change?.Dot == next.Change?.Dot) return;
 
-        var mayBeExecuted = next?.Change is { } change && (work.Sent.Contains(change.Dot) || (change.Kind <= ChangeKind.Copy
+        var mayBeExecuted = next?.Change is { } change && (work.Slot.Sent.Contains(change.Dot) || (change.Kind <= ChangeKind.Copy
             ? work.Slot.Begun?.Dot == change.Dot || _store.MayBeForgotten(change)
             : _store.SeenAtStart.Covers(change.Dot) || _store.MayBeForgotten(change)));
         work.Retry = new RetryState(parts.Context.Time.GetTimestamp(), mayBeExecuted);

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Proto.Operations;
@@ -25,6 +26,9 @@ internal sealed class RecordSlot
 
     /// <summary>Stored. A create that may have been sent here. It is kept since a deletion may take it out of the record.</summary>
     public Change? Begun { get; set; }
+
+    /// <summary>The unfinished changes that may have been sent. Another may come before them, and end the worker by a doubt.</summary>
+    public ImmutableHashSet<Dot> Sent { get; set; } = [];
 
     /// <summary>Completes when the last who has asked for the replica's turn is done.</summary>
     public Task LastTurn { get; set; } = Task.CompletedTask;
