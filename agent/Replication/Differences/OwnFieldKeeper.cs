@@ -91,7 +91,7 @@ internal sealed class OwnFieldKeeper(DifferenceParts parts) : IOwnFields, IRepli
     public Task<AttemptResult> RunAsync(Attempt attempt, Func<Attempt, Task<AttemptResult>> run)
     {
         var (operation, record) = (attempt.Operation, attempt.Job.Replicant);
-        if (operation.Kind == OperationKind.Create && parts.Table.Count > 0) record = ActedOn(operation) ?? record;
+        if (operation.Kind == OperationKind.Create) record = ActedOn(operation) ?? record;
         var isChange = operation.Kind != OperationKind.Delete && record?.LocalIds.ContainsKey(_context.Site) == true
             && record.Operator != Operation.Divided;
         return isChange || (operation.Kind == OperationKind.Create && parts.Table.Count > 0)
@@ -99,10 +99,11 @@ internal sealed class OwnFieldKeeper(DifferenceParts parts) : IOwnFields, IRepli
             : run(attempt);
     }
 
-    // Where no profile says what a POST just below a replicant makes, it may be an action on that replicant.
+    // Where no profile says what a POST just below a replicant makes, it may be an action on that replicant. It needs the turn
+    // before the replica has own fields too, or the first change with 'only' would take the action's effect for its own.
     private ReplicantRecord? ActedOn(Operation create) =>
-        create is { Method: "POST", Replicant: var key } && FieldPointer.Parent(key.Collection) is var item
-        && RecordWithOwn(new(key.Service, FieldPointer.Parent(item), Uri.UnescapeDataString(item[(item.LastIndexOf('/') + 1)..])))
+        create is { Method: "POST", Replicant: var key } && FieldPointer.Parent(key.Collection) is { Length: > 0 } item
+        && parts.Index.Find(new(key.Service, FieldPointer.Parent(item), Uri.UnescapeDataString(item[(item.LastIndexOf('/') + 1)..])))
             is { } above
         && above.Resource == create.Resource
             ? above
@@ -113,17 +114,19 @@ internal sealed class OwnFieldKeeper(DifferenceParts parts) : IOwnFields, IRepli
         var (job, result) = (attempt.Job, AttemptResult.RetryLater);
         if (changed is null)
         {
-            // A new replica has the common values.
             result = await run(attempt);
-            if (result.Outcome is { Kind: OutcomeKind.Done, Result.Status: 201 } && RecordWithOwn(job.View.Key) is { } former)
-                await parts.SaveAsync(former, []).IgnoringErrors();
-            return result;
+        }
+        else
+        {
+            var kept = job with { Replicant = changed, MayBeExecuted = attempt.Retry.MayBeExecuted };
+            var unread = await KeepAsync(kept, ofControllers: true, async fitted =>
+                (result = await run(attempt with { Job = job with { Operation = fitted } })).Outcome is { Kind: OutcomeKind.Done });
+            if (unread is not null) attempt.Context.ReportWaiting(unread);
         }
 
-        var kept = job with { Replicant = changed, MayBeExecuted = attempt.Retry.MayBeExecuted };
-        var unread = await KeepAsync(kept, ofControllers: true, async fitted =>
-            (result = await run(attempt with { Job = job with { Operation = fitted } })).Outcome is { Kind: OutcomeKind.Done });
-        if (unread is not null) attempt.Context.ReportWaiting(unread);
+        // A new replica has the common values.
+        var isNew = result.Outcome is { Kind: OutcomeKind.Done, Result.Status: 201 } && changed?.Key != job.View.Key;
+        if (isNew && RecordWithOwn(job.View.Key) is { } former) await parts.SaveAsync(former, []).IgnoringErrors();
         return result;
     }
 

@@ -65,6 +65,16 @@ public sealed class MixedWorldTests
         Passes("&", Dialect.Plain, Create, new Trouble(5_900, "Site2", Mishap.Fails, 600), act, new SetMode(9_000, "item1", "Site1", "&~"));
     }
 
+    [Theory]
+    [InlineData("&")]
+    [InlineData("&~")]
+    public void A_change_with_only_does_not_own_what_an_action_that_no_profile_describes_does_meanwhile(string symbol)
+    {
+        var act = Set(2, 6_000, "Site2", "increment") with { Verb = Verb.Act };
+        var (only, again) = (Set(3, 0, "Site1", Stores.Own) with { OnlyAt = "Site1" }, act with { AtMs = 9_000, Number = 4 });
+        for (var at = 6_000; at < 6_160; at += 10) Passes(symbol, Dialect.Plain, Create, act, only with { AtMs = at }, again);
+    }
+
     [Fact]
     public void A_read_of_one_copy_waits_for_an_action_that_no_profile_describes()
     {
