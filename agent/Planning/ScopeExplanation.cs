@@ -43,7 +43,7 @@ public sealed record ScopeExplanation(bool IsPlanned, string Text, string Json)
         var result = planner.Plan(request, sites);
         var notes = result.Notes;
         if (result.Plan is { } whole && Composition.Chosen(whole, sites) is var chosen && Composition.WhyNotDivided(chosen) is { } why) notes = notes.Add($"new resources that a number divides are refused: {why.Detail}");
-        if (result.Plan is AllPlan all && GroupSize.WhyTooLarge(Composition.SitesOf(Composition.Chosen(all, sites)).Count()) is { } limit)
+        if (result.Plan is AllPlan all && GroupSize.WhyTooLarge(Composition.SitesOf(Composition.Chosen(all, sites)).Length) is { } limit)
             notes = notes.Add($"creates are refused: {limit}");
         if (result.Plan is { } plan && profile is not null) notes = [.. notes, .. new Companions(planner).Explain(profile, service, plan, scope, sites)];
         if (!defaults.IsDefaultOrEmpty) notes = notes.Add($"what is created in {service} without a scope has {string.Join(", ", defaults)}");
