@@ -92,7 +92,7 @@ internal sealed partial class Workshop : IDisposable
         var start = new ProcessStartInfo("dotnet",
         [
             "test", Path.Combine(folder, $"Cheops.Tests.{project}.dll"), "--nologo", "--filter", filter,
-            "--results-directory", Path.Combine(_root, "TestResults"), "--blame-hang-timeout", TestTimeMaxIn(project),
+            "--results-directory", Path.Combine(_root, "TestResults"), "--blame-hang-timeout", TestTimeMaxIn(project, filter),
             "--blame-hang-dump-type", "none", "--", "xUnit.StopOnFail=true", "xUnit.PreEnumerateTheories=false",
         ]);
 
@@ -107,7 +107,8 @@ internal sealed partial class Workshop : IDisposable
     }
 
     // A run in which no test ends for so long hangs. One test of the simulation may run hundreds of worlds.
-    private static string TestTimeMaxIn(string project) => project == "Unit" ? "90s" : "5m";
+    private static string TestTimeMaxIn(string project, string filter) =>
+        project != "Unit" ? "5m" : filter.StartsWith("FullyQualifiedName=", StringComparison.Ordinal) ? "20s" : "90s";
 
     private string OutputOf(string project, bool isPrepared) =>
         Path.Combine(_root, "tests", project, "bin", "Release", isPrepared ? "prepared" : "net10.0");
