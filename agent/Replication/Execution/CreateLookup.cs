@@ -62,7 +62,10 @@ internal sealed class CreateLookup(
         if (ReplicaIds.IsUnique(resource, job.View.Key.MetaId)) return true;
         var createdAt = ResourceIdentity.CreatedAt(resource, item.Body.Span);
         var begunAt = DateTimeOffset.FromUnixTimeMilliseconds(job.BegunAtUnixMs ?? operation.AtUnixMs);
-        if (createdAt + TimeSpan.FromMilliseconds(Bounds.CreationSlackMs) < begunAt) return false;
+        var slack = TimeSpan.FromMilliseconds(Bounds.CreationSlackMs);
+
+        // A clock that was set back since the create began makes whatever it has made look older.
+        if (createdAt + slack < begunAt) return context.Time.GetUtcNow() + slack < begunAt ? null : false;
 
         var desired = variants.Align(operation, requests.Desired(operation), item.Body);
         return Representation.Agrees(context.RulesOf(operation).Fields, item.Body, desired) switch

@@ -180,6 +180,7 @@ internal sealed class MergeJudge
         if (!_item.IsSequential && _item.Usage != Usage.OwnFields) yield break;
         foreach (var conflict in Conflicts.Where(one => !HasCause(one))) yield return $"no changes have met, and there is {conflict}";
         if (!_item.IsSequential || !Acknowledged.Any() || _item.Usage == Usage.Unwanted || _originals is not [.., var last]) yield break;
+        if (_sites.Any(site => site is { IsListed: false, Replica.Count: > 0 } && site.Site == last.Site && IsOwn(site))) yield break;
         foreach (var site in Replicas.Where(site => Show(site.Replica) != Show(last.After) && !IsOutOfTurn(last.Request)))
             yield return $"the last change left {Show(last.After)}, and {site.Site} has {Show(site.Replica)}";
     }

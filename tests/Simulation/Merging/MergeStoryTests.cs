@@ -25,6 +25,13 @@ public sealed class MergeStoryTests
     }
 
     [Fact]
+    public void A_create_without_a_response_is_not_ruled_out_by_a_clock_that_was_set_back()
+    {
+        var lost = LosesResponses with { Site = "Site1" };
+        for (var at = 1_001; at < 1_040; at += 3) Passes([lost, Create, new ClockJump(at, "Site1", -150_000)]);
+    }
+
+    [Fact]
     public void A_create_in_doubt_is_still_told_when_it_is_deleted()
     {
         (_dialect, _item) = (Dialect.Plain, _item with { Usage = Usage.Lives });
