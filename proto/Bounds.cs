@@ -337,6 +337,9 @@ public static class Bounds
     /// <summary>How long a client may keep the agent waiting for the next piece of a body.</summary>
     public const int BodyStallTimeMaxMs = 60_000;
 
+    /// <summary>How long after its receipt a stored body is read without a check of its hash.</summary>
+    public const int BodyTrustedMs = 30_000;
+
     /// <summary>
     /// Fewest bytes a second of a client's body, over the time for which the agent has to wait for it: each byte gives back its
     /// share of <see cref="BodyStallTimeMaxMs"/>, which is spent by waiting, so that a body that drips ends although no piece of it is late.

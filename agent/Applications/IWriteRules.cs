@@ -32,6 +32,9 @@ public interface IWriteRules
     /// </summary>
     string? DryRunOptionIgnoredInQuery(FieldPath? deletionGuard);
 
+    /// <summary>The JSON by which the service confirms a deletion of a kind with this guard; null where a 204 does.</summary>
+    byte[]? DeletionConfirmed(FieldPath? deletionGuard) => null;
+
     /// <summary>The version that a resource has, or that a change demands of it, where no profile names one; empty for none.</summary>
     string VersionIn(ReadOnlySpan<byte> body) => "";
 

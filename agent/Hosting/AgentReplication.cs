@@ -105,7 +105,7 @@ internal sealed class AgentReplication(
                 Incarnation = context.Data.Incarnation,
                 IsCopy = isCopy,
             },
-            Blobs = new BlobStore(_site, _stores.Contents, mesh, deadlines, context.Time),
+            Blobs = new BlobStore(_site, _stores.Contents, mesh, deadlines, context.Time) { TellDamage = TellDamage },
             Service = new PooledReplicaService(_site, services),
             Credentials = credentials,
             Tokens = new TokenUsers(new LocalServiceClient(_site, services), context.Time),

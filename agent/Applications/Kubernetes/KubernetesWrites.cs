@@ -58,6 +58,10 @@ internal sealed class KubernetesWrites(IWriteRules others) : IWriteRules
     /// </summary>
     public string? DryRunOptionIgnoredInQuery(FieldPath? deletionGuard) => deletionGuard is null ? null : "dryRun";
 
+    /// <summary>kubectl fails without a body.</summary>
+    public byte[]? DeletionConfirmed(FieldPath? deletionGuard) =>
+        deletionGuard is null ? null : """{"kind":"Status","apiVersion":"v1","metadata":{},"status":"Success"}"""u8.ToArray();
+
     /// <inheritdoc/>
     public bool IsAlreadyExists(string errorBody) =>
         ResponseText.TextIn(errorBody, "reason") == StatusErrors.AlreadyExists || others.IsAlreadyExists(errorBody);

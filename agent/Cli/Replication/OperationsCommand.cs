@@ -87,6 +87,6 @@ internal static class OperationsCommand
 
         // A command that is cut would name another resource.
         if (said.Length > AnswerLengthMax && !said.Contains("cheops ", StringComparison.Ordinal)) said = said[..AnswerLengthMax] + "…";
-        return $"{Number(step, "status")}: {said}";
+        return $"{Number(step, "status")}" is not "0" and var status ? $"{status}: {said}" : said;
     }
 }

@@ -28,7 +28,11 @@ internal sealed class BlobStore(string site, IContentStore store, IMesh mesh, De
     private readonly Lock _gate = new();
     private readonly Dictionary<ContentHash, int> _references = [];
     private readonly Dictionary<ContentHash, Task> _fetches = [];
+    private readonly Dictionary<ContentHash, long> _hashedAt = [];
     private int _completing;
+
+    /// <summary>Tells a person of a blob that has changed on the disk, and was removed.</summary>
+    public Action<string>? TellDamage { get; init; }
 
     /// <inheritdoc/>
     public string Name => LinkService;
@@ -47,7 +51,7 @@ internal sealed class BlobStore(string site, IContentStore store, IMesh mesh, De
         try
         {
             var hash = await writer.CompleteAsync(cancellation);
-            lock (_gate) _references[hash] = _references.GetValueOrDefault(hash) + 1;
+            lock (_gate) (_references[hash], _hashedAt[hash]) = (_references.GetValueOrDefault(hash) + 1, time.GetTimestamp());
             return hash;
         }
         finally
@@ -81,6 +85,7 @@ internal sealed class BlobStore(string site, IContentStore store, IMesh mesh, De
             }
 
             _references.Remove(key);
+            _hashedAt.Remove(key);
             if (!isKept && _completing == 0) store.Remove(key);
         }
     }
@@ -105,7 +110,7 @@ internal sealed class BlobStore(string site, IContentStore store, IMesh mesh, De
     public async Task<ContentReader> OpenAsync(
         ContentHash hash, long size, IEnumerable<string> sites, CancellationToken cancellation, bool mayCompress = false)
     {
-        if (store.Open(hash) is { } local) return local;
+        if (OpenHere(hash) is { } local) return local;
         Task fetch;
         lock (_gate)
         {
@@ -126,6 +131,22 @@ internal sealed class BlobStore(string site, IContentStore store, IMesh mesh, De
         }
 
         return store.Open(hash) ?? throw new IOException($"the body {hash} was fetched, and is gone again");
+    }
+
+    // Most blobs are sent right after they were hashed, and then cost no second hash.
+    private ContentReader? OpenHere(ContentHash hash)
+    {
+        if (store.Open(hash) is not { } reader) return null;
+        lock (_gate)
+        {
+            if (_hashedAt.TryGetValue(hash, out var at) && time.GetElapsedTime(at).TotalMilliseconds < Bounds.BodyTrustedMs) return reader;
+        }
+
+        return new CheckedReader(reader, hash, () =>
+        {
+            TellDamage?.Invoke($"the stored body {hash} was damaged. Its change fails at the sites that lack it, unless another has it");
+            store.Remove(hash);
+        });
     }
 
     private async Task FetchAsync(ContentHash hash, long size, string[] sites, bool mayCompress, CancellationToken cancellation)
@@ -178,7 +199,7 @@ internal sealed class BlobStore(string site, IContentStore store, IMesh mesh, De
 
         // Bodies belong to the operations of groups, and only a site that may write is in one.
         var isAllowed = mesh.GrantTo(exchange.Origin.Link!.FromSite).Most == Access.Write;
-        await using var content = isAllowed && ContentHash.TryParse(name, out var hash) ? store.Open(hash) : null;
+        await using var content = isAllowed && ContentHash.TryParse(name, out var hash) ? OpenHere(hash) : null;
         if (content is null)
         {
             await exchange.RespondAsync(ReplicationProblems.NoContent(site, name));

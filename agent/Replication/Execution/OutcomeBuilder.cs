@@ -21,10 +21,17 @@ internal sealed class OutcomeBuilder(ReplicationContext context, ReplicaIds ids,
     /// <param name="localId">The id of what a create has made; empty to take it from the response.</param>
     public async ValueTask<ExecutionOutcome> DoneAsync(ExecutionJob job, BufferedResponse? response, string localId = "")
     {
+        var isLost = response is null;
         response ??= new BufferedResponse(job.Operation.Kind == OperationKind.Delete ? 204 : 200, default, default);
         if (job.Operation.Kind == OperationKind.Create && localId.Length == 0)
             return await CreatedAsync(job, response, ids.LocalIdIn(job.Operation, response));
         var outcome = Done(job, response.Status, localId, response);
+        if (isLost && job.Operation is { Kind: OperationKind.Delete } deletion
+            && context.RulesOf(deletion).Writes.DeletionConfirmed(context.ResourceOf(deletion)?.DeletionGuard) is { } body)
+        {
+            outcome = outcome with { Response = new(200, "Content-Type: application/json\r\n"u8.ToArray(), body) };
+        }
+
         return await IsTerminatingAsync(job, response) ? outcome with { IsTerminating = true } : outcome;
     }
 

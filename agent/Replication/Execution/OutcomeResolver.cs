@@ -56,7 +56,7 @@ internal sealed class OutcomeResolver(
         null => null,
         { } note when ServiceStatus.IsUnprocessed(note.Status) => null,
         { Status: 0 } =>
-            ExecutionOutcome.InDoubt("it was being sent when the agent ended, and looking does not tell whether it was executed"),
+            ExecutionOutcome.InDoubt("it has got no response, and no read shows whether it was executed"),
         { } note => ExecutionOutcome.Without(
             ServiceStatus.IsRefusal(note.Status) ? OutcomeKind.Refused : OutcomeKind.InDoubt,
             note.Status,

@@ -284,7 +284,8 @@ internal sealed class ReplicaIdentityCheck(
             return IdentityCheckResult.Here;
         }
 
-        return new(ReplicaPresence.NameInUse, $"{_site} has another thing of that name, which is not replaced");
+        var doubt = mayBeSent ? ". An attempt without a response may have made it: look at it" : "";
+        return new(ReplicaPresence.NameInUse, $"{_site} has another thing of that name, which is not replaced{doubt}");
     }
 
     // What only looks terminating because the create itself says so is never gone.

@@ -30,6 +30,7 @@ internal sealed class HandoverRequests(ProtocolParts parts, GroupRegistry groups
             var handover = new Handover(operations.NewId(), record.ForOthers, from, to, newOperator, options, by, operations.NowUnixMs);
             await RequireSitesAsync(handover, cancellation);
             open = await driver.Here.StopAsync(handover);
+            open.IsAskedHere = true;
             try
             {
                 await driver.Calls.CallAsync(by, HandoverStep.Begin, handover);

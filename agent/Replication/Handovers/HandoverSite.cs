@@ -59,7 +59,7 @@ internal sealed class HandoverSite(ProtocolParts parts, GroupRegistry groups)
         if (!handover.To.Contains(_site))
         {
             if (handover.Options == MoveOptions.DeleteReplica && parts.Index.Find(handover.Source, handover.Key) is { } record)
-                undone = await ReplicaDeletion.RunAsync(parts, record);
+                undone = await ReplicaDeletion.RunAsync(parts, record, askedBy: open.IsAskedHere ? _site : handover.Driver);
         }
         else if (open.Phase != HandoverPhase.Arrived && parts.Index.Find(handover.Key) is not null)
         {

@@ -28,11 +28,13 @@ internal sealed class ReplicaDeletion(ExecutionJob job, CancellationToken patien
 
     public bool IsSupersededByDeletion => false;
 
+    /// <summary>Deletes it as the operator of the site that has asked, who may have fewer rights here than this site's own.</summary>
     /// <returns>Why the replica may be left, for a person; empty when it is deleted.</returns>
-    public static async Task<string> RunAsync(ProtocolParts parts, ReplicantRecord record)
+    public static async Task<string> RunAsync(ProtocolParts parts, ReplicantRecord record, string askedBy)
     {
         var (context, site) = (parts.Context, parts.Context.Site);
         var read = parts.Instance.Operations.Read(Principal.OperatorOf(record, context.ProfileOf(record.Key)), record);
+        if (askedBy != site && read.User.Length > 0) read = read.Through(askedBy);
         var job = ExecutionJob.Direct(read with { Kind = OperationKind.Delete, Method = "DELETE" }, site, record, asSent: false);
         using var deadline = context.DeadlineIn(Timeouts.HandoverDeletionMs, context.Closing);
         var deletion = new ReplicaDeletion(job, deadline.Token);

@@ -23,6 +23,9 @@ internal sealed class OpenHandover(Handover handover, HandoverPhase phase)
     /// <summary>Whether this site is still telling the others of it, as its driver.</summary>
     public bool IsBeginning { get; set; }
 
+    /// <summary>Whether this site's own operator has asked for it, as far as this run knows. Else its driver's has.</summary>
+    public bool IsAskedHere { get; set; }
+
     /// <summary>Completes at its end: true when the replicant has moved.</summary>
     public TaskCompletionSource<bool> Ended { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 }

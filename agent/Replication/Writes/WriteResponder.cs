@@ -174,9 +174,10 @@ internal sealed class WriteResponder(
     private Problem? ProblemOf(OperationView operation, bool hasResponse)
     {
         var (id, result, isNowhere) = (operation.Id, operation.ResultAt(operation.Decider), operation.IsRefused && operation.IsFinished);
+        var because = result is { Excerpt.Length: > 0 } ? $": {result.Excerpt}" : "";
         return operation.Decision switch
         {
-            null => ReplicationProblems.Undecided(id, $"it may have been executed at {operation.Decider}: {result?.Excerpt}", 502) with
+            null => ReplicationProblems.Undecided(id, $"it may have been executed at {operation.Decider}{because}", 502) with
             {
                 QuotesService = true,
             },

@@ -122,6 +122,22 @@ public sealed class MergeStoryTests
         for (var at = 5_040; at < 5_180; at += 20) Passes([Create, Ask(5, 2, Verb.Act, "increment"), Lose(5) with { AtMs = at }]);
     }
 
+    [Fact]
+    public void A_change_within_an_element_that_only_a_lost_disk_knew_ends_equal()
+    {
+        var change = Ask(12, 1, Verb.Set, "env[b]") with { Form = Form.Put };
+        Step[] steps = [Create, Cut(3, 1, 2, seconds: 5), Cut(3, 1, 3), Ask(4, 1, Verb.Set, "env[b]"), Lose(6)];
+        Passes([.. steps, change, Ask(20, 2, Verb.Set)]);
+    }
+
+    [Fact]
+    public void A_create_that_has_lost_stays_a_conflict_when_the_winner_has_gone_with_its_container()
+    {
+        _item = new("item1", Usage.Lives, [.. Sites[..2]]) { Container = "room1" };
+        var room = Create with { Item = "room1" };
+        Passes([room, .. Alone(3, 1), Ask(4, 2, Verb.Create), Ask(5, 1, Verb.Create), Ask(6, 1, Verb.Delete) with { Item = "room1" }]);
+    }
+
     private static AskOfItem Ask(int at, int site, Verb verb, string what = "a") =>
         new(at * 1_000, at, "item1", Sites[site - 1], "ann", verb, what) { Form = Form.MergePatch };
 

@@ -76,6 +76,15 @@ public sealed class MixedWorldTests
     }
 
     [Fact]
+    public void A_site_with_a_change_in_doubt_holds_up_no_change_at_another_site()
+    {
+        var act = Set(2, 6_000, "Site1", "increment") with { Verb = Verb.Act };
+        Step[] steps = [Create, new Trouble(5_900, "Site2", Mishap.Fails, 600), act, Set(3, 9_000, "Site2", "a")];
+        var story = Passes("&", Dialect.Cluster, [.. steps, Set(4, 12_000, "Site1", "b"), Set(5, 40_000, "Site3", "b")]);
+        Assert.Matches(@"\b15\.\d+ s +Site1 +ann gets 200 for m4", story);
+    }
+
+    [Fact]
     public void A_read_of_one_copy_waits_for_an_action_that_no_profile_describes()
     {
         var act = Set(2, 6_000, "Site1", "increment") with { Verb = Verb.Act };
@@ -103,21 +112,23 @@ public sealed class MixedWorldTests
     private static AskOfItem Set(int number, int atMs, string site, string what) =>
         new(atMs, number, "item1", site, "ann", Verb.Set, what) { Form = Form.MergePatch };
 
-    private static void Passes(string symbol, Dialect dialect, params Step[] steps)
+    // Returns the story.
+    private static string Passes(string symbol, Dialect dialect, params Step[] steps)
     {
         var scenario = Scenario.Of(1, new Wishes { Mixed = true, Sites = 3 });
         Item item = new("item1", Usage.SameFields, scenario.Sites) { Operator = symbol };
         var merges = new MergeScenario(dialect, [item], HasDetour: false) { IsMixed = true };
-        Passes(scenario with { Steps = [.. steps.OrderBy(step => step.AtMs)], Loss = 0, Merges = merges }, "");
+        return Passes(scenario with { Steps = [.. steps.OrderBy(step => step.AtMs)], Loss = 0, Merges = merges }, "");
     }
 
     private static void AllPass(int first, int count) =>
         Parallel.For(first, first + count, new() { MaxDegreeOfParallelism = Environment.ProcessorCount }, seed =>
             Passes(Scenario.Of(seed, new Wishes { Mixed = true }), $"--mixed 1 --seed {seed}"));
 
-    private static void Passes(Scenario scenario, string remark)
+    private static string Passes(Scenario scenario, string remark)
     {
         var outcome = World.Run(scenario);
         if (!outcome.Violations.IsEmpty) Assert.Fail($"{remark}\n{Report.Whole(scenario, outcome)}");
+        return string.Join('\n', outcome.Story.About(outcome.Concerned));
     }
 }

@@ -166,7 +166,7 @@ public sealed class ApiWordTests : RecordedSites
 
         At("Site1").Refuse("DELETE", 422);
         await RecordOperationAsync("refused", $"DELETE {Web}");
-        At("Site2").Instead = _ => Task.FromResult<string?>(null);
+        At("Site2").Refuse("POST", 500);
         var doubtful = await RecordOperationAsync("in doubt", "POST /v1/orders", "{}");
         await RecordApiAsync("done", $"POST operations/{doubtful}/done?site=Site2&localId=299");
         At("Site1").Instead = _ => Task.FromResult<string?>(null);

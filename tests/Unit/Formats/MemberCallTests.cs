@@ -29,7 +29,7 @@ public sealed class MemberCallTests
         await using (var sites = Tapped("Site1", "Site2"))
         {
             await sites["Site2"].LeaveAsync(evenIfAlone: false);
-            _golden.AddSet("a site leaves", _tap.Take());
+            _golden.AddSet("a site leaves", _tap.Take("/leave"));
         }
 
         foreach (var isOld in (bool[])[false, true])

@@ -48,7 +48,7 @@ public sealed class ResponseHeaderTests : RecordedSites
         await RecordAsync("under way", "Site1", $"PATCH {Web}", Map("web", "two"));
         await RecordAsync("behind an earlier change", "Site1", $"PATCH {Web}", Map("web", "three"));
         await RecordAsync("a read of it", "Site1", $"GET {Web}");
-        At("Site2").Instead = _ => Task.FromResult<string?>(null);
+        At("Site2").Refuse("POST", 500);
         await RecordAsync("in doubt", "Site1", "POST /v1/orders", "{}", Both);
         Golden.Check("responses-warnings");
     }

@@ -79,6 +79,9 @@ public sealed class ExchangeTests
         }
 
         Assert.False(rig.HasDialed);
+
+        // A client that ends during its request counts as gone, and is reset.
+        await SimulatedTime.SettleAsync(() => rig.Counters.Active == 0, "the last request is over");
         await client.EndAsync();
         Assert.Equal("", await client.ReadToEndAsync());
         Assert.Equal(1, rig.Pool.Opened);

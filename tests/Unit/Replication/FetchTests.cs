@@ -4,6 +4,7 @@ using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Transport;
+using Cheops.Proto;
 using Cheops.Store.Contents;
 using Microsoft.Extensions.Time.Testing;
 
@@ -111,6 +112,20 @@ public sealed class FetchTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    public async Task A_site_whose_body_has_changed_on_its_disk_tells_that_and_has_it_no_more()
+    {
+        _links.Time.Advance(TimeSpan.FromMilliseconds(Bounds.BodyTrustedMs));
+        _links["Site2"].Lies = BrokenAt;
+        await Assert.ThrowsAsync<IOException>(() => FetchAsync("Site2"));
+        Assert.Contains($"{_hash} was damaged", Assert.Single(_links["Site2"].Damage), StringComparison.Ordinal);
+        await Assert.ThrowsAsync<BlobLostException>(() => FetchAsync("Site2"));
+
+        // The first attempt completes the damaged bytes.
+        Assert.Equal(_body, await FetchAsync("Site3", "Site4"));
+        Assert.Empty(_links["Site3"].Damage.Concat(_links["Site4"].Damage));
+    }
+
+    [Fact]
     public async Task A_site_that_has_it_not_is_passed_over_and_when_none_has_it_that_is_told()
     {
         _links["Site2"].Remove(_hash);
@@ -169,14 +184,16 @@ public sealed class FetchTests : IAsyncLifetime, IDisposable
         public Source(string site, Links links)
         {
             _store = new MemoryContentStore(links.Time);
-            _contents = new BlobStore(site, this, links, links.Deadlines, links.Time);
+            _contents = new BlobStore(site, this, links, links.Deadlines, links.Time) { TellDamage = Damage.Add };
         }
+
+        public List<string> Damage { get; } = [];
 
         public async Task KeepAsync(byte[] body)
         {
             await using var writer = _store.Create();
             await writer.AppendAsync(body);
-            await writer.CompleteAsync();
+            await _contents.StoreAsync(writer, CancellationToken.None);
         }
 
         /// <summary>Called before it is read from an offset on.</summary>

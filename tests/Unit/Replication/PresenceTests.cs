@@ -137,6 +137,7 @@ public sealed class PresenceTests : IDisposable
     {
         _thing.Made = made;
         var create = Change("maps", "POST", """{"metadata":{"name":"web"}}""", OperationKind.Create) with { Target = "/maps", RetrySafety = RetrySafety.VerifyByLookup };
+        _bench.Time.SetUtcNow(DateTimeOffset.FromUnixTimeMilliseconds(create.AtUnixMs));
         var verdict = await _bench.CarryOutAsync(ExecutionBench.TaskOf(create, decides: true, mayBeExecuted: true));
         Assert.Equal(isIts ? OutcomeKind.Done : OutcomeKind.Refused, verdict.Kind);
         Assert.Equal(isIts ? "u1" : "", verdict.Result.Identity);

@@ -133,6 +133,26 @@ public sealed class ForeignUserTests : GuardedSites
         Assert.Equal(["cheops:Site2:cheops in cheops:Site2:system:masters"], Got("Site1").Select(WhoIs).Distinct());
     }
 
+    [Theory]
+    [InlineData("&", "Site1", "one")]
+    [InlineData("&~", "Site1", "one")]
+    [InlineData("&", "Site2", null)]
+    [InlineData("&~", "Site2", null)]
+    public async Task A_replica_that_leaves_is_deleted_as_the_operator_who_has_asked(string replication, string asker, string? left)
+    {
+        await KubeAsync("Site1", "admin", "POST", Maps, $"Scope: Site1 {replication} Site2\r\n" + Json, MapCluster.Object("web", "one"));
+        await Sites.UntilAsync("Site2 has it", () => Clusters["Site2"].Of("web") == "one");
+        Set("Site2", "FOREIGN_USERS=prefixed");
+        var request = new Agent.Api.ApiRequest(
+            Proto.Http.HttpMethod.Post,
+            $"{Agent.Api.ReplicationPaths.Replicants}/{Uri.EscapeDataString(Web)}/sites",
+            System.Collections.Immutable.ImmutableDictionary<string, string>.Empty.Add("remove", "Site2").Add("replica", "delete"),
+            MayChange: true);
+        await Sites.WithTimeAsync(Sites[asker].Replication!.Api.AnswerAsync(request).AsTask());
+        await Sites.PassAsync(60_000);
+        Assert.Equal(left, Clusters["Site2"].Of("web"));
+    }
+
     // Site2 writes into the group's log what no agent would.
     [Theory]
     [InlineData("Site1", "", "cheops:?:admin")]

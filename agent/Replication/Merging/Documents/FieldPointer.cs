@@ -41,6 +41,12 @@ internal static class FieldPointer
 
     public static string Parent(string path) => path[..Math.Max(0, path.LastIndexOf('/'))];
 
+    /// <summary>The lists through whose elements a path leads.</summary>
+    public static IEnumerable<string> ListsAbove(string path)
+    {
+        for (var at = 0; (at = path.IndexOf("/~k", at + 1, StringComparison.Ordinal)) > 0;) yield return path[..at];
+    }
+
     public static string LastName(string path) => Unescape(path[(path.LastIndexOf('/') + 1)..]);
 
     public static bool IsBelow(string path, string above) =>

@@ -30,7 +30,19 @@ internal sealed class MergedDocument
             foreach (var field in change.Values) _winners[field.Path] = new(change, field);
         }
 
-        foreach (var order in _winners.Values.Where(static value => value.Field.Kind == FieldKind.Order)) FindClash(order);
+        foreach (var order in _winners.Values.Where(static value => value.Field.Kind == FieldKind.Order))
+            FindClash(FieldPointer.Parent(order.Field.Path), order);
+
+        // A list's order may have lost with its create, while a later change within one of its elements counts.
+        if (!record.Edits.Any(change => change.Kind == ChangeKind.Create && !ReferenceEquals(change, Base))) return;
+        foreach (var change in _changes)
+        {
+            foreach (var field in change.Values.Where(field => field.Content is not null && _winners[field.Path].Change.Dot == change.Dot))
+            {
+                foreach (var list in FieldPointer.ListsAbove(field.Path).Where(list => !_winners.ContainsKey(list + FieldPointer.Order)))
+                    FindClash(list, new(change, field));
+            }
+        }
     }
 
     public Change? Base { get; }
@@ -104,9 +116,9 @@ internal sealed class MergedDocument
     /// <summary>All fields of the document.</summary>
     public List<Field> Fields() => ToWrite(_winners.Keys, static _ => true);
 
-    private void FindClash(SetValue order)
+    private void FindClash(string list, SetValue order)
     {
-        var (list, newest, hasElements, hasMembers) = (FieldPointer.Parent(order.Field.Path), order, false, false);
+        var (newest, hasElements, hasMembers) = (order, order.Field.Kind != FieldKind.Order, false);
         foreach (var (path, value) in _winners)
         {
             if (!FieldPointer.IsBelow(path, list)) continue;

@@ -120,9 +120,11 @@ internal sealed class RecordEdit(MergeRecord record, string site, Dot last)
         return new(record.Key, [.. _added], [.. _removed]);
     }
 
-    // Two sites may each put a member where the create had a null. Neither must override the other's.
+    // Two sites may each put a member where the create had a null. Neither must override the other's. But a value that has lost to
+    // the null would show again if nothing took its place.
     private bool FillsUnset(Field value) => value is { Content: null, Kind: FieldKind.Leaf }
-        && Seen.At(value.Path) is { Change.Kind: ChangeKind.Create, Field.Content: "null" };
+        && Seen.At(value.Path) is { Change.Kind: ChangeKind.Create, Field.Content: "null" }
+        && !record.Edits.Any(edit => edit.Values.Any(lost => lost.Path == value.Path && lost.Content is not (null or "null")));
 
     // A value that had lost before was not seen, and stays a conflict, unless the user has set it again.
     private void TakeOutSeen(Change change)

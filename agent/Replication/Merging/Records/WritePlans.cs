@@ -36,7 +36,11 @@ internal static class WritePlans
         var (merged, progress, isOfController) = (new MergedDocument(record), record.ProgressOf(site), shape.OfControllers(replica));
         var paths = merged.Shown.Select(static value => value.Field.Path);
         var values = merged.ToWrite(paths, change => progress.Holds(change) || ReferenceEquals(change, merged.Base));
+        var filled = values.FindAll(static value => value.Content is not null);
         values.RemoveAll(value => value.Kind != FieldKind.Order && replica.Fields.Shows(value));
+
+        // A create's null gives way to what was put there since.
+        values.RemoveAll(value => value.Content == "null" && IsFilled(value.Path));
 
         // Of a create that could not be read, nothing says which fields it lacks.
         var isKnown = merged.Shown.Any() && merged.Base?.Values.Any(static value => value.IsOpaque) == false;
@@ -44,13 +48,18 @@ internal static class WritePlans
         {
             var isOfUser = !own.IsQuiet && own.Content != "null" && !shape.LooksSiteOwn(own) && !isOfController(own.Path)
                 && !FieldPointer.IsAmong(own.Path, shape.Kind.Bookkeeping);
-            if (isOfUser && merged.At(own.Path) is null) values.Add(own with { Content = null });
+
+            // A change may have set a member of an element that only a lost change had added. The other sites then make the element.
+            if (isOfUser && merged.At(own.Path) is null && !(own.Kind == FieldKind.Element && IsFilled(own.Path)))
+                values.Add(own with { Content = null });
         }
 
         var touched = record.Touched;
         values.RemoveAll(value => keepsActions && (touched.Contains(value.Path) || FieldPointer.IsAmong(value.Path, shape.Kind.Bookkeeping)
             || value is { Overrides: false } or { IsQuiet: true, IsDerived: true } or { IsWriteOnly: true } or { IsOpaque: true }));
         return Plan(record, progress, values, merged.Base?.Manager ?? "");
+
+        bool IsFilled(string path) => filled.Exists(value => FieldPointer.IsBelow(value.Path, path));
     }
 
     /// <summary>The part of a write that one user makes.</summary>

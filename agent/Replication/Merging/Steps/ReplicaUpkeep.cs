@@ -109,6 +109,14 @@ internal sealed class ReplicaUpkeep(StepParts parts)
         edit.Replica = null;
         var merged = new MergedDocument(edit.Record);
         foreach (var value in merged.Shown) edit.Remove(new(value.Change.Dot, value.Field.Path));
+
+        // A deletion keeps the conflicts of those creates alone that its site holds.
+        foreach (var create in creates.Where(create => !edit.Progress.Holds(create)))
+        {
+            var lost = create.Values.Where(one => !one.IsQuiet && !Field.AreSame(one.Content, merged.At(one.Path)?.Field.Content));
+            foreach (var value in lost) edit.Add(new ConflictNote(ConflictKind.Field, value, create.Author, "the resource was deleted"));
+        }
+
         if (creates.Any())
             edit.Make(parts.OwnChange(ChangeKind.Deletion, null) with { Creates = [.. creates.Select(static one => one.Dot)] });
     });

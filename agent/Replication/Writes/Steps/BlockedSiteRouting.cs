@@ -21,10 +21,12 @@ internal sealed class BlockedSiteRouting(ReplicationContext context, GroupRegist
         var record = (write.Plan.Replicant ?? index.Find(request.Service, request.Exchange.ResourcePath))?.Record;
 
         // The path must mean the replicant at the other site too, which knows only its meta-id.
-        if (record is null || record.LocalIds.GetValueOrDefault(self) != record.Key.MetaId) return null;
+        if (record is null || record.LocalIds.GetValueOrDefault(self, record.Key.MetaId) != record.Key.MetaId) return null;
         if (groups.Find(record.Group) is not { } group) return null;
         var backlog = group.BacklogOf(record.Key);
-        if (!backlog.Queue.Any(operation => operation.IsOpenAt(self) && group.WhyWaiting(operation.Id) is not null)) return null;
+        var isStuck = backlog.Queue.Any(operation =>
+            operation.IsOpenAt(self) && (operation.StepAt(self) == SiteStep.InDoubt || group.WhyWaiting(operation.Id) is not null));
+        if (!isStuck) return null;
 
         var lagging = backlog.LaggingSites.ToHashSet();
         return context.Mesh.Sites.NearestFirst().FirstOrDefault(site =>
