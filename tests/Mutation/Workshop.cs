@@ -108,7 +108,7 @@ internal sealed partial class Workshop : IDisposable
 
     // A run in which no test ends for so long hangs. One test of the simulation may run hundreds of worlds.
     private static string TestTimeMaxIn(string project, string filter) =>
-        project != "Unit" ? "5m" : filter.StartsWith("FullyQualifiedName=", StringComparison.Ordinal) ? "20s" : "90s";
+        project != "Unit" ? "5m" : filter.StartsWith("FullyQualifiedName=", StringComparison.Ordinal) ? "40s" : "90s";
 
     private string OutputOf(string project, bool isPrepared) =>
         Path.Combine(_root, "tests", project, "bin", "Release", isPrepared ? "prepared" : "net10.0");

@@ -27,9 +27,6 @@ public enum Allowance
     /// <summary>A removal does not show, since its whole resource is deleted.</summary>
     RemovalDeleted,
 
-    /// <summary>Some sites list a removal that all have executed as a conflict, since the field came back before they pruned it.</summary>
-    RemovalOutlived,
-
     /// <summary>A create has gone with its container, and a conflict has it.</summary>
     CreateTold,
 

@@ -81,19 +81,9 @@ internal sealed class MergeJudge
     private IEnumerable<Violation> Broken(string promise, IEnumerable<string> details) =>
         details.Select(detail => new Violation(promise, $"{_item.Name}: {detail}"));
 
-    private static IEnumerable<ToldConflict> ListedByOne(IReadOnlyList<ToldConflict> one, IReadOnlyList<ToldConflict> other) =>
-        one.Except(other).Concat(other.Except(one));
-
-    // The removal was carried out at every site, so nothing is lost where the conflict is not listed.
-    private bool IsOutlived(ToldConflict conflict) => conflict.Lost == "(removed)" && _originals.Exists(removal => Excuse(
-        Allowance.RemovalOutlived,
-        removal.Request,
-        removal.Changed.Any(name => conflict.IsOf(name) && !removal.After.ContainsKey(name))
-        && _sites.All(site => _writes.Exists(write => write.Site == site.Site && write.Request == removal.Request))));
-
     private IEnumerable<string> Differences()
     {
-        foreach (var site in _sites.Where(site => !ListedByOne(site.Conflicts, Conflicts).All(IsOutlived)))
+        foreach (var site in _sites.Where(site => !site.Conflicts.ToHashSet().SetEquals(Conflicts)))
             yield return $"{site.Site} lists [{string.Join(", ", site.Conflicts)}], {_sites[0].Site} [{string.Join(", ", Conflicts)}]";
 
         var replicas = Replicas.ToList();

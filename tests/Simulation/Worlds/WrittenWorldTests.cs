@@ -23,9 +23,10 @@ public sealed class WrittenWorldTests
     public void A_list_lacks_no_replicant_when_the_site_that_was_to_show_it_fails_between_two_pages()
     {
         var scenario = Scenario.Of(1, Calm with { Herds = true });
-        scenario = scenario with { Herds = scenario.Herds.Clear().Add("herd1", ["Site1", "Site4"]) };
-        Step[] steps = [new AskOfHerd(0, 1, "herd1", HerdAct.Make, 4, "Site1"), new ListHerds(4_000, 2, "Site4", scenario.Sites, 1)];
-        for (var at = 4_020; at < 4_200; at += 40) Passes(scenario, [.. steps, new Trouble(at, "Site4", Mishap.Fails, 2_000)]);
+        scenario = scenario with { Herds = scenario.Herds.Clear().Add("herd1", ["Site1", "Site2"]).Add("herd2", ["Site1", "Site4"]) };
+        var make = new AskOfHerd(0, 1, "herd1", HerdAct.Make, 4, "Site1");
+        Step[] steps = [make, make with { Number = 2, Herd = "herd2" }, new ListHerds(4_000, 3, "Site4", ["Site4", "Site1"], 1)];
+        for (var at = 4_020; at < 4_300; at += 20) Passes(scenario, [.. steps, new Trouble(at, "Site4", Mishap.Fails, 2_000)]);
     }
 
     [Fact]

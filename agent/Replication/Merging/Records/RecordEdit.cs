@@ -165,11 +165,24 @@ internal sealed class RecordEdit(MergeRecord record, string site, Dot last)
                 var wasSeen = isEqual || old.IsQuiet || WasShown(earlier, old);
                 if (wasSeen && !ends) Remove(new(earlier.Dot, old.Path));
                 else if (!wasSeen && ends) Add(new ConflictNote(ConflictKind.Field, old, earlier.Author, "the resource was deleted"));
+                else if (!wasSeen && value is not null && change.Kind == ChangeKind.Values && old.Content is null) KeepAsNote(earlier, old);
             }
         }
 
         bool IsOverridden(string path) => FieldPointer.Parent(path) is { Length: > 0 } parent
             && (written.GetValueOrDefault(parent) is { Overrides: true } || IsOverridden(parent));
+    }
+
+    // Other sites cannot tell a removal that had lost from one that this site has pruned, and drop both (RecordPruning).
+    private void KeepAsNote(Change earlier, Field removal)
+    {
+        Remove(new(earlier.Dot, removal.Path));
+        var shown = Seen.At(removal.Path);
+        Add(new ConflictNote(ConflictKind.Field, removal, earlier.Author, "another change has won")
+        {
+            Kept = shown?.Field.Content,
+            KeptBy = shown?.Change.Author,
+        });
     }
 
     // A change that the replica lacks may have taken out the winner, or the create. What it knew and has left had lost. What has lost to

@@ -12,6 +12,7 @@ internal static class RecordPruning
     public static void Prune(MergeRecord record, ImmutableArray<string> sites)
     {
         var progresses = ImmutableArray.CreateRange(sites, record.ProgressOf);
+        DropOutlivedRemovals(record, IsDone);
         var isCompared = progresses.Any(static progress => progress.Deviates(Deviation.Reordered | Deviation.Stale));
         List<Change>? deletions = null;
         bool? needsAuthors = null;
@@ -44,6 +45,21 @@ internal static class RecordPruning
         bool NeedsAuthors() => progresses.Any(progress => progress.Deviates(Deviation.Stale) || record.Edits.Any(edit =>
             !progress.IsPast(edit)
             || (!progress.Holds(edit) && !edit.Values.IsEmpty && !IsOrphan(record, edit) && record.ReplicaOf(progress.Site) is not null)));
+    }
+
+    // A site that sets a field again takes out its removal by name, unless it has pruned that already. Other sites may not have.
+    private static void DropOutlivedRemovals(MergeRecord record, Func<Change, bool> isDone)
+    {
+        for (var at = record.Edits.Count - 2; at >= 0; at--)
+        {
+            var change = record.Edits[at];
+            if (!change.Values.Any(IsRemoval) || !isDone(change)) continue;
+
+            var values = change.Values.RemoveAll(value => IsRemoval(value) && !value.IsQuiet && record.Edits.Any(later =>
+                later.Kind == ChangeKind.Values && later.Dot != change.Dot && later.Basis.Covers(change.Dot)
+                && later.Values.Any(one => one.Path == value.Path) && record.ProgressOf(later.Site).Holds(change)));
+            if (values.Length < change.Values.Length) record.Shrink(change with { Values = values });
+        }
     }
 
     private static bool IsNeeded(Change change) => change.Kind == ChangeKind.Create || !change.Values.IsEmpty;

@@ -58,8 +58,11 @@ public sealed class MergePropertyTests : MergingSites
             foreach (var (path, history) in histories.Where(one => one.Value.Count > 0))
             {
                 var replicas = Names.Select(name => Stores[name].Documents[path]).ToArray();
-                var differing = replicas.SelectMany(one => FieldsOf(one).Since(FieldsOf(replicas[0])))
-                    .Where(field => field.Kind != FieldKind.Empty).Select(field => field.Path);
+
+                // As in every comparison, a field that is absent equals one that is null or empty.
+                var first = FieldsOf(replicas[0]);
+                var differing = replicas.SelectMany(one => FieldsOf(one).Since(first))
+                    .Where(field => field.Kind != FieldKind.Empty && !first.Shows(field)).Select(field => field.Path);
                 var wrong = differing.Concat(unreplaced[path].Except(TextsIn(replicas[0])).Except(lost.Split('"'))).ToList();
                 if (wrong.Count > 0) faults.Add($"{string.Join(' ', wrong)}\n{string.Join('\n', history)}\n{Show(replicas)}\n");
             }
@@ -67,7 +70,13 @@ public sealed class MergePropertyTests : MergingSites
             var shortest = string.Concat(faults.OrderBy(fault => fault.Length).Take(2));
             Assert.True(faults.Count == 0, $"{faults.Count} differ or have lost a value:\n{shortest}{TestSeed.Advice(seed)}");
 
-            foreach (var name in Names) Assert.Equal(conflicts.ToJsonString(), (await ConflictsAsync(name)).ToJsonString());
+            foreach (var name in Names)
+            {
+                var (ours, theirs) = (TextsOf(conflicts), TextsOf(await ConflictsAsync(name)));
+                var apart = ours.Except(theirs).Concat(theirs.Except(ours)).SelectMany(conflict =>
+                    histories.First(one => conflict.Contains($"{one.Key}\"", StringComparison.Ordinal)).Value.Prepend(conflict));
+                Assert.True(ours.SequenceEqual(theirs), $"{name} lists others: {string.Join('\n', apart)}\n{TestSeed.Advice(seed)}");
+            }
         }
     }
 
@@ -95,6 +104,8 @@ public sealed class MergePropertyTests : MergingSites
     }
 
     private static FieldSet FieldsOf(JsonObject document) => new(document, ["name"]);
+
+    private static List<string> TextsOf(JsonArray conflicts) => [.. conflicts.Select(one => one!.ToJsonString())];
 
     private static string Show(params JsonObject[] documents) => string.Join('\n', documents.Select(one => one.ToJsonString()));
 
