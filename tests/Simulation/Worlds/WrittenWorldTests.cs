@@ -22,11 +22,14 @@ public sealed class WrittenWorldTests
     [Fact]
     public void A_list_lacks_no_replicant_when_the_site_that_was_to_show_it_fails_between_two_pages()
     {
-        var scenario = Scenario.Of(1, Calm with { Herds = true });
-        scenario = scenario with { Herds = scenario.Herds.Clear().Add("herd1", ["Site1", "Site2"]).Add("herd2", ["Site1", "Site4"]) };
-        var make = new AskOfHerd(0, 1, "herd1", HerdAct.Make, 4, "Site1");
-        Step[] steps = [make, make with { Number = 2, Herd = "herd2" }, new ListHerds(4_000, 3, "Site4", ["Site4", "Site1"], 1)];
-        for (var at = 4_020; at < 4_300; at += 20) Passes(scenario, [.. steps, new Trouble(at, "Site4", Mishap.Fails, 2_000)]);
+        // The seed decides on each site's own herds, and so on the site with which the list begins.
+        Step[] steps = [new AskOfHerd(0, 1, "herd1", HerdAct.Make, 4, "Site1"), new ListHerds(4_000, 2, "Site4", ["Site4", "Site1"], 1)];
+        for (var seed = 0; seed < 12; seed++)
+        {
+            var scenario = Scenario.Of(seed, Calm with { Herds = true });
+            scenario = scenario with { Herds = scenario.Herds.Clear().Add("herd1", ["Site1", "Site4"]) };
+            Passes(scenario, [.. steps, new Trouble(4_060, "Site4", Mishap.Fails, 2_000)]);
+        }
     }
 
     [Fact]
