@@ -15,7 +15,8 @@ internal sealed class Search(Workshop workshop, FoundTable earlier)
         if (finder.Length == 0) return new Found(mutation.Name, mutation.File, "", run.Unusable);
 
         // A test that fails anyhow would seem to find everything. The one that found this fault before has passed that check.
-        return (run.Failed.Length > 0 && run.Failed == earlier.Of(mutation.Name)?.Test) || PassesUnmutated(project, run.Failed.Length > 0 ? FilterOf(run.Failed) : filter)
+        var isKnown = run.Failed.Length > 0 && run.Failed == earlier.Of(mutation.Name)?.Test;
+        return isKnown || PassesUnmutated(project, run.Failed.Length > 0 ? FilterOf(run.Failed) : filter)
             ? new Found(mutation.Name, mutation.File, project, finder)
             : new Found(mutation.Name, mutation.File, "", $"also without the fault: {finder}");
     }
