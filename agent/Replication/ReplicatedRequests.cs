@@ -31,15 +31,19 @@ internal sealed class ReplicatedRequests(WriteParts parts, WritePipeline pipelin
         }
 
         // What no profile describes below a replicant may be an action on it, and so goes by that replicant's protocol.
+        string? warning = null;
         if (all.Replicant is null && request.Profile.Paths.Match(request.Exchange.Path).Kind == PathKind.Convention
             && parts.Index.FindAbove(request.Service, request.Exchange.Path) is { } above && above.Sites.SequenceEqual(sites)
-            && parts.Policies.Of(above.Operator).Protocol != parts.Policies.Of(all.Operator).Protocol
-            && all.Operator != ReplicationOperator.Strong)
+            && parts.Policies.Of(above.Operator).Protocol != parts.Policies.Of(all.Operator).Protocol)
         {
-            all = all with { Operator = above.Operator };
+            if (all.Operator != ReplicationOperator.Strong) all = all with { Operator = above.Operator };
+            else warning = "with '&&', this keeps no order with the changes of the replicant of '&~' above it. If it is an action on "
+                + "that, the replicas may differ now: check them, and send actions with '&~'";
         }
 
         var policy = parts.Policies.Of(all.Operator);
-        await pipeline.HandleAsync(new WriteContext(request, all, policy, new BlobLease(parts.Blobs)) { Sites = sites });
+        var write = new WriteContext(request, all, policy, new BlobLease(parts.Blobs)) { Sites = sites };
+        if (warning is not null) write.Warn(warning);
+        await pipeline.HandleAsync(write);
     }
 }

@@ -38,8 +38,8 @@ worlds worlds-merging 1000 "of &~" --merges 1
 worlds worlds-mixed 500 "with all operators at once, mode, only and deep" --mixed 1
 part fuzzing long "each fuzzing target, from a fresh seed"
 
-# Each planted fault costs a build. More faults make more parts.
-faults_in_part=25
+# A part builds once, and a planted fault then takes 10 s or so. More faults make more parts.
+faults_in_part=85
 fault_parts=$((($(cat tests/Mutation/Mutations/*.txt | grep -c '^== ') + faults_in_part - 1) / faults_in_part))
 for number in $(seq $fault_parts); do part "faults-$number" long "planted faults, share $number of $fault_parts"; done
 

@@ -95,9 +95,6 @@ public enum Allowance
 
     /// <summary>A replica of <c>&amp;~</c> counts more pending changes than are listed, as those without a request are not.</summary>
     PendingWithoutRequest,
-
-    /// <summary>Without a profile, a POST with <c>&amp;&amp;</c> below a replicant of <c>&amp;~</c> has an order of its own.</summary>
-    StrongBelowMerging,
 }
 
 /// <summary>The allowances that the judges of one world have made. Each counts once for each request that it excuses.</summary>

@@ -67,9 +67,6 @@ internal sealed record ItemRequest(string Id, string Item, string Site, string U
     /// <summary>The site that its scope <c>only</c> names; null for a common change.</summary>
     public string? OnlyAt { get; init; }
 
-    /// <summary>Whether it is a POST with <c>&amp;&amp;</c> that no profile describes.</summary>
-    public bool IsStrongPost { get; init; }
-
     public bool IsAcknowledged => Status is >= 200 and < 300;
 }
 

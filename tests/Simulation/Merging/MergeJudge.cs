@@ -56,9 +56,9 @@ internal sealed class MergeJudge
 
     private bool WasContainerDeleted => _history.Writes.Exists(write => write.Effect == Effect.Delete && write.Item == _item.Container);
 
-    // Clients change one field at a time, so any more were changed by a request from a stale read.
-    private IEnumerable<ItemWrite> StaleWrites =>
-        _originals.Where(write => write.Effect == Effect.Change && write.Changed.Count(name => name != MergeHistory.Order) > 1);
+    // Clients change one field at a time, and never set the count. So anything else was changed by a request from a stale read.
+    private IEnumerable<ItemWrite> StaleWrites => _originals.Where(write => write.Effect == Effect.Change
+        && (write.Changed.Count(name => name != MergeHistory.Order) > 1 || write.Changed.Contains(MergeHistory.Count)));
 
     private bool IsCountSet => _originals.Exists(write => write.Effect == Effect.Change && write.Changed.Contains(MergeHistory.Count));
 
@@ -306,8 +306,6 @@ internal sealed class MergeJudge
             where _requests[cause].IsAcknowledged
             from site in runs
             where site.SkipWhile(request => request != action.Request).Contains(cause)
-            let areApart = _requests[cause].IsStrongPost != _requests[action.Request].IsStrongPost
-            where !Excuse(Allowance.StrongBelowMerging, action.Request, areApart)
             select $"{action.Request} ran before its cause {cause} at {site.Key}";
     }
 

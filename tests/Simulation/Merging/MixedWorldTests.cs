@@ -88,8 +88,8 @@ public sealed class MixedWorldTests
     public void A_read_of_one_copy_waits_for_an_action_that_no_profile_describes()
     {
         var act = Set(2, 6_000, "Site1", "increment") with { Verb = Verb.Act };
-        for (var at = 6_010; at < 6_100; at += 10)
-            Passes("&&", Dialect.Plain, Create, act, new Crash(at, "Site2", 1, 500), Set(3, 9_500, "Site2", "a") with { Form = Form.Put });
+        var (trouble, afterRead) = (new Trouble(5_900, "Site2", Mishap.Fails, 600), Set(3, 15_000, "Site2", "a") with { Form = Form.Put });
+        Passes("&&", Dialect.Plain, Create, trouble, act, afterRead, Set(4, 30_000, "Site1", "b"));
     }
 
     [Fact]
@@ -97,8 +97,10 @@ public sealed class MixedWorldTests
     {
         var act = Set(2, 6_000, "Site2", "increment") with { Verb = Verb.Act };
         var trouble = new Trouble(5_000, "Site1", Mishap.FailsAfterwards, 3_000);
-        for (var at = 5_940; at < 6_070; at += 5)
-            Passes("&~", Dialect.Cloud, Create, trouble, act, act with { AtMs = at, Number = 3, Site = "Site3" });
+
+        // The earlier action must arrive second, as it does on the slower line.
+        foreach (var (seed, at) in Enumerable.Range(1, 6).SelectMany(seed => (IEnumerable<(int, int)>)[(seed, 5_998), (seed, 6_002)]))
+            Passes(seed, "&~", Dialect.Cloud, Create, trouble, act, act with { AtMs = at, Number = 3, Site = "Site3" });
     }
 
     [Fact]
@@ -113,9 +115,11 @@ public sealed class MixedWorldTests
         new(atMs, number, "item1", site, "ann", Verb.Set, what) { Form = Form.MergePatch };
 
     // Returns the story.
-    private static string Passes(string symbol, Dialect dialect, params Step[] steps)
+    private static string Passes(string symbol, Dialect dialect, params Step[] steps) => Passes(1, symbol, dialect, steps);
+
+    private static string Passes(int seed, string symbol, Dialect dialect, params Step[] steps)
     {
-        var scenario = Scenario.Of(1, new Wishes { Mixed = true, Sites = 3 });
+        var scenario = Scenario.Of(seed, new Wishes { Mixed = true, Sites = 3 });
         Item item = new("item1", Usage.SameFields, scenario.Sites) { Operator = symbol };
         var merges = new MergeScenario(dialect, [item], HasDetour: false) { IsMixed = true };
         return Passes(scenario with { Steps = [.. steps.OrderBy(step => step.AtMs)], Loss = 0, Merges = merges }, "");

@@ -21,12 +21,7 @@ internal sealed class StoreClients(World world, Stores stores, StoreOperator per
         _waiting++;
         if (await PrepareAsync(ask) is { } call)
         {
-            var request = new ItemRequest(IdOf(ask), ask.Item, ask.Site, ask.User, stores.NowMs)
-            {
-                OnlyAt = ask.OnlyAt,
-                IsStrongPost = call.Method == "POST" && stores.Plan.Dialect == Dialect.Plain
-                    && ScopeOf(ask, call)?.Contains("&&", StringComparison.Ordinal) == true,
-            };
+            var request = new ItemRequest(IdOf(ask), ask.Item, ask.Site, ask.User, stores.NowMs) { OnlyAt = ask.OnlyAt };
             stores.History.Requests.Add(request);
             world.Tell(ask.Site, ask.Item, $"{ask.User} asks {request.Id}: {ask.Verb} {ask.What} by {call.Method} {call.Target}");
 
@@ -111,9 +106,12 @@ internal sealed class StoreClients(World world, Stores stores, StoreOperator per
         }
 
         var told = stores.History.Modes.FindLast(mode => mode.Item == item.Name && mode.Status == 200)?.Operator ?? item.Operator;
-        return ask.NamesSites || (call.Method == "POST" && stores.Plan.Dialect == Dialect.Plain)
-            ? string.Join($" {told} ", item.Sites)
-            : null;
+        var isUndescribed = call.Method == "POST" && stores.Plan.Dialect == Dialect.Plain;
+
+        // With '&&' below a replicant of '&~', it would be warned of, and keep no order.
+        var mayMerge = world.Scenario.Steps.OfType<SetMode>().Any(mode => mode.Item == item.Name && mode.Operator == "&~");
+        if (isUndescribed && mayMerge && told == "&&") told = "&";
+        return ask.NamesSites || isUndescribed ? string.Join($" {told} ", item.Sites) : null;
     }
 
     private Task<Message?> SendAsync(AskOfItem ask, Call call)

@@ -144,6 +144,11 @@ public sealed class PlaceInOrderTests : CommandedSites
         await AskAsync(200, "PATCH", Tea, "{'shelf':'old'}", "Site2");
         await Sites.PassAsync(2000);
         Assert.Equal("old, old", Seen(Tea, "shelf"));
+        if (lags) return;
+
+        var records = ((string[])["Site1", "Site2"])
+            .Select(site => Sites[site].Replication!.Index.Find("shop", System.Text.Encoding.ASCII.GetBytes(Tea))!.Record!);
+        Assert.False(Assert.Single(records.Select(record => (record.CreatedBy, record.IsTerminating)).Distinct()).IsTerminating);
     }
 
     [Fact]

@@ -153,6 +153,19 @@ public sealed class ForeignUserTests : GuardedSites
         Assert.Equal(left, Clusters["Site2"].Of("web"));
     }
 
+    [Fact]
+    public async Task A_change_that_stays_refused_is_retried_ever_more_seldom()
+    {
+        await KubeAsync("Site1", "admin", "POST", Maps, "Scope: Site1 &~ Site2\r\n" + Json, MapCluster.Object("web", "one"));
+        await Sites.UntilAsync("Site2 has it", () => Clusters["Site2"].Of("web") == "one");
+        Set("Site2", "FOREIGN_USERS=prefixed");
+        await KubeAsync("Site1", "admin", "PATCH", Web, Merge, Change);
+        await Sites.PassAsync(400_000);
+        var early = Got("Site2").Length;
+        await Sites.PassAsync(400_000);
+        Assert.InRange(Got("Site2").Length - early, 1, early / 2);
+    }
+
     // Site2 writes into the group's log what no agent would.
     [Theory]
     [InlineData("Site1", "", "cheops:?:admin")]

@@ -233,6 +233,16 @@ public sealed class MergeRuleTests : MergingSites
     }
 
     [Fact]
+    public async Task A_POST_with_a_strong_scope_below_a_mergeable_replicant_is_warned_of()
+    {
+        await CutWithAsync("{'stock':2}");
+        await LinkAsync();
+        var scope = $"Scope: {string.Join(" && ", Names)}\r\n";
+        var response = await Sites.WithTimeAsync(Sites["Site1"].AskAsync("items", "POST", "/v1/things/a/sell", scope, ""));
+        Assert.Contains("keeps no order", response.Field("Warning"), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_refused_value_that_a_repair_has_brought_is_replaced_without_a_conflict()
     {
         await CutWithAsync("{'a':1}");
