@@ -135,7 +135,8 @@ public sealed class MergeStoryTests
     {
         _item = new("item1", Usage.Lives, [.. Sites[..2]]) { Container = "room1" };
         var room = Create with { Item = "room1" };
-        Passes([room, .. Alone(3, 1), Ask(4, 2, Verb.Create), Ask(5, 1, Verb.Create), Ask(6, 1, Verb.Delete) with { Item = "room1" }]);
+        Step[] creates = [room, .. Alone(3, 1), Ask(4, 2, Verb.Create), Ask(5, 1, Verb.Create)];
+        Passes([.. creates, Ask(6, 1, Verb.Delete) with { Item = "room1" }, Cut(12, 2, 3)]);
     }
 
     private static AskOfItem Ask(int at, int site, Verb verb, string what = "a") =>

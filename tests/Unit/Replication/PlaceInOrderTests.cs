@@ -286,6 +286,18 @@ public sealed class PlaceInOrderTests : CommandedSites
         Assert.Equal("new, new", Seen(Tea, "shelf"));
     }
 
+    [Fact]
+    public async Task A_site_with_a_change_in_doubt_holds_up_no_change_at_another_site()
+    {
+        await StockAsync("&");
+        Second.Instead = (method, _) => method == "POST" ? 500 : null;
+        await AskAsync(200, "POST", $"{Tea}/move", "{'shelf':'new'}");
+        await Sites.PassAsync(20_000);
+        await AskAsync(200, "PATCH", Tea, "{'count':5}", "Site2");
+        await AskAsync(200, "PATCH", Tea, "{'count':6}");
+        Assert.Equal("6, 4", Seen(Tea, "count"));
+    }
+
     [Theory]
     [InlineData("&", "retry", "new, new")]
     [InlineData("&", "skip", "new, none")]

@@ -176,7 +176,8 @@ public sealed class RestoredSiteTests
         await shops.AddSiteAsync("Site1", X, "Site2");
         await shops.Sites.PassAsync(3_000);
         foreach (var site in All.Split(" & ")) Assert.Equal(Behind, await shops.ReplicasAsync(site, X));
-        Assert.Single(shops.Sites["Site2"].Replication!.Protocol.Groups.SelectMany(group => group.Open(operation => operation.IsLapse)));
+        var lapse = Assert.Single(shops.Sites["Site3"].Replication!.Protocol.Groups.SelectMany(group => group.Open(open => open.IsLapse)));
+        Assert.Contains("Site2", lapse.Sites);
 
         await shops.LeaveOutAsync("Site2", X, "Site1");
         Assert.Equal("Site2=applied; Site3=behind", await shops.ReplicasAsync("Site2", X));

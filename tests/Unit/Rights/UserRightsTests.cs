@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Cheops.Tests.Unit.Collaboration;
 using Cheops.Tests.Unit.Replication;
 
 namespace Cheops.Tests.Unit.Rights;
@@ -87,6 +88,23 @@ public sealed class UserRightsTests : GuardedSites
         await ShopAsync("Site2", "admin", "DELETE", Tea);
         await QuietAsync();
         Assert.Equal((null, null), (PriceAt("Site1"), PriceAt("Site2")));
+    }
+
+    [Fact]
+    public async Task Without_dry_runs_a_resource_stays_its_sites_own_if_the_change_that_would_tie_it_is_skipped()
+    {
+        Put(Tea, "Site1", "Site2");
+        var (serve, before) = (Sites["Site2"].Services["shop"], PriceAt("Site2"));
+        Sites["Site2"].Services["shop"] =
+            asked => MethodOf(asked) == "GET" ? serve(asked) : Task.FromResult<string?>(SimulatedSites.Answer(503, "{}", Json));
+        var tying = (await ShopAsync("Site1", "admin", "PATCH", Tea, Both + Json, """{"price":4}""")).Field("Cheops-Operation");
+        await Sites.SayAsync("Site2", $"{Agent.Api.ReplicationPaths.Operations}/{tying}/skip");
+        await Sites.PassAsync(2_000);
+
+        Sites["Site2"].Services["shop"] = serve;
+        await ShopAsync("Site1", "admin", "PATCH", Tea, Json, """{"price":5}""");
+        await Sites.PassAsync(20_000);
+        Assert.Equal((5, before), (PriceAt("Site1"), PriceAt("Site2")));
     }
 
     [Fact]

@@ -1,0 +1,75 @@
+using Cheops.Tests.Unit.Collaboration;
+using HttpMethod = Cheops.Proto.Http.HttpMethod;
+
+namespace Cheops.Tests.Unit.Replication.Merging;
+
+/// <summary>Something arrives at a site while its service works on a request.</summary>
+public sealed class InterleavingTests : MergingSites
+{
+    private const string Sell = $"{Item}/sell";
+
+    private readonly TaskCompletionSource _release = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly List<Asked> _got = [];
+
+    [Fact]
+    public async Task An_action_that_may_have_run_is_not_repeated_after_the_doubt_about_an_earlier_one()
+    {
+        await CutWithAsync("{'stock':9}");
+        var earlier = (await SendAsync(2, "POST", path: Sell)).Field("Cheops-Operation");
+        await SendAsync(3, "POST", path: Sell);
+        Stores["Site1"].Refuses = static asked => IsA("POST", asked) ? 500 : 0;
+        Hold("Site1", "POST");
+        await LinkAsync(static (one, other) => one == other || (one != "Site2" && other != "Site2"));
+        Assert.Single(_got);
+        await LinkAsync();
+        _release.SetResult();
+        await Sites.PassAsync(10_000);
+
+        await ApiAsync("Site1", HttpMethod.Post, $"operations/{earlier}/done");
+        await Sites.PassAsync(10_000);
+        Assert.Equal(2, _got.Count);
+    }
+
+    [Fact]
+    public async Task A_value_that_is_replaced_while_a_site_reads_its_replica_is_not_written_as_the_later_user()
+    {
+        await CutWithAsync("{'url':'a','level':1}");
+        await SendAsync(2, "PATCH", "{'level':2}");
+        await SendAsync(1, "PATCH", "{'url':'guest'}", fields: "Authorization: guest\r\n");
+        Hold("Site2", "GET");
+        await LinkAsync();
+        Assert.NotEmpty(_got);
+        await SendAsync(1, "PATCH", "{'url':'admin'}", fields: "Authorization: admin\r\n");
+        await LinkAsync();
+        _release.SetResult();
+
+        await ExpectAsync("{'url':'admin','level':2}");
+        Assert.DoesNotContain(
+            Sites["Site2"].Log,
+            one => one.Asked.Field("Authorization") == "admin" && one.Asked.Content.Contains("guest", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_read_of_one_copy_waits_for_an_action_that_no_profile_describes()
+    {
+        const string Strong = "Scope: Site1 && Site2 && Site3\r\nContent-Type: application/json\r\n";
+        await Sites.WithTimeAsync(Sites["Site1"].AskAsync(Service, "PUT", Item, Strong, """{"stock":1}"""));
+        await Sites.PassAsync(1_000);
+        Stores["Site2"].Refuses = static asked => IsA("POST", asked) ? 503 : 0;
+        await Sites.WithTimeAsync(Sites["Site1"].AskAsync(Service, "POST", Sell, Strong, ""));
+        Assert.Equal("""{"stock":0}""", (await Sites.WithTimeAsync(Sites["Site2"].AskAsync(Service, "GET", Item, "", ""))).Content);
+    }
+
+    private static bool IsA(string method, Asked asked) => asked.FirstLine.StartsWith(method, StringComparison.Ordinal);
+
+    private void Hold(string site, string method) => Sites[site].Services[Service] = async asked =>
+    {
+        if (IsA(method, asked))
+        {
+            _got.Add(asked);
+            await _release.Task;
+        }
+
+        return await Stores[site].AnswerAsync(asked);
+    };
+}
