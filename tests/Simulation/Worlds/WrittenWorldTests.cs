@@ -28,7 +28,7 @@ public sealed class WrittenWorldTests
         {
             var scenario = Scenario.Of(seed, Calm with { Herds = true });
             scenario = scenario with { Herds = scenario.Herds.Clear().Add("herd1", ["Site1", "Site4"]) };
-            Passes(scenario, [.. steps, new Trouble(4_060, "Site4", Mishap.Refuses, 2_000), steps[1] with { AtMs = 7_000 }]);
+            Passes(scenario, [.. steps, new Trouble(4_060, "Site4", Mishap.FailsAfterwards, 2_000), steps[1] with { AtMs = 7_000 }]);
         }
     }
 
