@@ -23,12 +23,13 @@ public sealed class WrittenWorldTests
     public void A_list_lacks_no_replicant_when_the_site_that_was_to_show_it_fails_between_two_pages()
     {
         // The seed decides on each site's own herds, and so on the site with which the list begins.
-        Step[] steps = [new AskOfHerd(0, 1, "herd1", HerdAct.Make, 4, "Site1"), new ListHerds(4_000, 2, "Site4", ["Site4", "Site1"], 1)];
+        var list = new ListHerds(4_000, 2, "Site4", ["Site4", "Site1", "Site2", "Site3"], 1);
+        Step[] steps = [new AskOfHerd(0, 1, "herd1", HerdAct.Make, 4, "Site1"), list];
         for (var seed = 0; seed < 12; seed++)
         {
             var scenario = Scenario.Of(seed, Calm with { Herds = true });
             scenario = scenario with { Herds = scenario.Herds.Clear().Add("herd1", ["Site1", "Site4"]) };
-            Passes(scenario, [.. steps, new Trouble(4_060, "Site4", Mishap.FailsAfterwards, 2_000), steps[1] with { AtMs = 7_000 }]);
+            Passes(scenario, [.. steps, new Trouble(4_060, "Site4", Mishap.FailsAfterwards, 2_000), list with { AtMs = 7_000 }]);
         }
     }
 
