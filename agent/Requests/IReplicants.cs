@@ -17,6 +17,9 @@ internal interface IReplicants
     /// <returns>Null when the request may go on; else why it is not known, for a person.</returns>
     ValueTask<string?> WhyUnknownAsync(string service, ReadOnlyMemory<byte> path, bool isRead);
 
+    /// <summary>Just after a start, waits within a bound until the table has all replicants that it had before.</summary>
+    ValueTask RecoveredAsync() => default;
+
     /// <summary>Why the replicant that a path names is not served, since its group's data cannot be read; else null.</summary>
     string? WhyUnreadable(string service, ReadOnlySpan<byte> path) => null;
 

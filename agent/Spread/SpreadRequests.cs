@@ -47,6 +47,8 @@ internal sealed class SpreadRequests(
     {
         if (request.ForJoining)
         {
+            // A replica without its mark would stand in the joined list beside the other sites' replicas.
+            await replicants.RecoveredAsync();
             await _shared.RunAsync(request);
             return;
         }

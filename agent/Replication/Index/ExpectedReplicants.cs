@@ -32,6 +32,9 @@ internal sealed class ExpectedReplicants(ProfileSet profiles)
     /// <summary>Whether the table has everything that it had before the start.</summary>
     public bool IsRecovered => !_isReplaying && Volatile.Read(ref _expected).IsEmpty;
 
+    /// <summary>Whether the table may lack replicants from before the start. Undecided creates do not count.</summary>
+    public bool IsRecovering => _isReplaying || Volatile.Read(ref _expected).Values.Any(static one => one.Undecided is null);
+
     /// <summary>Expects a replicant by its meta-id and by its replica's id here, which is empty when it is not known.</summary>
     public void Expect(GroupId group, ReplicantKey key, string localId, OperationId? undecided = null)
     {

@@ -5,6 +5,7 @@ using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Agent.Requests;
 using Cheops.Agent.Translation.Changes;
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Reads;
@@ -13,6 +14,8 @@ namespace Cheops.Agent.Replication.Reads;
 internal sealed class KnownReplicants(
     ReplicationContext context, GroupRegistry groups, ResourceIndex index, PendingDeletions deletions) : IReplicants
 {
+    private readonly long _startedAt = context.Time.GetTimestamp();
+
     /// <inheritdoc/>
     public IReplicantIndex Index => index;
 
@@ -38,6 +41,13 @@ internal sealed class KnownReplicants(
         var reason = await groups.WaitForRecoveryAsync(service, path, isRead);
         if (reason is null) await deletions.CheckPathAsync(service, path);
         return reason;
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask RecoveredAsync()
+    {
+        while (context.Time.GetElapsedTime(_startedAt).TotalMilliseconds < Bounds.RecoveryTimeMaxMs && index.Expected.IsRecovering)
+            await Task.Delay(TimeSpan.FromMilliseconds(Bounds.FollowPauseMinMs), context.Time, CancellationToken.None);
     }
 
     /// <inheritdoc/>

@@ -60,6 +60,23 @@ public sealed class InterleavingTests : MergingSites
         Assert.Equal("""{"stock":0}""", (await Sites.WithTimeAsync(Sites["Site2"].AskAsync(Service, "GET", Item, "", ""))).Content);
     }
 
+    [Fact]
+    public async Task A_site_that_has_just_started_gives_its_part_of_a_list_only_when_it_knows_its_replicants()
+    {
+        await SendAsync(1, "PUT", "{}");
+        await Sites.PassAsync(500);
+        Sites["Site1"].Log.Clear();
+        var expected = Sites["Site1"].Replication!.Index.Expected;
+        expected.IsReplaying = true;
+        var list = Sites["Site2"].AskAsync("shop", "GET", "/v1/things", "Scope: Site1 + Site2\r\n", "");
+        await Sites.PassAsync(500);
+        Assert.Empty(Sites["Site1"].Log);
+
+        expected.IsReplaying = false;
+        await Sites.WithTimeAsync(list);
+        Assert.NotEmpty(Sites["Site1"].Log);
+    }
+
     private static bool IsA(string method, Asked asked) => asked.FirstLine.StartsWith(method, StringComparison.Ordinal);
 
     private void Hold(string site, string method) => Sites[site].Services[Service] = async asked =>
