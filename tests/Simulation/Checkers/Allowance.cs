@@ -42,6 +42,9 @@ public enum Allowance
     /// <summary>A conflict has the result of an action without a response, which a controller's write made look executed.</summary>
     ConflictOfPresumedAction,
 
+    /// <summary>A conflict names an action that a site has refused while it caught up, without a value that was replaced since.</summary>
+    ConflictOfReplacedValue,
+
     /// <summary>Changes in turn have met, since a site has forgotten which it had.</summary>
     ConflictAfterLoss,
 

@@ -120,7 +120,24 @@ internal sealed class MergeJudge
             || Excuse(Allowance.ConflictOfStaleWrite, conflict.Id, isOfStaleWrite)
             || Excuse(Allowance.ConflictOfController, conflict.Id, isOfController)
             || Excuse(Allowance.ConflictOfPresumedAction, conflict.Id, isOfPresumed)
+            || Excuse(Allowance.ConflictOfReplacedValue, conflict.Id, _originals.Exists(write => MetOtherValue(write, conflict)))
             || IsOutOfTurn(conflict.Id);
+    }
+
+    // The action has changed a field that was set before and after it, and a site that lacks the action has left out the earlier value.
+    private bool MetOtherValue(ItemWrite action, ToldConflict conflict)
+    {
+        if (action.Effect != Effect.Action || action.Request != conflict.Request) return false;
+        if (!_item.Sites.Any(_history.Troubled.Contains)) return false;
+
+        var at = _originals.IndexOf(action);
+        var lacking = _item.Sites.Where(site => !HasRun(action, site));
+        return _originals.Skip(at).Any(SetsItsField)
+            && _originals.Take(at).Where(SetsItsField).Any(earlier => lacking.Any(site => !HasRun(earlier, site)));
+
+        bool SetsItsField(ItemWrite write) => write.Effect == Effect.Change && write.Changed.Intersect(action.Changed).Any();
+
+        bool HasRun(ItemWrite original, string site) => _writes.Exists(write => write.Request == original.Request && write.Site == site);
     }
 
     private bool IsPresumed(ItemWrite run) => run.Effect == Effect.Action && _requests[run.Request] is { IsAcknowledged: false } request
@@ -190,7 +207,7 @@ internal sealed class MergeJudge
         var runs = _writes.Where(write => write.Effect == Effect.Action).ToLookup(write => (write.Request, write.Site));
         foreach (var run in runs.Where(run => run.Count() > 1)) yield return $"{run.Key.Request} ran {run.Count()} times at {run.Key.Site}";
         var increments = _originals.Count(write => write.Effect == Effect.Action && write.Changed.Contains(MergeHistory.Count));
-        foreach (var site in InStep.Where(site => site.Replica.Count > 0 && !_history.LostAtMs.ContainsKey(site.Site)))
+        foreach (var site in Replicas.Where(site => site.Replica.Count > 0 && !_history.LostAtMs.ContainsKey(site.Site)))
         {
             var actions = Acknowledged
                 .Where(write => write.Effect == Effect.Action && write.After[MergeHistory.Birth] == site.Replica[MergeHistory.Birth])

@@ -95,6 +95,32 @@ public sealed class MergeJudgeTests
         Assert.Equal([MergeJudge.NoConflict], Broken());
     }
 
+    [Theory]
+    [InlineData("A", "count", true)]
+    [InlineData("AB", "count", false)]
+    [InlineData("A", "a", false)]
+    public void A_refused_action_has_a_cause_only_in_a_replaced_value_of_its_field(string setAt, string field, bool hasCause)
+    {
+        _item = _item with { IsSequential = true };
+        _history.Troubled.Add("B");
+        Write(setAt, "m2", $"{field}=7");
+        Write("A", "m3", "count=8", Effect.Action);
+        Write("AB", "m4", "count=20 a=m4");
+        _conflicts.Add(new("1", "action", "", "\"POST /increment?request=m3\""));
+        Assert.Equal(hasCause ? [] : [MergeJudge.NoConflict], Broken());
+    }
+
+    [Fact]
+    public void What_a_create_in_doubt_has_left_needs_no_actions()
+    {
+        _history.Troubled.Add("B");
+        Write("A", "m2", "count=1", Effect.Action);
+        Assert.Contains(MergeJudge.Once, Broken(b => b with { IsListed = false }));
+        _conflicts.Add(new("1", "action", "", "\"POST /items?request=m1\""));
+        Assert.Contains(MergeJudge.Once, Broken());
+        Assert.Empty(Broken(b => b with { IsListed = false }));
+    }
+
     [Fact]
     public void A_disk_takes_only_what_it_had()
     {

@@ -123,6 +123,22 @@ public sealed class MergeStoryTests
     }
 
     [Fact]
+    public void A_site_that_has_lost_its_disk_keeps_its_action_when_it_first_hears_a_site_that_lacks_it()
+    {
+        Step[] cuts = [Cut(3, 1, 2, seconds: 5), Cut(3, 2, 3, seconds: 12), Cut(6, 1, 3, seconds: 9)];
+        Passes([Create, .. cuts, Ask(4, 1, Verb.Act, "increment"), Lose(7), Ask(25, 2, Verb.Read)]);
+    }
+
+    [Fact]
+    public void A_value_that_has_lost_stays_a_conflict_when_its_field_is_changed_after_a_deletion_has_arrived()
+    {
+        Step[] cuts = [Cut(3, 3, 1, seconds: 10), Cut(3, 3, 2, seconds: 10), Cut(3, 1, 2, seconds: 3)];
+        Step[] changes = [Create, Ask(4, 1, Verb.Set), Ask(5, 2, Verb.Set), Ask(8, 3, Verb.Delete), Ask(12, 1, Verb.Set)];
+        for (var after = 0; after < 4; after++)
+            Passes([.. cuts, .. changes, new CrashAtWrite(11_900, "Site1", after, 100), Ask(25, 2, Verb.Read)]);
+    }
+
+    [Fact]
     public void A_change_within_an_element_that_only_a_lost_disk_knew_ends_equal()
     {
         var change = Ask(12, 1, Verb.Set, "env[b]") with { Form = Form.Put };

@@ -145,7 +145,7 @@ internal sealed record SiteProgress : Fact
     /// <summary>How often the site has insisted since a user's change.</summary>
     public byte Insisted { get; init; }
 
-    /// <summary>All fields that this site's actions have changed.</summary>
+    /// <summary>All fields that the actions which this site has passed have changed.</summary>
     public ImmutableArray<string> Touched { get; init; } = [];
 
     /// <summary>What the replica has in all sites' touched fields; empty unless it was read since the last step.</summary>

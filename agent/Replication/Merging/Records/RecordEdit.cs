@@ -72,8 +72,6 @@ internal sealed class RecordEdit(MergeRecord record, string site, Dot last)
 
         if (change.Kind == ChangeKind.Deletion) _removed.AddRange(change.Creates.Select(static create => new Removal(create)));
         if (change.Kind == ChangeKind.Values) TrimReplaced();
-        if (!change.Touched.IsEmpty)
-            Progress = Progress with { Touched = [.. change.Touched.Union(Progress.Touched).Take(Bounds.MergeTouchedMax)] };
 
         var lastStep = Progress.LastStep;
         Pass(change);
@@ -81,9 +79,17 @@ internal sealed class RecordEdit(MergeRecord record, string site, Dot last)
         return change;
     }
 
+    /// <summary>Remembers the fields that a change has touched. Each site does, since the change's own may lose its data.</summary>
+    public void NoteTouched(Change change)
+    {
+        if (!change.Touched.IsEmpty && (change.Creates.IsEmpty || change.Creates.Any(record.IsLive)))
+            Progress = Progress with { Touched = [.. change.Touched.Union(Progress.Touched).Take(Bounds.MergeTouchedMax)] };
+    }
+
     /// <summary>Records that the site has passed a change: with a setback, or else for good.</summary>
     public void Pass(Change change, Setback? setback = null)
     {
+        NoteTouched(change);
         var others = Progress.Setbacks.RemoveAll(one => one.Change == change.Dot || IsForgotten(one));
         var isOfUser = change.Kind != ChangeKind.Insistence;
         var isStep = change.Kind is ChangeKind.Action or ChangeKind.Create || !change.Touched.IsEmpty
@@ -186,9 +192,9 @@ internal sealed class RecordEdit(MergeRecord record, string site, Dot last)
     }
 
     // A change that the replica lacks may have taken out the winner, or the create. What it knew and has left had lost. What has lost to
-    // such a change was passed without being written.
+    // such a change was passed without being written. Without its create the record does not say what shows, and only a read does.
     private bool WasShown(Change earlier, Field old) =>
-        (Field.AreSame(old.Content, Seen.At(old.Path)?.Field.Content) || Seen.Base is null)
+        (Field.AreSame(old.Content, Seen.At(old.Path)?.Field.Content) || (Seen.Base is null && Before?.Shows(old) == true))
         && !record.Edits.Any(later => !Progress.Holds(later) && (later.Kind == ChangeKind.Deletion
             ? later.Basis.Covers(earlier.Dot) || (Replica is { Creates.Length: > 1 } && later.Creates.Any(Replica.Creates.Contains))
             : later.IsAfter(earlier) && later.Values.Any(value => value.Overrides && FieldPointer.IsWithin(old.Path, value.Path))));

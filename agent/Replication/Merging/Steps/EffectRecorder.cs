@@ -124,7 +124,8 @@ internal sealed class EffectRecorder(StepParts parts, Deletions deletions, Actio
 
         void Make(RecordEdit edit)
         {
-            edit.Before = edit.Progress.Setbacks.IsEmpty ? null : form.Shape.Read(slot.Intent!.Before)?.Fields;
+            var isRecorded = edit.Progress.Setbacks.IsEmpty && edit.Record.LiveReplicaOf(_site) is not null;
+            edit.Before = isRecorded ? null : form.Shape.Read(slot.Intent!.Before)?.Fields;
             edit.Make(change!, mayRepeat: !CarriesDrift(slot, form, change!));
         }
     }

@@ -22,6 +22,7 @@ internal static class DataLoss
                 var known = edit.Progress.Passed.With(passed?.GetValueOrDefault(slot.Key) ?? VersionVector.Empty);
                 edit.Progress = edit.Progress with { Passed = known, Observed = [] };
                 edit.Mark(Deviation.Unverified);
+                foreach (var change in edit.Record.Changes.Where(change => known.Covers(change.Dot))) edit.NoteTouched(change);
             });
         }
     });
