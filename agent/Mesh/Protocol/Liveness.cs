@@ -47,6 +47,8 @@ internal sealed class Liveness(uint session, BeatSchedule beats)
     // Looks come every LinkTickMs. When one comes so much later, this process has stood still, and could hear nobody.
     private const long StoodStillUs = 2 * Bounds.HeartbeatMs * 1000L;
 
+    private const long TickUs = Bounds.LinkTickMs * 1000L;
+
     // For how long beyond its silence a peer is asked that does not answer, unless something needs the link.
     private const long AskedUs = 2 * Bounds.HeartbeatMs * 1000L;
 
@@ -142,6 +144,8 @@ internal sealed class Liveness(uint session, BeatSchedule beats)
     /// <returns>Its header, without what the link adds, and all that it says.</returns>
     public (Frame Frame, HeartbeatStatus Status) Next(HeartbeatStatus status, long now)
     {
+        // A process may stand still before its first look.
+        if (_judgedUs < 0) _judgedUs = now;
         _sentUs[++_beat % (ulong)_sentUs.Length] = now;
         beats.Sent(status.RestMs / Bounds.LinkTickMs);
         var frame = new Frame
@@ -219,9 +223,7 @@ internal sealed class Liveness(uint session, BeatSchedule beats)
         _peerRest = status.RestMs / Bounds.LinkTickMs;
         HeardUs = now;
 
-        // The time in which this process stood still is not the line's, and must not make either end more patient.
-        var hasStoodStill = (_judgedUs >= 0 && now - _judgedUs > StoodStillUs) || now - (lateMs * 1000) < _awakeUs;
-        _unreadUs = hasStoodStill ? Math.Max(0, lateMs) * 1000 : 0;
+        _unreadUs = UnreadUs(lateMs, now);
         var hearsUs = IsHeardBy(frame);
         if (hearsUs || frame.ToSession == 0) _othersSinceUs = -1;
         else if (_othersSinceUs < 0) _othersSinceUs = now;
@@ -231,6 +233,17 @@ internal sealed class Liveness(uint session, BeatSchedule beats)
             OnEcho(now, _sentUs[status.Echo % (ulong)_sentUs.Length], status.HeldMicroseconds);
         var change = Decide(hearsUs, status.Draining, now);
         return renewed ? LivenessChange.Renewed : change;
+    }
+
+    // The time in which this process stood still is not the line's, and must not make either end more patient. If the peer's clock was
+    // not known before, no lateness tells that time, and so much is claimed that neither end takes a sample.
+    private long UnreadUs(long lateMs, long now)
+    {
+        var awakeUs = _judgedUs >= 0 && now - _judgedUs > StoodStillUs ? now : _awakeUs;
+        if (awakeUs < 0) return 0;
+        if (_renewedUs > awakeUs - TickUs && now - awakeUs < TickUs) return int.MaxValue;
+
+        return now - (lateMs * 1000) < awakeUs ? Math.Max(0, lateMs) * 1000 : 0;
     }
 
     // Another agent of the peer's name is the next start of it, the one before it, or runs beside it with a copy of its data. The one that is

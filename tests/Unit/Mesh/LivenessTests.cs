@@ -175,6 +175,31 @@ public sealed class LivenessTests
     }
 
     [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_process_that_stands_still_before_it_has_heard_its_peer_does_not_make_the_line_seem_slow(bool looksFirst)
+    {
+        var (here, there) = (OneName.Of(1), OneName.Of(2));
+        static (Frame Frame, HeartbeatStatus Said) Beat(Liveness from, uint session, long now)
+        {
+            var (frame, said) = from.Next(new HeartbeatStatus(), now);
+            return (frame with { FromSession = session, SentAtMs = (uint)(now / 1000) }, said);
+        }
+
+        var first = Beat(here, 1, 0);
+        there.OnHeartbeat(first.Frame, first.Said, 0);
+        var unread = Enumerable.Range(0, 6).Select(second => Beat(there, 2, second * 1_000_000L)).ToList();
+
+        const long Awake = 5_900_000;
+        if (looksFirst) here.Judge(isNeeded: false, Awake);
+        foreach (var (frame, said) in unread) here.OnHeartbeat(frame, said, Awake);
+        var answer = Beat(here, 1, Awake);
+        there.OnHeartbeat(answer.Frame, answer.Said, Awake);
+
+        Assert.Equal((0, 0), (here.DelayUs, there.DelayUs));
+    }
+
+    [Theory]
     [InlineData(true, true)]
     [InlineData(true, false)]
     [InlineData(false, true)]
