@@ -67,6 +67,9 @@ internal sealed record ItemRequest(string Id, string Item, string Site, string U
     /// <summary>The site that its scope <c>only</c> names; null for a common change.</summary>
     public string? OnlyAt { get; init; }
 
+    /// <summary>The field that its client means to change; null when it does not say.</summary>
+    public string? Meant { get; init; }
+
     public bool IsAcknowledged => Status is >= 200 and < 300;
 }
 

@@ -58,7 +58,8 @@ internal sealed class MergeJudge
 
     // Clients change one field at a time, and never set the count. So anything else was changed by a request from a stale read.
     private IEnumerable<ItemWrite> StaleWrites => _originals.Where(write => write.Effect == Effect.Change
-        && (write.Changed.Count(name => name != MergeHistory.Order) > 1 || write.Changed.Contains(MergeHistory.Count)));
+        && (write.Changed.Count(name => name != MergeHistory.Order) > 1 || write.Changed.Contains(MergeHistory.Count)
+            || (_requests[write.Request].Meant is { } meant && write.Changed.Any(name => name != MergeHistory.Order && name != meant))));
 
     private bool IsCountSet => _originals.Exists(write => write.Effect == Effect.Change && write.Changed.Contains(MergeHistory.Count));
 

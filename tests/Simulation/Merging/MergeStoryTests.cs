@@ -139,6 +139,35 @@ public sealed class MergeStoryTests
     }
 
     [Fact]
+    public void What_a_create_in_doubt_has_made_is_not_changed_at_its_site_alone()
+    {
+        Step[] changes = [Create, Ask(2, 1, Verb.Set, "b"), Ask(14, 3, Verb.Set), Ask(16, 1, Verb.Read)];
+        Step[] cuts = [Cut(0, 3, 1, seconds: 3), Cut(0, 3, 2, seconds: 3)];
+        for (var after = 0; after < 60; after += 4) Passes([.. cuts, .. changes, new CrashAtWrite(2_900, "Site3", after, 500)]);
+    }
+
+    [Fact]
+    public void A_create_in_flight_that_was_deleted_elsewhere_does_not_come_back_after_a_deletion_at_its_site() =>
+        Passes([LosesResponses, Create, Ask(2, 1, Verb.Delete), Ask(3, 2, Verb.Delete), Ask(12, 1, Verb.Read)]);
+
+    [Fact]
+    public void An_element_that_only_a_lost_disk_has_removed_comes_back_in_its_place()
+    {
+        Step[] steps = [Create, Ask(2, 2, Verb.Set, "env[b]"), .. Alone(3, 1), Ask(4, 1, Verb.Remove, "env[a]"), Lose(6)];
+        Passes(steps);
+    }
+
+    [Fact]
+    public void Values_that_repair_one_site_undo_no_action_that_another_site_has_run_meanwhile()
+    {
+        // Site1 leaves out the first increment, so Site3 insists on its count while Site2 is cut off.
+        var increment = Ask(5, 2, Verb.Act, "increment");
+        Step[] loss = [Lose(4) with { DownMs = 3_000 }, Cut(6, 1, 2, seconds: 30), Cut(6, 2, 3, seconds: 14)];
+        Step[] later = [increment with { AtMs = 18_000, Number = 18 }, increment with { AtMs = 23_000, Number = 23 }];
+        Passes([Create, increment, .. loss, Ask(12, 3, Verb.Set), .. later]);
+    }
+
+    [Fact]
     public void A_change_within_an_element_that_only_a_lost_disk_knew_ends_equal()
     {
         var change = Ask(12, 1, Verb.Set, "env[b]") with { Form = Form.Put };

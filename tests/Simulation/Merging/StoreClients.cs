@@ -21,7 +21,7 @@ internal sealed class StoreClients(World world, Stores stores, StoreOperator per
         _waiting++;
         if (await PrepareAsync(ask) is { } call)
         {
-            var request = new ItemRequest(IdOf(ask), ask.Item, ask.Site, ask.User, stores.NowMs) { OnlyAt = ask.OnlyAt };
+            var request = new ItemRequest(IdOf(ask), ask.Item, ask.Site, ask.User, stores.NowMs) { OnlyAt = ask.OnlyAt, Meant = ask.What };
             stores.History.Requests.Add(request);
             world.Tell(ask.Site, ask.Item, $"{ask.User} asks {request.Id}: {ask.Verb} {ask.What} by {call.Method} {call.Target}");
 

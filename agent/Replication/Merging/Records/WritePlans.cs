@@ -56,7 +56,13 @@ internal static class WritePlans
 
         var touched = record.Touched;
         values.RemoveAll(value => keepsActions && (touched.Contains(value.Path) || FieldPointer.IsAmong(value.Path, shape.Kind.Bookkeeping)
-            || value is { Overrides: false } or { IsQuiet: true, IsDerived: true } or { IsWriteOnly: true } or { IsOpaque: true }));
+            || value is { IsQuiet: true, IsDerived: true } or { IsWriteOnly: true } or { IsOpaque: true }));
+
+        // An order is no difference by itself, and places the elements that come back.
+        var grown = values.Where(static value => value is { Kind: FieldKind.Element, Content: not null })
+            .Select(static value => FieldPointer.Parent(value.Path)).ToList();
+        values.RemoveAll(value =>
+            keepsActions && !value.Overrides && !(value.Kind == FieldKind.Order && grown.Contains(FieldPointer.Parent(value.Path))));
         return Plan(record, progress, values, merged.Base?.Manager ?? "");
 
         bool IsFilled(string path) => filled.Exists(value => FieldPointer.IsBelow(value.Path, path));

@@ -182,8 +182,10 @@ internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder)
     private bool EditsItem(Operation request) =>
         request.Method is "PUT" or "PATCH" && RequestForm.BelowOf(parts.Context.ProfileOf(request.Replicant), request).Length == 0;
 
-    private bool IsAwaited(RecordSlot slot) => _store.Read(() => slot.Record.Edits.Any(change =>
-        change.Kind <= ChangeKind.Copy && !slot.Record.ProgressOf(_site).Passed.Covers(change.Dot)));
+    // A create in doubt may have made the resource, and a change of that would reach no other site.
+    private bool IsAwaited(RecordSlot slot) => _store.Read(() => slot.Record.ProgressOf(_site) is var progress
+        && slot.Record.Edits.Any(change => change.Kind <= ChangeKind.Copy && (!progress.Passed.Covers(change.Dot)
+            || progress.SetbackOf(change.Dot) is { Kind: SetbackKind.InDoubt or SetbackKind.Retried })));
 
     private MergeExecution ExecutionOf(RecordSlot slot, Operation request, bool mayBeExecuted, bool isVerifiedByRead = false)
     {

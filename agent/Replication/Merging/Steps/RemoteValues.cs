@@ -133,10 +133,16 @@ internal sealed class RemoteValues(StepParts parts)
     private static RecordEdit Merged(ChangeAttempt attempt, RecordEdit edit)
     {
         edit.Mark(attempt.IsConcurrent && edit.Record.Touched.Count > 0 ? Deviation.Partial | Deviation.Reordered : Deviation.Partial);
+        if (attempt.Change.Kind == ChangeKind.Insistence && UndoesActions(attempt.Change, edit)) edit.Mark(Deviation.Yields);
         if (attempt.Change.Kind == ChangeKind.Create && edit.Replica is { } replica && !replica.Creates.Contains(attempt.Change.Dot))
             edit.Replica = replica with { Creates = replica.Creates.Add(attempt.Change.Dot) };
         return edit;
     }
+
+    // The insisting site runs those actions after its values, and is right then.
+    private static bool UndoesActions(Change insistence, RecordEdit edit) => edit.Record.Changes.Any(change =>
+        !insistence.Basis.Covers(change.Dot) && edit.Progress.Holds(change)
+        && insistence.Values.Any(value => change.Touched.Contains(value.Path)));
 
     // Null when another resource has the replica's name.
     private Task<WriteResult?> FitAsync(ChangeAttempt attempt, Operation request, Func<Document, ValueWrite> plan) =>
