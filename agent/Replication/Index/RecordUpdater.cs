@@ -250,9 +250,13 @@ internal sealed class RecordUpdater(string site, ReplicantStore store, GroupNote
     }
 
     /// <summary>Records a replicant that has come from another group, unless it is known to have moved on since.</summary>
-    public void MoveIn(GroupId group, ReplicantRecord record, GroupId from)
+    /// <param name="group">The group that it has come to.</param>
+    /// <param name="record">The replicant.</param>
+    /// <param name="from">The group that it has left.</param>
+    /// <param name="wasRemoved">Whether this site was removed from that group, which its own log of it does not say.</param>
+    public void MoveIn(GroupId group, ReplicantRecord record, GroupId from, bool wasRemoved)
     {
-        lock (store.Gate) StoreMoved(group, record, from);
+        lock (store.Gate) StoreMoved(group, record, from, wasRemoved);
         if (record.Shares.Length > 0) Interlocked.Increment(ref _rebalanceCauses);
     }
 
@@ -274,7 +278,7 @@ internal sealed class RecordUpdater(string site, ReplicantStore store, GroupNote
         }
     }
 
-    private void StoreMoved(GroupId group, ReplicantRecord record, GroupId from)
+    private void StoreMoved(GroupId group, ReplicantRecord record, GroupId from, bool wasRemoved)
     {
         var key = record.Key;
         var existing = WithoutFormerReplica(Newest(from, key) ?? store.Find(group, key), record);
@@ -288,8 +292,9 @@ internal sealed class RecordUpdater(string site, ReplicantStore store, GroupNote
         }
 
         // The id of a site that was removed may mean another resource at the machine that has its name now.
-        var removed = notes.RemovedFrom(from);
-        if (isSame && removed is not null) existing = existing! with { LocalIds = existing.LocalIds.RemoveRange(removed.Keys) };
+        var removed = notes.RemovedFrom(from)?.Keys ?? [];
+        if (wasRemoved) removed = removed.Append(site);
+        if (isSame) existing = existing! with { LocalIds = existing.LocalIds.RemoveRange(removed) };
 
         var localIds = !isSame ? record.LocalIds : record.LocalIds.SetItems(existing!.LocalIds.Where(replica =>
             groups.SitesOf(group).Contains(replica.Key) && (replica.Key == site || !record.LocalIds.ContainsKey(replica.Key))));

@@ -381,7 +381,8 @@ internal sealed class ResourceIndex : IReplicantIndex
     public void SaveMoves(GroupId group, ReplicantMoves moves) => _updater.SaveMoves(group, moves);
 
     /// <inheritdoc cref="RecordUpdater.MoveIn"/>
-    public void MoveIn(GroupId group, ReplicantRecord record, GroupId from) => _updater.MoveIn(group, record, from);
+    public void MoveIn(GroupId group, ReplicantRecord record, GroupId from, bool wasRemoved = false) =>
+        _updater.MoveIn(group, record, from, wasRemoved);
 
     /// <inheritdoc cref="RecordUpdater.HandOver"/>
     public void HandOver(GroupId from, GroupId to, ReplicantKey key) => _updater.HandOver(from, to, key);

@@ -305,6 +305,9 @@ internal sealed class MergeJudge
         foreach (var (copy, name, value) in CopiedValues())
         {
             if (AuthorsOf(name, value).Any(author => author.User == copy.User)) continue;
+            var wasHeld = name == "power" && _writes.Take(_writes.IndexOf(copy)).Any(write =>
+                write.Site == copy.Site && write.After.GetValueOrDefault(name) == value);
+            if (Excuse(Allowance.StaleSetter, copy.Request, wasHeld && StaleWrites.Any(write => write.Changed.Contains(name)))) continue;
             var isAdded = name.Contains('[') && _originals.Exists(write => write.Request == copy.Request && write.Changed.Contains(name)
                 && !write.Before.ContainsKey(name));
             if (!Excuse(Allowance.ElementAddedAnew, copy.Request, isAdded && AuthorsOf(name, value).Any()))

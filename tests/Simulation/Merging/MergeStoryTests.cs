@@ -143,7 +143,8 @@ public sealed class MergeStoryTests
     {
         Step[] changes = [Create, Ask(2, 1, Verb.Set, "b"), Ask(14, 3, Verb.Set), Ask(16, 1, Verb.Read)];
         Step[] cuts = [Cut(0, 3, 1, seconds: 3), Cut(0, 3, 2, seconds: 3)];
-        for (var after = 0; after < 60; after += 4) Passes([.. cuts, .. changes, new CrashAtWrite(2_900, "Site3", after, 500)]);
+        var stories = Enumerable.Range(0, 40).Select(at => Passes([.. cuts, .. changes, new CrashAtWrite(2_900, "Site3", 3 * at, 500)]));
+        Assert.Contains(stories, story => story.Contains("is not created at Site3 yet", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -163,8 +164,8 @@ public sealed class MergeStoryTests
         // Site1 leaves out the first increment, so Site3 insists on its count while Site2 is cut off.
         var increment = Ask(5, 2, Verb.Act, "increment");
         Step[] loss = [Lose(4) with { DownMs = 3_000 }, Cut(6, 1, 2, seconds: 30), Cut(6, 2, 3, seconds: 14)];
-        Step[] later = [increment with { AtMs = 18_000, Number = 18 }, increment with { AtMs = 23_000, Number = 23 }];
-        Passes([Create, increment, .. loss, Ask(12, 3, Verb.Set), .. later]);
+        Step[] steps = [Create, increment, .. loss, Ask(12, 3, Verb.Set), increment with { AtMs = 18_000, Number = 18 }];
+        for (var at = 20_000; at < 21_500; at += 25) Passes([.. steps, increment with { AtMs = at, Number = 20 }, Ask(24, 3, Verb.Read)]);
     }
 
     [Fact]

@@ -46,6 +46,30 @@ public sealed class WrittenWorldTests
         }
     }
 
+    [Fact]
+    public void A_site_that_joins_again_has_no_replica_of_what_has_moved_while_its_own_log_still_had_changes_open()
+    {
+        // With this seed the site comes back with its old data.
+        var scenario = Scenario.Of(123444397, Calm with { Changes = true, RealIds = true });
+        var create = new Ask(4_194, 1, "Site4", Deed.Create, "mark10", SaysScope: false, AbortsAfterMs: 0);
+        var change = create with { AtMs = 20_494, Number = 2, Site = "Site2", Deed = Deed.Put };
+        Step[] away = [new LoseSite(11_272, "Site4", 29_913), change, new ChangeSites(23_755, "Site4", "mark10", "Site1", true)];
+        scenario = scenario with { Things = scenario.Things.SetItem("mark10", ["Site2", "Site3", "Site4"]) };
+        Passes(scenario, [new Trouble(1_312, "Site2", Mishap.Hangs, 11_879), create, .. away]);
+    }
+
+    [Fact]
+    public void A_restored_site_does_not_show_as_applied_an_upload_that_a_person_has_confirmed()
+    {
+        // With this seed Site1 and its service are put back to a backup from before the upload.
+        var scenario = Scenario.Of(123444268, Calm with { Sites = 3, RealIds = true });
+        var create = new Ask(2_349, 1, "Site2", Deed.Create, "number4", SaysScope: true, AbortsAfterMs: 0);
+        var upload = create with { AtMs = 13_217, Number = 2, Site = "Site1", Deed = Deed.Upload };
+        Step[] troubles = [new Stop(8_303, "Site1", 1_117), new Trouble(13_000, "Site1", Mishap.FailsAfterwards, 2_000)];
+        scenario = scenario with { Things = scenario.Things.SetItem("number4", scenario.Sites) };
+        Passes(scenario, [create, .. troubles, upload, create with { AtMs = 13_600, Number = 3, Deed = Deed.ReadThere }]);
+    }
+
     private static void Passes(Scenario scenario, Step[] steps)
     {
         scenario = scenario with { Steps = [.. steps], Loss = 0, LeaderLostPerMille = 0 };

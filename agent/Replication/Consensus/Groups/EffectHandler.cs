@@ -134,7 +134,8 @@ internal sealed class EffectHandler(
                 replicas.DropDeleted(deletion, dispatcher.IsTerminating(deletion.Id), payloads.Find(deletion.Id));
                 break;
             case ReplicantOpened opened when !group.Now.LeavesAfter(opened.Record.Key, index):
-                parts.Index.MoveIn(founding.Id, opened.Record.BroughtAt(index), opened.From);
+                var wasRemoved = parts.Groups.Find(opened.From)?.Group?.Status.Removed.Contains(parts.Site) == true;
+                parts.Index.MoveIn(founding.Id, opened.Record.BroughtAt(index), opened.From, wasRemoved);
                 break;
             case ReplicantAdopted adopted when !group.Now.LeavesAfter(adopted.Record.Key, index):
                 parts.Index.Adopt(founding.Id, adopted.Record.BroughtAt(index));

@@ -39,6 +39,11 @@ internal sealed class LapseDetector(GroupFounding founding, GroupRunnerParts par
             case AppliedEntry { Result: SiteResult.Applied } applied when applied.Site == _site:
                 NoteOwnReport(applied.Id, applied.Answer);
                 break;
+
+            // A person may have said since that it is done.
+            case AppliedEntry { Result: SiteResult.InDoubt } doubt when doubt.Site == _site:
+                NoteOwnReport(doubt.Id);
+                break;
             case AppliedManyEntry many when many.Site == _site:
                 foreach (var (id, result) in many.Applied) NoteOwnReport(id, result);
                 break;
@@ -80,7 +85,12 @@ internal sealed class LapseDetector(GroupFounding founding, GroupRunnerParts par
     // A result without a status is a person's word, not the site's.
     private void NoteOwnReport(OperationId id, ServiceResult result)
     {
-        if (result.Status == 0 || dispatcher.HasExecuted(id) || !group.Now.TryFind(id, out var operation)) return;
+        if (result.Status != 0) NoteOwnReport(id);
+    }
+
+    private void NoteOwnReport(OperationId id)
+    {
+        if (dispatcher.HasExecuted(id) || !group.Now.TryFind(id, out var operation)) return;
         if (operation.StepAt(_site) != SiteStep.Pending) return;
 
         // The result of an operation that the log held may have been on its way at a crash.

@@ -25,7 +25,11 @@ internal static class ActionOrder
         if (ready.TrueForAll(other => Differences(own, other).Count == 0))
             return sites.All(one => ready.Exists(other => other.Site == one) || IsWithoutReplica(record, one)) ? agrees : null;
 
-        return own.Insisted < Bounds.MergeInsistedMax && !ready.Exists(other => Outranks(other, own)) ? new(StepKind.Insist) : null;
+        // A site that may lack actions also waits for one that has them and only lags, or both would insist at once.
+        var isOutranked = ready.Exists(other => Outranks(other, own)) || (own.Deviates(Deviation.Yields) && sites.Any(IsAwaited));
+        return own.Insisted < Bounds.MergeInsistedMax && !isOutranked ? new(StepKind.Insist) : null;
+
+        bool IsAwaited(string one) => record.ProgressOf(one) is var other && !other.Deviates(Deviation.Yields) && MayCompare(record, other);
     }
 
     /// <summary>Records a site's values where others differ, and the others' values as conflicts.</summary>
@@ -55,13 +59,15 @@ internal static class ActionOrder
             ?? new Author("", progress.Site, insistence.Author.AtUnixMs);
     }
 
-    // A site with an action in doubt may lack it, and its values would undo that action everywhere.
     private static List<SiteProgress> Ready(MergeRecord record, ImmutableArray<string> sites) =>
     [
         .. sites.Select(record.ProgressOf).Where(progress =>
-            !progress.Observed.IsEmpty && record.LiveReplicaOf(progress.Site) is not null && record.Ahead(progress.Passed, 1).Count == 0
-            && progress.Setbacks.All(setback => setback.Kind == SetbackKind.Skipped || record.Find(setback.Change) is null)),
+            !progress.Observed.IsEmpty && record.Ahead(progress.Passed, 1).Count == 0 && MayCompare(record, progress)),
     ];
+
+    // A site with an action in doubt may lack it, and its values would undo that action everywhere.
+    private static bool MayCompare(MergeRecord record, SiteProgress progress) => record.LiveReplicaOf(progress.Site) is not null
+        && progress.Setbacks.All(setback => setback.Kind == SetbackKind.Skipped || record.Find(setback.Change) is null);
 
     private static bool IsWithoutReplica(MergeRecord record, string site) =>
         record.ReplicaOf(site) is null && record.Ahead(record.ProgressOf(site).Passed, 1).Count == 0;
