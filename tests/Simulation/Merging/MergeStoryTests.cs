@@ -141,9 +141,9 @@ public sealed class MergeStoryTests
     [Fact]
     public void What_a_create_in_doubt_has_made_is_not_changed_at_its_site_alone()
     {
-        Step[] changes = [Create, Ask(2, 1, Verb.Set, "b"), Ask(14, 3, Verb.Set), Ask(16, 1, Verb.Read)];
-        Step[] cuts = [Cut(0, 3, 1, seconds: 3), Cut(0, 3, 2, seconds: 3)];
-        var stories = Enumerable.Range(0, 40).Select(at => Passes([.. cuts, .. changes, new CrashAtWrite(2_900, "Site3", 3 * at, 500)]));
+        // Site3 executes the create and the first change at once, and crashes before it has stored that.
+        Step[] steps = [new Trouble(900, "Site3", Mishap.IsBusy, 2_000), Create, Ask(2, 1, Verb.Set), Ask(14, 3, Verb.Set, "b")];
+        var stories = Enumerable.Range(0, 10).Select(after => Passes([.. steps, new CrashAtWrite(2_900, "Site3", after, 500)])).ToList();
         Assert.Contains(stories, story => story.Contains("is not created at Site3 yet", StringComparison.Ordinal));
     }
 
@@ -158,14 +158,19 @@ public sealed class MergeStoryTests
         Passes(steps);
     }
 
-    [Fact]
-    public void Values_that_repair_one_site_undo_no_action_that_another_site_has_run_meanwhile()
+    [Theory]
+    [InlineData(30)]
+    [InlineData(16)]
+    public void Values_that_repair_one_site_undo_no_action_that_another_site_has_run_meanwhile(int firstTwoApartSeconds)
     {
         // Site1 leaves out the first increment, so Site3 insists on its count while Site2 is cut off.
         var increment = Ask(5, 2, Verb.Act, "increment");
-        Step[] loss = [Lose(4) with { DownMs = 3_000 }, Cut(6, 1, 2, seconds: 30), Cut(6, 2, 3, seconds: 14)];
+        Step[] loss = [Lose(4) with { DownMs = 3_000 }, Cut(6, 1, 2, firstTwoApartSeconds), Cut(6, 2, 3, seconds: 14)];
         Step[] steps = [Create, increment, .. loss, Ask(12, 3, Verb.Set), increment with { AtMs = 18_000, Number = 18 }];
-        for (var at = 20_000; at < 21_500; at += 25) Passes([.. steps, increment with { AtMs = at, Number = 20 }, Ask(24, 3, Verb.Read)]);
+
+        // Site3 is cut off just after Site2 has got that count.
+        Step[] later = [increment with { AtMs = 22_000, Number = 22 }, Ask(30, 3, Verb.Read)];
+        for (var at = 21_000; at < 21_100; at += 20) Passes([.. steps, .. Alone(21, 3).Select(cut => cut with { AtMs = at }), .. later]);
     }
 
     [Fact]
