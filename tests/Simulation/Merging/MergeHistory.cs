@@ -167,6 +167,9 @@ internal sealed class MergeHistory
     /// <summary>The sites that have lost their disks, and when.</summary>
     public Dictionary<string, long> LostAtMs { get; } = [];
 
+    /// <summary>How many writes there were when a person last deleted what a create in doubt had made at a site.</summary>
+    public Dictionary<(string Site, string Item), int> TakenBackAt { get; } = [];
+
     /// <summary>The sites with faults of their own. A cut is none.</summary>
     public HashSet<string> Troubled { get; } = [];
 

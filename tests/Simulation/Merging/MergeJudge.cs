@@ -257,7 +257,9 @@ internal sealed class MergeJudge
         if (!MergesFreely) yield break;
         foreach (var (copy, name, value) in CopiedValues())
         {
-            var held = _writes.Take(_writes.IndexOf(copy)).Where(write => write.Site == copy.Site);
+            // What a person has deleted begins anew.
+            var (at, anew) = (_history.Writes.IndexOf(copy), _history.TakenBackAt.GetValueOrDefault((copy.Site, copy.Item)));
+            var held = _history.Writes.Take(at).Skip(anew <= at ? anew : 0).Where(one => one.Site == copy.Site && one.Item == copy.Item);
             if (name.Contains('[') || AuthorsOf(name, value).Count() != 1) continue;
             if (!held.Any(one => one.Before.GetValueOrDefault(name) == value)) continue;
             if (!Excuse(Allowance.StaleSetter, copy.Request, name == "power" && StaleWrites.Any(write => write.Changed.Contains(name))))

@@ -46,7 +46,12 @@ internal sealed class StoreOperator(World world, Stores stores)
             {
                 var request = ((string)operation["request"]!).Split("?request=")[^1];
                 var write = stores.History.Writes.Find(write => write.Site == site && write.Request == request);
-                if (write is { Effect: Effect.Create }) stores[site].UndoCreate(write.Item);
+                if (write is { Effect: Effect.Create })
+                {
+                    stores[site].UndoCreate(write.Item);
+                    stores.History.TakenBackAt[(site, write.Item)] = stores.History.Writes.Count;
+                }
+
                 var isRefused = (string?)operation["decision"] is "refused" or "notExecuted";
                 if (isRefused && write is { Effect: Effect.Change or Effect.Action }) stores[site].UndoChange(write.Item);
                 var isHopeless = _retried.Count(one => one == $"{site} {operation["id"]}") > 2;
