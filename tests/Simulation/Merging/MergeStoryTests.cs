@@ -17,6 +17,13 @@ public sealed class MergeStoryTests
         Passes([Create, .. Alone(4, 1), Ask(5, 1, Verb.Set), Ask(6, 1, Verb.Set), Ask(7, 2, Verb.Set)]);
 
     [Fact]
+    public void Of_two_actions_that_set_the_same_state_the_earlier_does_not_run_after_the_later()
+    {
+        var story = Passes([Create, .. Alone(3, 1), Ask(4, 1, Verb.Act, "stop"), Ask(5, 2, Verb.Act, "start")]);
+        Assert.DoesNotMatch("Site2 +its store answers 200 to ann, m4", story);
+    }
+
+    [Fact]
     public void A_create_from_a_clock_that_is_ahead_is_found_again_without_its_response()
     {
         Step[] steps = [new ClockJump(0, "Site1", 7_200_000), Create, Ask(5, 1, Verb.Set)];
