@@ -125,10 +125,17 @@ public sealed class RaftElectionTests : IAsyncLifetime
 
         // C knows first that A is gone; B learns it in the moment in which C asks for its vote.
         var sent = new ConcurrentQueue<(string From, GroupFrameKind Kind)>();
+        var crossing = new ConcurrentDictionary<(string From, GroupFrameKind Kind), bool>();
         _cluster.Network.Sent = (from, to, frame) =>
         {
             sent.Enqueue((from, frame.Kind));
-            if ((from, frame.Kind) == ("C", GroupFrameKind.Grant)) _cluster.Network.Leave("A");
+            if ((from, frame.Kind) == ("C", GroupFrameKind.Grant)) new Thread(() => _cluster.Network.Leave("A")).Start();
+
+            // The two requests cross, and so do their responses.
+            var isOfGrant = frame.Kind == GroupFrameKind.Grant
+                || (frame.Kind == GroupFrameKind.Reply && sent.Contains((to, GroupFrameKind.Grant)));
+            if (isOfGrant && to != "A" && crossing.TryAdd((from, frame.Kind), true))
+                SpinWait.SpinUntil(() => crossing.ContainsKey((to, frame.Kind)), TimeSpan.FromSeconds(2));
         };
         _cluster.Network.Cut("A", "C", true);
         await _cluster.UntilAsync(() => new[] { "B", "C" }.Any(site => _cluster.Host(site).Find(id)!.Status.Leader is "B" or "C"), "another one leads");
