@@ -41,7 +41,7 @@ internal sealed class LapseDetector(GroupFounding founding, GroupRunnerParts par
                 break;
 
             // A person may have said since that it is done.
-            case AppliedEntry { Result: SiteResult.InDoubt } doubt when doubt.Site == _site:
+            case AppliedEntry { Result: SiteResult.InDoubt } doubt when doubt.Site == _site && !dispatcher.HasDoubted(doubt.Id):
                 NoteOwnReport(doubt.Id);
                 break;
             case AppliedManyEntry many when many.Site == _site:

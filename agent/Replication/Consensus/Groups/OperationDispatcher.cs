@@ -38,6 +38,7 @@ internal sealed class OperationDispatcher
 
     private readonly ConcurrentDictionary<OperationId, BufferedResponse?> _awaited = new();
     private readonly ConcurrentDictionary<OperationId, ExecutionOutcome> _outcomes = new();
+    private readonly ConcurrentDictionary<OperationId, bool> _doubted = new();
     private readonly ConcurrentDictionary<OperationId, string> _waits = new();
     private readonly ConcurrentDictionary<OperationId, string> _problems = new();
     private bool _isReplayed;
@@ -81,6 +82,9 @@ internal sealed class OperationDispatcher
 
     /// <summary>Whether this site knows at first hand that it has executed an open operation, and not only from the log.</summary>
     public bool HasExecuted(OperationId id) => _outcomes.ContainsKey(id) || _parts.Journal.Find(id) is not null;
+
+    /// <summary>Whether this run has reported a doubt about an open operation. It need not have executed it for that.</summary>
+    public bool HasDoubted(OperationId id) => _doubted.ContainsKey(id);
 
     /// <summary>The outcome of an open operation that this run has executed; null for none.</summary>
     public ExecutionOutcome? OutcomeOf(OperationId id) => _outcomes.GetValueOrDefault(id);
@@ -152,6 +156,7 @@ internal sealed class OperationDispatcher
     {
         _problems.TryRemove(id, out _);
         _outcomes.TryRemove(id, out _);
+        _doubted.TryRemove(id, out _);
         _begun.Remove(id);
         _retried.Remove(id);
         _withSiteCredential.Remove(id);
@@ -344,11 +349,17 @@ internal sealed class OperationDispatcher
         var executed = run.MayBeExecuted
             ? await _parts.Shared.Executor.FindExecutedAsync(run, _outcomes.GetValueOrDefault(state.Id))
             : null;
-        if (executed is not null) _parts.Events.Publish(new OperationInDoubt(state.View, executed.Excerpt));
+        if (executed is not null) NoteDoubt(state.Id, new OperationInDoubt(state.View, executed.Excerpt));
         var entry = executed is null
             ? new AppliedEntry(state.Id, site, SiteResult.Skipped, new ServiceResult(0, "", ""))
             : new AppliedEntry(state.Id, site, SiteResult.InDoubt, executed);
         await _member.RecordAsync(entry, () => state.StepAt(site) != SiteStep.Pending);
+    }
+
+    private void NoteDoubt(OperationId id, ReplicationEvent doubt)
+    {
+        _doubted[id] = true;
+        _parts.Events.Publish(doubt);
     }
 
     private Task ClaimAsync(OperationState state)
@@ -368,7 +379,7 @@ internal sealed class OperationDispatcher
         }
 
         var site = _parts.Site;
-        if (outcome.Kind == OutcomeKind.InDoubt) _parts.Events.Publish(OperationInDoubt.Of(state.View, outcome.Result));
+        if (outcome.Kind == OutcomeKind.InDoubt) NoteDoubt(state.Id, OperationInDoubt.Of(state.View, outcome.Result));
         GroupEntry entry = decides && outcome.Decision is { } decision
             ? new OutcomeEntry(state.Id, site, decision, outcome.MetaId, outcome.Result, claim)
             : new AppliedEntry(state.Id, site, outcome.SiteResult, outcome.Result);
