@@ -144,7 +144,12 @@ public sealed partial class KubernetesReplicationTests
         {
             await MayAsync("no");
             var refused = await sites.RunWithAsync(ConfigMap("coupons", "1"), 1, "user", Both, "apply", "-f", "-");
-            Assert.Contains("Site2 answers 403: configmaps is forbidden: User \"dev\" cannot", refused.Error, StringComparison.Ordinal);
+
+            // The oldest kubectl does not say that its read is part of an apply, so the read gets Site2's refusal.
+            string[] expected = sites.IsOldest
+                ? ["this is Site2's response", "configmaps \"coupons\" is forbidden: User \"dev\" cannot get"]
+                : ["Site2 answers 403: configmaps is forbidden: User \"dev\" cannot"];
+            Assert.All(expected, text => Assert.Contains(text, refused.Error, StringComparison.Ordinal));
             Assert.Null(await FieldAsync(1, "configmap", "coupons", "{.metadata.name}"));
         }
         finally
