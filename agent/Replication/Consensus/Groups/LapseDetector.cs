@@ -40,7 +40,7 @@ internal sealed class LapseDetector(GroupFounding founding, GroupRunnerParts par
                 NoteOwnReport(applied.Id, applied.Answer);
                 break;
 
-            // A person may have said since that it is done.
+            // A person's later 'done' makes the operation count as applied here, without another report of this site.
             case AppliedEntry { Result: SiteResult.InDoubt } doubt when doubt.Site == _site && !dispatcher.HasDoubted(doubt.Id):
                 NoteOwnReport(doubt.Id);
                 break;

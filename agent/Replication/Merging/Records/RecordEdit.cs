@@ -79,7 +79,7 @@ internal sealed class RecordEdit(MergeRecord record, string site, Dot last)
         return change;
     }
 
-    /// <summary>Remembers the fields that a change has touched. Each site does, since the change's own may lose its data.</summary>
+    /// <summary>Remembers the fields that a change has touched. Every site keeps them, since the origin may lose its data.</summary>
     public void NoteTouched(Change change)
     {
         if (!change.Touched.IsEmpty && (change.Creates.IsEmpty || change.Creates.Any(record.IsLive)))

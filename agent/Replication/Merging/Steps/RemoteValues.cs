@@ -139,7 +139,7 @@ internal sealed class RemoteValues(StepParts parts)
         return edit;
     }
 
-    // The insisting site runs those actions after its values, and is right then.
+    // Whether the insistence overwrites actions that it did not know. Its own site runs them afterwards, and so has the right result.
     private static bool UndoesActions(Change insistence, RecordEdit edit) => edit.Record.Changes.Any(change =>
         !insistence.Basis.Covers(change.Dot) && edit.Progress.Holds(change)
         && insistence.Values.Any(value => change.Touched.Contains(value.Path)));
