@@ -3,6 +3,7 @@ using System.Numerics;
 using Cheops.Proto.Operations;
 using Cheops.Store.Log.Segments;
 using Cheops.Store.Table;
+using Cheops.Tests.Twins;
 using static Cheops.Tests.Fuzz.FuzzException;
 
 namespace Cheops.Tests.Fuzz.Store;

@@ -11,8 +11,8 @@ using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Transport;
 using Cheops.Agent.Workflows;
-using Cheops.Store.Bodies;
 using Cheops.Tests.Integration.Support;
+using Cheops.Tests.Twins;
 
 namespace Cheops.Tests.Integration.Interception;
 

@@ -6,6 +6,7 @@ using Cheops.Agent.Mesh.Nats;
 using Cheops.Agent.Mesh.Node;
 using Cheops.Agent.Transport;
 using Cheops.Tests.Integration.Transport;
+using Cheops.Tests.Twins;
 
 namespace Cheops.Tests.Integration.Mesh;
 

@@ -1,10 +1,10 @@
 using System.Collections.Concurrent;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Mesh.Nats;
-using Cheops.Agent.Mesh.Node;
 using Cheops.Agent.Mesh.Protocol;
 using Cheops.Proto;
 using Cheops.Proto.Links;
+using Cheops.Tests.Twins;
 
 namespace Cheops.Tests.Integration.Mesh;
 

@@ -1,5 +1,6 @@
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Mesh.Node;
+using Cheops.Tests.Twins;
 
 namespace Cheops.Tests.Integration.Mesh;
 

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
-using Cheops.Agent.Mesh.Node;
 using Cheops.Tests.Simulation.Worlds;
+using Cheops.Tests.Twins;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Cheops.Tests.Simulation.Counting;

@@ -17,11 +17,9 @@ using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Transport;
 using Cheops.Agent.Workflows;
 using Cheops.Raft;
-using Cheops.Store.Bodies;
-using Cheops.Store.Contents;
 using Cheops.Store.Log;
-using Cheops.Store.Table;
 using Cheops.Tests.Simulation.Worlds;
+using Cheops.Tests.Twins;
 
 namespace Cheops.Tests.Simulation.Counting;
 

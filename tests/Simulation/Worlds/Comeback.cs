@@ -1,7 +1,7 @@
 using Cheops.Agent.Planning;
 using Cheops.Proto.Operations;
-using Cheops.Store.Table;
 using Cheops.Tests.Simulation.Checkers;
+using Cheops.Tests.Twins;
 
 namespace Cheops.Tests.Simulation.Worlds;
 

@@ -19,8 +19,7 @@ using Cheops.Agent.Workflows;
 using Cheops.Proto.Operations;
 using Cheops.Raft;
 using Cheops.Raft.Simulated;
-using Cheops.Store.Bodies;
-using Cheops.Store.Table;
+using Cheops.Tests.Twins;
 
 namespace Cheops.Tests.Simulation.Worlds;
 

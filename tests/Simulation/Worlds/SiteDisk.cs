@@ -2,9 +2,8 @@ using Cheops.Agent.Identity;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Proto.Operations;
-using Cheops.Store.Contents;
 using Cheops.Store.Log;
-using Cheops.Store.Table;
+using Cheops.Tests.Twins;
 
 namespace Cheops.Tests.Simulation.Worlds;
 

@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Hosting;
-using Cheops.Agent.Mesh.Node;
 using Cheops.Agent.Profiles;
 using Cheops.Raft;
 using Cheops.Raft.Simulated;
 using Cheops.Tests.Simulation.Checkers;
 using Cheops.Tests.Simulation.Merging;
+using Cheops.Tests.Twins;
 
 namespace Cheops.Tests.Simulation.Worlds;
 

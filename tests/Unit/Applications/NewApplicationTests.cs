@@ -8,7 +8,7 @@ using Cheops.Agent.Identity;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Proto.Problems;
-using Cheops.Store.Bodies;
+using Cheops.Tests.Twins;
 using Cheops.Tests.Unit.Collaboration;
 
 namespace Cheops.Tests.Unit.Applications;

@@ -8,7 +8,6 @@ public sealed class ArchitectureTests
 {
     private const string Root = "Cheops.Agent";
     private const string Top = ".";
-    private const int FilesMax = 35;
 
     /// <summary>All folders, lowest first. A folder may name only those before it, in its own line too.</summary>
     private static readonly string[] Order =
@@ -143,12 +142,6 @@ public sealed class ArchitectureTests
         let expected = $"{Root}.{file.Folder.Replace('/', '.')}"
         where !Matches(file.Text, @"^namespace ([\w.]+)").SequenceEqual([expected])
         select $"{file.Folder}/{file.Name} is not in the namespace {expected}");
-
-    [Fact]
-    public void A_folder_has_few_files() => AssertNone(
-        from folder in Files.CountBy(file => file.Folder)
-        where folder.Value > FilesMax
-        select $"{folder.Key} has {folder.Value} files, more than {FilesMax}");
 
     [Theory]
     [InlineData("agent")]

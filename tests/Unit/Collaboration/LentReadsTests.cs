@@ -2,7 +2,7 @@ using System.Text;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Workflows;
-using Cheops.Store.Bodies;
+using Cheops.Tests.Twins;
 using static Cheops.Tests.Unit.Collaboration.SimulatedSites;
 
 namespace Cheops.Tests.Unit.Collaboration;

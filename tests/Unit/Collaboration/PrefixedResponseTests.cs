@@ -4,7 +4,7 @@ using Cheops.Agent.Identity;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Settings;
 using Cheops.Proto;
-using Cheops.Store.Bodies;
+using Cheops.Tests.Twins;
 using static Cheops.Tests.Unit.Collaboration.SimulatedSites;
 
 namespace Cheops.Tests.Unit.Collaboration;

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 using Cheops.Proto;
-using Cheops.Store.Bodies;
+using Cheops.Tests.Twins;
 using static Cheops.Tests.Unit.Collaboration.SimulatedSites;
 
 namespace Cheops.Tests.Unit.Collaboration;

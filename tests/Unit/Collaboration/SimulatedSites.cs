@@ -24,9 +24,8 @@ using Cheops.Proto.Operations;
 using Cheops.Raft.Simulated;
 using Cheops.Store;
 using Cheops.Store.Bodies;
-using Cheops.Store.Contents;
 using Cheops.Store.Log;
-using Cheops.Store.Table;
+using Cheops.Tests.Twins;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Cheops.Tests.Unit.Collaboration;

@@ -1,6 +1,7 @@
 using Cheops.Agent.Replication.Execution;
 using Cheops.Proto.Operations;
 using Cheops.Store.Log;
+using Cheops.Tests.Twins;
 using static Cheops.Tests.Unit.Formats.Wire;
 
 namespace Cheops.Tests.Unit.Formats;

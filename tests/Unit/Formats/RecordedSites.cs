@@ -5,7 +5,7 @@ using Cheops.Agent.Api;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
-using Cheops.Store.Bodies;
+using Cheops.Tests.Twins;
 using Cheops.Tests.Unit.Collaboration;
 using Cheops.Tests.Unit.Profiles;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;

@@ -2,7 +2,7 @@ using Cheops.Raft;
 using Cheops.Raft.Founding;
 using Cheops.Raft.Log;
 using Cheops.Raft.Protocol;
-using Cheops.Store.Log;
+using Cheops.Tests.Twins;
 
 namespace Cheops.Tests.Unit.Groups;
 

@@ -1,8 +1,8 @@
 using Cheops.Proto.Operations;
 using Cheops.Raft.Log;
 using Cheops.Raft.Protocol;
-using Cheops.Store.Log;
 using Cheops.Tests.Simulation;
+using Cheops.Tests.Twins;
 
 namespace Cheops.Tests.Unit.Groups;
 

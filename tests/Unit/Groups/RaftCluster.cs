@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Cheops.Proto.Operations;
 using Cheops.Raft;
 using Cheops.Store.Log;
+using Cheops.Tests.Twins;
 
 namespace Cheops.Tests.Unit.Groups;
 

@@ -2,7 +2,7 @@ using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Raft;
 using Cheops.Store.Log;
-using Cheops.Store.Log.Segments;
+using Cheops.Tests.Twins;
 
 namespace Cheops.Tests.Unit.Groups;
 

@@ -11,7 +11,7 @@ using Cheops.Agent.Transport;
 using Cheops.Agent.Workflows;
 using Cheops.Proto;
 using Cheops.Proto.Problems;
-using Cheops.Store.Bodies;
+using Cheops.Tests.Twins;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Cheops.Tests.Unit.Interception;

@@ -4,6 +4,7 @@ using Cheops.Agent.Mesh.Protocol;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
 using Cheops.Proto.Links;
+using Cheops.Tests.Twins;
 using Cheops.Tests.Unit.Mesh;
 
 namespace Cheops.Tests.Unit.Membership;

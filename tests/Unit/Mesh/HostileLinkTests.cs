@@ -1,8 +1,8 @@
 using Cheops.Agent.Mesh;
-using Cheops.Agent.Mesh.Node;
 using Cheops.Agent.Mesh.Protocol;
 using Cheops.Proto;
 using Cheops.Proto.Links;
+using Cheops.Tests.Twins;
 using CsCheck;
 
 namespace Cheops.Tests.Unit.Mesh;

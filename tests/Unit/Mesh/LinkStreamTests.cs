@@ -1,8 +1,8 @@
 using System.Globalization;
 using Cheops.Agent.Mesh;
-using Cheops.Agent.Mesh.Node;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
+using Cheops.Tests.Twins;
 using CsCheck;
 using Xunit.Abstractions;
 

@@ -5,6 +5,7 @@ using Cheops.Agent.Mesh.Node;
 using Cheops.Agent.Mesh.Protocol;
 using Cheops.Agent.Mesh.Relaying;
 using Cheops.Agent.Transport;
+using Cheops.Tests.Twins;
 
 namespace Cheops.Tests.Unit.Mesh;
 

@@ -1,6 +1,7 @@
 using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Transport;
 using Cheops.Store.Contents;
+using Cheops.Tests.Twins;
 using Cheops.Tests.Unit.Collaboration;
 using Microsoft.Extensions.Time.Testing;
 

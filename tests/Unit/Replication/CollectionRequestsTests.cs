@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Identity;
-using Cheops.Store.Bodies;
+using Cheops.Tests.Twins;
 using Cheops.Tests.Unit.Collaboration;
 using Cheops.Tests.Unit.Profiles;
 

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Settings;
-using Cheops.Store.Bodies;
+using Cheops.Tests.Twins;
 using Cheops.Tests.Unit.Collaboration;
 using Cheops.Tests.Unit.Profiles;
 

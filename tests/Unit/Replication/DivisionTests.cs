@@ -4,7 +4,7 @@ using Cheops.Agent.Replication.Shares;
 using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Shares;
 using Cheops.Proto.Operations;
-using Cheops.Store.Table;
+using Cheops.Tests.Twins;
 using CsCheck;
 
 namespace Cheops.Tests.Unit.Replication;

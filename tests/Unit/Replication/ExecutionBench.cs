@@ -17,7 +17,7 @@ using Cheops.Agent.Transport;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Store.Log;
-using Cheops.Store.Table;
+using Cheops.Tests.Twins;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Cheops.Tests.Unit.Replication;

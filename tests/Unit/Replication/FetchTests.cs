@@ -6,6 +6,7 @@ using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
 using Cheops.Store.Contents;
+using Cheops.Tests.Twins;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Cheops.Tests.Unit.Replication;

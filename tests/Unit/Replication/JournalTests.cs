@@ -1,6 +1,7 @@
 using Cheops.Agent.Replication.Execution;
 using Cheops.Proto.Operations;
 using Cheops.Store.Log;
+using Cheops.Tests.Twins;
 
 namespace Cheops.Tests.Unit.Replication;
 

@@ -1,7 +1,7 @@
 using System.Text;
 using Cheops.Agent.Translation.Json;
 using Cheops.Proto;
-using Cheops.Store.Bodies;
+using Cheops.Tests.Twins;
 using static Cheops.Tests.Unit.Replication.RestorableShops;
 
 namespace Cheops.Tests.Unit.Replication;

@@ -7,7 +7,7 @@ using Cheops.Agent.Identity;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
 using Cheops.Proto.Scopes;
-using Cheops.Store.Bodies;
+using Cheops.Tests.Twins;
 using Cheops.Tests.Unit.Collaboration;
 using static Cheops.Tests.Unit.Collaboration.SimulatedSites;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;

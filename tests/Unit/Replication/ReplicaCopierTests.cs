@@ -6,7 +6,7 @@ using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
-using Cheops.Store.Contents;
+using Cheops.Tests.Twins;
 using Cheops.Tests.Unit.Collaboration;
 using Microsoft.Extensions.Time.Testing;
 

@@ -5,6 +5,7 @@ using Cheops.Agent.Replication.Index;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Store.Table;
+using Cheops.Tests.Twins;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Cheops.Tests.Unit.Replication;

@@ -4,7 +4,7 @@ using Cheops.Agent.Hosting;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Operations;
-using Cheops.Store.Table;
+using Cheops.Tests.Twins;
 
 namespace Cheops.Tests.Unit.Replication;
 

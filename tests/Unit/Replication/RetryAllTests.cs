@@ -5,7 +5,7 @@ using Cheops.Agent.Api;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Profiles;
 using Cheops.Proto.Operations;
-using Cheops.Store.Bodies;
+using Cheops.Tests.Twins;
 using Cheops.Tests.Unit.Collaboration;
 using Cheops.Tests.Unit.Replication.Copies;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Identity;
-using Cheops.Store.Bodies;
+using Cheops.Tests.Twins;
 using Cheops.Tests.Unit.Collaboration;
 
 namespace Cheops.Tests.Unit.Replication;

@@ -18,9 +18,8 @@ using Cheops.Agent.Transport;
 using Cheops.Proto.Operations;
 using Cheops.Raft;
 using Cheops.Raft.Simulated;
-using Cheops.Store.Contents;
 using Cheops.Store.Log;
-using Cheops.Store.Table;
+using Cheops.Tests.Twins;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Cheops.Tests.Unit.Replication;

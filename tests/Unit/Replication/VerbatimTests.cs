@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using Cheops.Agent.Api;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Identity;
-using Cheops.Store.Bodies;
+using Cheops.Tests.Twins;
 using Cheops.Tests.Unit.Collaboration;
 using static Cheops.Tests.Unit.Replication.SimulatedRegistry;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;

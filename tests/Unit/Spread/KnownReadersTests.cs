@@ -2,7 +2,7 @@ using System.Text;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Mesh;
-using Cheops.Store.Bodies;
+using Cheops.Tests.Twins;
 using Cheops.Tests.Unit.Collaboration;
 using static Cheops.Tests.Unit.Collaboration.SimulatedSites;
 

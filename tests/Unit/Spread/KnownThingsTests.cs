@@ -5,7 +5,7 @@ using Cheops.Agent.Hosting;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Spread.Known;
 using Cheops.Store;
-using Cheops.Store.Bodies;
+using Cheops.Tests.Twins;
 using Cheops.Tests.Unit.Collaboration;
 using static Cheops.Tests.Unit.Collaboration.SimulatedSites;
 

@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Profiles;
-using Cheops.Store.Bodies;
+using Cheops.Tests.Twins;
 using Cheops.Tests.Unit.Collaboration;
 
 namespace Cheops.Tests.Unit.Spread;

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Profiles;
-using Cheops.Store.Bodies;
+using Cheops.Tests.Twins;
 using Cheops.Tests.Unit.Collaboration;
 using Cheops.Tests.Unit.Spread.Merging;
 using static Cheops.Tests.Unit.Collaboration.SimulatedSites;

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 using Cheops.Agent.Hosting;
-using Cheops.Store.Bodies;
+using Cheops.Tests.Twins;
 using Cheops.Tests.Unit.Collaboration;
 
 namespace Cheops.Tests.Unit.Replication.Copies;

@@ -6,7 +6,7 @@ using Cheops.Agent.Api;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Profiles;
 using Cheops.Proto;
-using Cheops.Store.Bodies;
+using Cheops.Tests.Twins;
 using Cheops.Tests.Unit.Collaboration;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 

@@ -1,5 +1,5 @@
 using Cheops.Agent.Hosting;
-using Cheops.Store.Bodies;
+using Cheops.Tests.Twins;
 using Cheops.Tests.Unit.Collaboration;
 
 namespace Cheops.Tests.Unit.Replication.Copies;

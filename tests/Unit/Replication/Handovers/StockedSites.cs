@@ -4,7 +4,7 @@ using System.Text.Json.Nodes;
 using Cheops.Agent.Api;
 using Cheops.Agent.Hosting;
 using Cheops.Proto.Scopes;
-using Cheops.Store.Bodies;
+using Cheops.Tests.Twins;
 using Cheops.Tests.Unit.Collaboration;
 using Cheops.Tests.Unit.Replication.Copies;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;

@@ -6,6 +6,7 @@ using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Merging.Sync;
 using Cheops.Proto.Operations;
 using Cheops.Store.Log;
+using Cheops.Tests.Twins;
 
 namespace Cheops.Tests.Unit.Replication.Merging;
 

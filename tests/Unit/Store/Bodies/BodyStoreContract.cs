@@ -1,5 +1,6 @@
 using Cheops.Proto;
 using Cheops.Store.Bodies;
+using Cheops.Tests.Twins;
 using CsCheck;
 
 namespace Cheops.Tests.Unit.Store.Bodies;

@@ -1,4 +1,5 @@
 using Cheops.Store.Contents;
+using Cheops.Tests.Twins;
 
 namespace Cheops.Tests.Unit.Store.Contents;
 

@@ -1,6 +1,7 @@
 using Cheops.Proto;
 using Cheops.Store.Log;
 using Cheops.Store.Log.Segments;
+using Cheops.Tests.Twins;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Cheops.Tests.Unit.Store.Log;

@@ -1,5 +1,6 @@
 using Cheops.Proto.Operations;
 using Cheops.Store.Log;
+using Cheops.Tests.Twins;
 using CsCheck;
 
 namespace Cheops.Tests.Unit.Store.Log;

@@ -1,4 +1,5 @@
 using Cheops.Store.Log;
+using Cheops.Tests.Twins;
 
 namespace Cheops.Tests.Unit.Store.Log;
 

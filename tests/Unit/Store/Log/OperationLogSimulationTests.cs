@@ -1,7 +1,7 @@
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Store.Log;
-using Cheops.Store.Log.Segments;
+using Cheops.Tests.Twins;
 using CsCheck;
 using Microsoft.Extensions.Time.Testing;
 

@@ -1,4 +1,5 @@
 using Cheops.Store.Log.Segments;
+using Cheops.Tests.Twins;
 using CsCheck;
 
 namespace Cheops.Tests.Unit.Store.Log;

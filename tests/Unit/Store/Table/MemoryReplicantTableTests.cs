@@ -1,4 +1,5 @@
 using Cheops.Store.Table;
+using Cheops.Tests.Twins;
 
 namespace Cheops.Tests.Unit.Store.Table;
 

@@ -1,5 +1,6 @@
 using Cheops.Store.Log.Segments;
 using Cheops.Store.Table;
+using Cheops.Tests.Twins;
 
 namespace Cheops.Tests.Unit.Store.Table;
 

@@ -1,6 +1,7 @@
 using Cheops.Proto;
+using Cheops.Store.Contents;
 
-namespace Cheops.Store.Contents;
+namespace Cheops.Tests.Twins;
 
 /// <summary>The in-memory twin of <see cref="FileContentStore"/>, with faults to order.</summary>
 /// <param name="time">Tells when bodies are completed and opened.</param>
@@ -50,7 +51,8 @@ public sealed class MemoryContentStore(TimeProvider time) : IContentStore
     /// <inheritdoc/>
     public ContentWriter Resume(ContentHash hash, long size)
     {
-        if (size is < 0 or > Bounds.ContentSizeMax) throw new ContentException(ContentError.TooLarge, $"a body has at most {Bounds.ContentSizeMax} bytes, not {size}");
+        if (size is < 0 or > Bounds.ContentSizeMax)
+            throw new ContentException(ContentError.TooLarge, $"a body has at most {Bounds.ContentSizeMax} bytes, not {size}");
         lock (_gate)
         {
             if (!_busy.Add(hash)) throw new ContentException(ContentError.Busy, $"the body {hash} is being received already");
@@ -102,7 +104,8 @@ public sealed class MemoryContentStore(TimeProvider time) : IContentStore
     /// <inheritdoc/>
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
-    private sealed class Writer(MemoryContentStore store, ContentHash? promised, long sizeMax, MemoryStream bytes, bool isWhole) : ContentWriter
+    private sealed class Writer(MemoryContentStore store, ContentHash? promised, long sizeMax, MemoryStream bytes, bool isWhole)
+        : ContentWriter
     {
         private bool _isOver;
         private bool _isDisposed;
@@ -113,7 +116,8 @@ public sealed class MemoryContentStore(TimeProvider time) : IContentStore
         {
             cancellation.ThrowIfCancellationRequested();
             ObjectDisposedException.ThrowIf(_isDisposed || _isOver, this);
-            if (bytes.Length + data.Length > sizeMax) throw new ContentException(ContentError.TooLarge, $"the body is longer than {sizeMax} bytes");
+            if (bytes.Length + data.Length > sizeMax)
+                throw new ContentException(ContentError.TooLarge, $"the body is longer than {sizeMax} bytes");
             lock (store._gate)
             {
                 ThrowIfBroken(store.FailWrites);
@@ -150,7 +154,8 @@ public sealed class MemoryContentStore(TimeProvider time) : IContentStore
         private void Refuse(ContentHash expected, ContentHash hash)
         {
             store._used -= bytes.Length;
-            throw new ContentException(ContentError.WrongHash, $"the {bytes.Length} bytes received for the body {expected} have the hash {hash}");
+            throw new ContentException(
+                ContentError.WrongHash, $"the {bytes.Length} bytes received for the body {expected} have the hash {hash}");
         }
 
         public override ValueTask DisposeAsync()

@@ -1,7 +1,8 @@
 using Cheops.Proto;
 using Cheops.Proto.Operations;
+using Cheops.Store.Log;
 
-namespace Cheops.Store.Log;
+namespace Cheops.Tests.Twins;
 
 /// <summary>
 /// The in-memory twin of <see cref="FasterOperationLog"/>, for simulating whole agents: nothing of it depends on threads
@@ -102,7 +103,8 @@ public sealed class MemoryOperationLog(bool syncsByItself = true) : IOperationLo
     }
 
     /// <inheritdoc/>
-    public ValueTask<long> AppendAsync(LogRecord record, CancellationToken cancellation = default) => AppendAsync(record, RoomFor.Record, cancellation);
+    public ValueTask<long> AppendAsync(LogRecord record, CancellationToken cancellation = default) =>
+        AppendAsync(record, RoomFor.Record, cancellation);
 
     /// <inheritdoc/>
     public ValueTask<long> AppendAsync(LogRecord record, RoomFor room, CancellationToken cancellation = default)
@@ -118,7 +120,8 @@ public sealed class MemoryOperationLog(bool syncsByItself = true) : IOperationLo
         lock (_gate)
         {
             ThrowIfFailed();
-            if (_bytes + record.Size + LeftBy(room) > Capacity) throw new OperationLogException(OperationLogError.Full, "the simulated disk is full");
+            if (_bytes + record.Size + LeftBy(room) > Capacity)
+                throw new OperationLogException(OperationLogError.Full, "the simulated disk is full");
             position = Tail;
             _records.Add(position, record with { Sequence = _nextSequence++, Payload = record.Payload.ToArray() });
             _bytes += record.Size;

@@ -1,4 +1,6 @@
-namespace Cheops.Store.Log.Segments;
+using Cheops.Store.Log.Segments;
+
+namespace Cheops.Tests.Twins;
 
 /// <summary>
 /// The in-memory twin of <see cref="DiskSegmentFiles"/>: a disk that loses what was not synced, tears writes at sectors,

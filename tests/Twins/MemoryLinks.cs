@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Cheops.Agent.Mesh.Protocol;
 
-namespace Cheops.Agent.Mesh.Node;
+namespace Cheops.Tests.Twins;
 
 /// <summary>What the way from one site to another is like. May be changed at any time.</summary>
 internal sealed class MemoryLinkConditions

@@ -1,4 +1,6 @@
-namespace Cheops.Store.Bodies;
+using Cheops.Store.Bodies;
+
+namespace Cheops.Tests.Twins;
 
 /// <summary>The in-memory twin of <see cref="FileBodyStore"/>, with faults to order.</summary>
 /// <param name="capacity">Bytes of all bodies together; past it a body is refused as on a full disk.</param>

@@ -1,8 +1,9 @@
 using System.Buffers;
 using System.Collections.Immutable;
 using Cheops.Proto;
+using Cheops.Store.Table;
 
-namespace Cheops.Store.Table;
+namespace Cheops.Tests.Twins;
 
 /// <summary>
 /// The in-memory twin of <see cref="FasterReplicantTable"/>, for simulating whole agents: nothing of it depends on threads
