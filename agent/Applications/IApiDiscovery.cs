@@ -1,5 +1,3 @@
-using Cheops.Agent.Translation.Json;
-
 namespace Cheops.Agent.Applications;
 
 /// <summary>
@@ -16,9 +14,6 @@ public interface IApiDiscovery
     /// <param name="read">Sends a GET to the service; null when it does not respond.</param>
     Task<string?> FindServedAsync(string collection, Range version, Func<string, Task<ServiceResponse?>> read);
 
-    /// <summary>
-    /// The target whose GET shows whether a collection's kind is served yet; null for a kind that is served from the service's start.
-    /// <paramref name="guard"/> is the kind's <c>guard</c>.
-    /// </summary>
-    string? KindProbe(string collection, FieldPath? guard);
+    /// <summary>The target whose GET shows whether a collection's kind is served yet.</summary>
+    string KindProbe(string collection);
 }

@@ -27,13 +27,12 @@ public interface IWriteRules
     byte[]? DeleteBody(FieldPath guard, string target, string identity);
 
     /// <summary>
-    /// The name of the dry-run option, if the service ignores it in the query of a DELETE with a body; else null.
-    /// <paramref name="deletionGuard"/> is the kind's <c>deletionGuard</c>.
+    /// The name of the dry-run option that the service ignores in the query of a DELETE with options in its body; null for none.
     /// </summary>
-    string? DryRunOptionIgnoredInQuery(FieldPath? deletionGuard);
+    string? DryRunOptionIgnoredInQuery { get; }
 
-    /// <summary>The JSON by which the service confirms a deletion of a kind with this guard; null where a 204 does.</summary>
-    byte[]? DeletionConfirmed(FieldPath? deletionGuard) => null;
+    /// <summary>The JSON by which the service confirms the deletion of a kind that it deletes with bodies; null where a 204 does.</summary>
+    byte[]? DeletionConfirmed() => null;
 
     /// <summary>The version that a resource has, or that a change demands of it, where no profile names one; empty for none.</summary>
     string VersionIn(ReadOnlySpan<byte> body) => "";

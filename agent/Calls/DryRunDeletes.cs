@@ -22,7 +22,7 @@ internal static class DryRunDeletes
     public static string? IgnoredOptionOf(in PlannedRequest request) =>
         request.Exchange.Request is { Method: HttpMethod.Delete, Framing: not BodyFraming.None }
         && (request.Workflow is not null || request.Replicate || request.Exchange.Origin.Link is not null)
-        && KindOf(request) is { } kind && kind.Rules.Writes.DryRunOptionIgnoredInQuery(kind.DeletionGuard) is { } option
+        && KindOf(request) is { Traits.DeletesWithBodies: true } kind && kind.Rules.Writes.DryRunOptionIgnoredInQuery is { } option
         && RequestMarks.AnyIn(kind, Encoding.ASCII.GetString(TargetParts.QueryOf(request.Exchange.Target)))
             ? option
             : null;

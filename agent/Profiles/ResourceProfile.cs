@@ -129,6 +129,9 @@ public sealed record ResourceProfile
     /// <summary>The same field of the body of a DELETE.</summary>
     public FieldPath? DeletionGuard { get; init; }
 
+    /// <summary>How its service treats it. Code that adds no precondition asks for a trait, and not for <see cref="Guard"/>.</summary>
+    public KindTraits Traits => KindTraits.Of(Guard is not null, DeletionGuard is not null);
+
     /// <summary>Where a change names the revision that it replaces; null where the profile does not say.</summary>
     public RevisionProfile? Revision { get; init; }
 

@@ -25,13 +25,9 @@ internal sealed class KubernetesDiscovery : IApiDiscovery
         var other = before + preferred + after;
         return await IsServedAsync(other) ? other : null;
 
-        async Task<bool> IsServedAsync(string path) => (await read(ProbeOf(path)))?.Status != 404;
+        async Task<bool> IsServedAsync(string path) => (await read(KindProbe(path)))?.Status != 404;
     }
 
-    /// <summary>
-    /// A starting API server responds with 404 for kinds that it has not loaded yet. A kind with a guard is taken to be Kubernetes'.
-    /// </summary>
-    public string? KindProbe(string collection, FieldPath? guard) => guard is null ? null : ProbeOf(collection);
-
-    private static string ProbeOf(string collection) => $"{collection}?limit=1";
+    /// <summary>A starting API server responds with 404 for kinds that it has not loaded yet.</summary>
+    public string KindProbe(string collection) => $"{collection}?limit=1";
 }

@@ -53,14 +53,11 @@ internal sealed class KubernetesWrites(IWriteRules others) : IWriteRules
         return Encoding.UTF8.GetBytes(options.ToString());
     }
 
-    /// <summary>
-    /// A kind with a precondition in the body of its DELETE is taken to use <c>DeleteOptions</c>, which replace the query.
-    /// </summary>
-    public string? DryRunOptionIgnoredInQuery(FieldPath? deletionGuard) => deletionGuard is null ? null : "dryRun";
+    /// <summary><c>DeleteOptions</c> in a body replace the query.</summary>
+    public string? DryRunOptionIgnoredInQuery => "dryRun";
 
     /// <summary>kubectl fails without a body.</summary>
-    public byte[]? DeletionConfirmed(FieldPath? deletionGuard) =>
-        deletionGuard is null ? null : """{"kind":"Status","apiVersion":"v1","metadata":{},"status":"Success"}"""u8.ToArray();
+    public byte[]? DeletionConfirmed() => """{"kind":"Status","apiVersion":"v1","metadata":{},"status":"Success"}"""u8.ToArray();
 
     /// <inheritdoc/>
     public bool IsAlreadyExists(string errorBody) =>

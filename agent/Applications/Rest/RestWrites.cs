@@ -33,7 +33,7 @@ internal sealed class RestWrites : IWriteRules
     public byte[]? DeleteBody(FieldPath guard, string target, string identity) => null;
 
     /// <inheritdoc/>
-    public string? DryRunOptionIgnoredInQuery(FieldPath? deletionGuard) => null;
+    public string? DryRunOptionIgnoredInQuery => null;
 
     /// <inheritdoc/>
     public bool IsAlreadyExists(string errorBody) => false;

@@ -3,12 +3,13 @@ using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using Cheops.Agent.Api;
+using Cheops.Agent.Replication.Documents;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Merging;
-using Cheops.Agent.Replication.Merging.Documents;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Status;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Text;
 using Cheops.Proto;
 

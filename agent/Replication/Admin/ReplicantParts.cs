@@ -1,7 +1,7 @@
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
-using Cheops.Agent.Translation.Resources;
+using Cheops.Agent.Translation.Json;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Admin;
@@ -16,7 +16,7 @@ internal sealed class ReplicantParts(ReplicationContext context, ResourceIndex i
         foreach (var part in context.ResourceOf(original.Record)?.Copy.Parts ?? [])
         {
             if (context.ResourceOf(key, part.Resource) is not { Item: { Variables: ["id"] } item }) continue;
-            foreach (var id in original.Content.ElementsOf(part).Select(element => ResourceContent.TextOf(element["id"])))
+            foreach (var id in original.Content.ElementsOf(part).Select(element => JsonTree.TextOf(element["id"])))
                 yield return item.Text.Replace("{id}", Uri.EscapeDataString(id), StringComparison.Ordinal);
         }
     }

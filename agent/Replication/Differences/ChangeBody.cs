@@ -1,9 +1,10 @@
 using System.Text.Json.Nodes;
+using Cheops.Agent.Replication.Documents;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
-using Cheops.Agent.Replication.Merging.Documents;
 using Cheops.Agent.Replication.Model;
-using Cheops.Agent.Translation.Resources;
+using Cheops.Agent.Translation.Documents;
+using Cheops.Agent.Translation.Json;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Differences;
@@ -71,7 +72,7 @@ internal sealed class ChangeBody
 
     /// <summary>The request with another body.</summary>
     public Operation As(JsonNode body) =>
-        JsonNode.DeepEquals(body, _form.Body) ? _form.Request : _form.Request.WithBody(ResourceContent.BytesOf(body));
+        JsonNode.DeepEquals(body, _form.Body) ? _form.Request : _form.Request.WithBody(JsonTree.BytesOf(body));
 
     // A manifest resets what it omits, and nothing says how deep a service merges a patch.
     private bool MayChange(string path)

@@ -1,12 +1,14 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Replication.Documents;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
-using Cheops.Agent.Replication.Merging.Documents;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Agent.Translation.Changes;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
@@ -36,9 +38,9 @@ internal sealed class CommonWrites(DifferenceParts parts, DryRuns dryRuns) : IWr
                 : default;
     }
 
-    // Only a kind with a guard says who wrote its fields. Any other patch names only what its person wants changed.
+    // Only a record of writers shows which fields are the controllers'. Any other patch names only what its person wants changed.
     private bool Restates(WriteContext write) =>
-        write.Operation is var change && _context.ResourceOf(change) is { Guard: not null, Rules.Writes: var rules }
+        write.Operation is var change && _context.ResourceOf(change) is { Traits.RecordsWriters: true, Rules.Writes: var rules }
         && change.IsDeclarative()
         && (change.Method == "PUT" || rules.ResetsOmittedFields(change.MediaType())
             || write.Request.Profile.Apply?.IsBy(write.Request.Exchange.Request) == true
@@ -98,13 +100,9 @@ internal sealed class CommonWrites(DifferenceParts parts, DryRuns dryRuns) : IWr
     }
 
     // Whether the body was made from a read of this replica: it has the replica's identity, or else all its members.
-    private static bool IsCopy(RequestForm form, JsonObject replica)
-    {
-        if (form.Shape.Kind.Guard is not { } guard)
-            return form.Body is JsonObject sent && replica.Count > 1 && replica.All(member => sent.ContainsKey(member.Key));
-        return FieldValues.At(replica, guard.Segments.Aggregate("", FieldPointer.Member)) is ['"', _, .., '"'] identity
-            && form.Body!.ToJsonString().Contains(identity[1..^1], StringComparison.Ordinal);
-    }
+    private static bool IsCopy(RequestForm form, JsonObject replica) =>
+        Preconditions.RepeatsIdentity(form.Shape.Kind, form.Body!, replica)
+        ?? (form.Body is JsonObject sent && replica.Count > 1 && replica.All(member => sent.ContainsKey(member.Key)));
 
     // An own value that a body only repeats gives way to the common one.
     private static Operation WithCommon(RequestForm form, ChangeBody body, JsonObject replica, List<OwnField> fields, bool repeatsAll)

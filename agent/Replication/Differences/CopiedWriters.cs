@@ -13,7 +13,7 @@ internal sealed class CopiedWriters(DifferenceParts parts) : IReplicaVariant
     /// <inheritdoc/>
     public Task<AttemptResult> RunAsync(Attempt attempt, Func<Attempt, Task<AttemptResult>> run) =>
         attempt.Operation.Kind == OperationKind.Create && attempt.Operation.IsCopy()
-        && parts.Context.ResourceOf(attempt.Operation) is { Guard: not null }
+        && parts.Context.ResourceOf(attempt.Operation) is { Traits.RecordsWriters: true }
             ? CopyAsync(attempt, run)
             : run(attempt);
 

@@ -1,10 +1,10 @@
+using Cheops.Agent.Replication.Documents;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
-using Cheops.Agent.Replication.Merging.Documents;
-using Cheops.Agent.Replication.Merging.Steps;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Json;
 using Cheops.Proto;
 using Cheops.Proto.Operations;

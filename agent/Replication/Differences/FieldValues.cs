@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
+using Cheops.Agent.Replication.Documents;
 using Cheops.Agent.Replication.Index;
-using Cheops.Agent.Replication.Merging.Documents;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Json;
-using Cheops.Agent.Translation.Resources;
 
 namespace Cheops.Agent.Replication.Differences;
 
@@ -123,8 +123,8 @@ internal static class FieldValues
     /// <summary>The paths of what a site's controllers have written into its replica.</summary>
     public static List<string> OfControllers(DocumentShape shape, JsonObject replica)
     {
-        if (!shape.IsDescribed) return [];
-        ReadOnlyMemory<byte> whole = ResourceContent.BytesOf(replica);
+        if (!shape.Traits.RecordsWriters) return [];
+        ReadOnlyMemory<byte> whole = JsonTree.BytesOf(replica);
         var rest = shape.Kind.Rules.Resources.WithoutSiteWritten(whole);
         return !rest.Span.SequenceEqual(whole.Span) && shape.Read(JsonTree.TryParse(rest.Span)) is { } ofPeople
             && shape.Read(replica) is { } all

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
-using Cheops.Agent.Replication.Merging.Documents;
-using Cheops.Agent.Translation.Resources;
+using Cheops.Agent.Translation.Documents;
+using Cheops.Agent.Translation.Json;
 
 namespace Cheops.Agent.Replication.Differences;
 
@@ -15,8 +15,8 @@ internal static class JsonSteps
         foreach (var node in steps)
         {
             if (node is not JsonObject step) return null;
-            var (path, from) = (ResourceContent.TextOf(step["path"]), ResourceContent.TextOf(step["from"]));
-            var (verb, value) = (ResourceContent.TextOf(step["op"]), step["value"]);
+            var (path, from) = (JsonTree.TextOf(step["path"]), JsonTree.TextOf(step["from"]));
+            var (verb, value) = (JsonTree.TextOf(step["op"]), step["value"]);
             if (verb is "move" or "copy") value = At(edited, from);
             var isDone = verb switch
             {

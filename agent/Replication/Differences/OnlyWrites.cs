@@ -1,12 +1,14 @@
 using System.Text;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Replication.Documents;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
-using Cheops.Agent.Replication.Merging.Documents;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Support;
+using Cheops.Agent.Translation.Documents;
+using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
@@ -150,7 +152,7 @@ internal sealed class OnlyWrites(DifferenceParts parts, DifferenceCalls calls, P
         var (was, wanted) = (ResourceContent.Of("{}"u8), ResourceContent.Of("{}"u8));
         foreach (var part in form.Shape.Parts)
         {
-            if (part.Read is not null || ResourceContent.At(after, part.Elements!.Segments) is null) continue;
+            if (part.Read is not null || JsonTree.At(after, part.Elements!.Segments) is null) continue;
             was.AddElements(part, before.Json);
             wanted.AddElements(part, after);
             if (was.ElementsBeyond(wanted, part).Count + wanted.ElementsBeyond(was, part).Count > 0) return part.Name;

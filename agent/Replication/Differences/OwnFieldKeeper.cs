@@ -2,12 +2,13 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Documents;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
-using Cheops.Agent.Replication.Merging.Documents;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Proto.Operations;
@@ -39,7 +40,7 @@ internal sealed class OwnFieldKeeper(DifferenceParts parts) : IOwnFields, IRepli
     {
         if (!HasAny(key) || ResourceContent.Of(representation.Span) is not { IsJson: true } content) return representation;
         ToCommon(key, content);
-        return ResourceContent.BytesOf(content.Item);
+        return JsonTree.BytesOf(content.Item);
     }
 
     /// <inheritdoc/>

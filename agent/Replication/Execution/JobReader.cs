@@ -45,8 +45,9 @@ internal sealed class JobReader(ReplicationContext context, LocalInstance instan
     /// <summary>Whether the service serves the operation's kind of resource. A starting service may not know all kinds yet.</summary>
     public async Task<bool> IsKindServedAsync(Operation operation, CancellationToken cancellation)
     {
+        if (context.ResourceOf(operation) is not { Traits.MayBeServedLate: true }) return true;
         var collection = operation.Replicant.ItemPath("x")[..^2];
-        return context.RulesOf(operation).Discovery?.KindProbe(collection, context.ResourceOf(operation)?.Guard) is not { } probe
+        return context.RulesOf(operation).Discovery?.KindProbe(collection) is not { } probe
             || (await ReadAsync(operation, probe, cancellation)).Response is { Status: 200 or 403 };
     }
 

@@ -27,7 +27,8 @@ internal sealed class OutcomeBuilder(ReplicationContext context, ReplicaIds ids,
             return await CreatedAsync(job, response, ids.LocalIdIn(job.Operation, response));
         var outcome = Done(job, response.Status, localId, response);
         if (isLost && job.Operation is { Kind: OperationKind.Delete } deletion
-            && context.RulesOf(deletion).Writes.DeletionConfirmed(context.ResourceOf(deletion)?.DeletionGuard) is { } body)
+            && context.ResourceOf(deletion) is { Traits.DeletesWithBodies: true }
+            && context.RulesOf(deletion).Writes.DeletionConfirmed() is { } body)
         {
             outcome = outcome with { Response = new(200, "Content-Type: application/json\r\n"u8.ToArray(), body) };
         }

@@ -86,8 +86,7 @@ internal sealed class ReplicaIdentityCheck(
         if (job.Replicant is null && job.Decides) return new(MayRevive(operation) ? Deleted : IdentityCheckResult.Here);
         if (!hasReplica) return new(new IdentityCheckResult(ReplicaPresence.Absent, HasNoReplica));
 
-        // With a guard the service itself refuses to revive it.
-        if (job.Replicant!.IsTerminating && context.ResourceOf(operation)?.Guard is null && MayRevive(operation))
+        if (job.Replicant!.IsTerminating && context.ResourceOf(operation) is not { Traits.RefusesRevival: true } && MayRevive(operation))
             return new(CheckTerminatingAsync(attempt));
 
         return job.Replicant.AddressAt(_site) is { IsUncertain: true } address && job.View.Sites.Length > 1

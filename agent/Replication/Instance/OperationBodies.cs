@@ -28,11 +28,11 @@ internal static class OperationBodies
     /// <summary>
     /// The kind whose fields the body has. Null for a part below the item, whose fields may only have the same names as the item's.
     /// </summary>
-    /// <remarks>A part is the item in another form if the profile says so, takes the item's guard, or has the item's id.</remarks>
+    /// <remarks>A part is the item in another form if the profile or the kind's traits say so, or if it has the item's id.</remarks>
     public static ResourceProfile? KindOfBody(this ReplicationContext context, Operation operation)
     {
         var resource = context.ResourceOf(operation);
-        if (resource is null or { Guard: not null } || operation.Kind == OperationKind.Create) return resource;
+        if (resource is null or { Traits.ActionsHaveItemFields: true } || operation.Kind == OperationKind.Create) return resource;
         var match = context.ProfileOf(operation.Replicant).Paths.Match(Encoding.ASCII.GetBytes(operation.Target.Split('?')[0]));
         if (match.Kind != PathKind.Action || OperationRules.HasItemFields(match)) return resource;
         var ids = resource.Id is { } id ? [id] : resource.Rules.Fields.Ids;

@@ -63,7 +63,7 @@ internal sealed class ReplicaContents(ReplicationContext context, ReplicaReader 
         var identity = record?.Identities.GetValueOrDefault(context.Site, "").Split('\n') ?? [];
         var user = resource.Sameness.IndexOf(field) is >= 0 and var at && identity.Length > Math.Max(at, 1)
             ? identity[at]
-            : ResourceContent.TextOf(ResourceContent.At(wanted?.Item, field.Segments));
+            : JsonTree.TextOf(JsonTree.At(wanted?.Item, field.Segments));
         return user.Length == 0 ? "" : $"?{field.Segments[^1]}={Uri.EscapeDataString(user)}";
     }
 
@@ -145,7 +145,7 @@ internal sealed class ReplicaContents(ReplicationContext context, ReplicaReader 
     /// <summary>The fields in which a service seems to count the writes of a resource.</summary>
     public static IEnumerable<FieldPath> CountersIn(ResourceProfile resource, ResourceContent content) =>
         from member in content.Item
-        where resource.Guard is null && member.Value?.GetValueKind() == JsonValueKind.Number
+        where !resource.Traits.NamesAllSiteFields && member.Value?.GetValueKind() == JsonValueKind.Number
         where member.Key.TrimStart('_') is "version" or "revision" or "rev" or "generation"
         select new FieldPath(member.Key, [member.Key]);
 
@@ -163,7 +163,7 @@ internal sealed class ReplicaContents(ReplicationContext context, ReplicaReader 
         }
 
         bool Ends(string id, JsonNode? value) =>
-            value is JsonValue && record.Key.ItemPath(id).EndsWith($"/{ResourceContent.TextOf(value)}", StringComparison.Ordinal);
+            value is JsonValue && record.Key.ItemPath(id).EndsWith($"/{JsonTree.TextOf(value)}", StringComparison.Ordinal);
     }
 
     // Null when the part is read. A part that the service does not know has no elements.

@@ -10,6 +10,7 @@ using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Ids;
+using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
@@ -191,9 +192,9 @@ internal sealed class ReplicaCopier(
         }
 
         // The service takes the project from the credential, and would refuse it in the body.
-        if (resource.Project is { } field && ResourceContent.At(original.Content.Item, field.Segments) is { } project)
-            create = create.AsCopy(Uri.EscapeDataString(ResourceContent.TextOf(project)));
-        return create.WithBody(ResourceContent.BytesOf(original.Content.Select(resource.Copy.Fields)));
+        if (resource.Project is { } field && JsonTree.At(original.Content.Item, field.Segments) is { } project)
+            create = create.AsCopy(Uri.EscapeDataString(JsonTree.TextOf(project)));
+        return create.WithBody(JsonTree.BytesOf(original.Content.Select(resource.Copy.Fields)));
     }
 
     /// <summary>The operation that brings replicas to an original's content (<see cref="OperationHeaders.IsRepair"/>).</summary>
@@ -254,7 +255,7 @@ internal sealed class ReplicaCopier(
         var root = original.Content.Item.DeepClone().AsObject();
 
         // In such a document an 'etag' is the user's too, unless the response has it as its own.
-        var tag = ResourceContent.TextOf(root["etag"]).Trim('"');
+        var tag = JsonTree.TextOf(root["etag"]).Trim('"');
         var isUsers = name is not null && !original.Read!.Reply.Response!.Header("ETag").Contains($"\"{tag}\"", StringComparison.Ordinal);
         if (resource?.Revision is null) OwnValues.RemoveRevisions(root, but: isUsers ? "etag" : "");
         if (resource?.IdChosenBy != IdChooser.Client)
@@ -262,11 +263,11 @@ internal sealed class ReplicaCopier(
             var holder = resource?.Id is { Segments.Length: 2 } path && root[path.Segments[0]] is JsonObject inner ? inner : root;
             foreach (var id in resource?.Id is { } declared ? [declared.Segments[^1]] : IdNames)
             {
-                if (name is null || ResourceContent.TextOf(holder[id]) == name) holder.Remove(id);
+                if (name is null || JsonTree.TextOf(holder[id]) == name) holder.Remove(id);
             }
         }
 
-        return ResourceContent.BytesOf(root);
+        return JsonTree.BytesOf(root);
     }
 
     private static string MediaTypeOf(BufferedResponse response) =>

@@ -50,9 +50,8 @@ internal static class RevisionRules
     /// <summary>The members of <c>revision</c> that a change seems to need, and that its profile lacks; empty for none.</summary>
     public static string LackedRevision(this ReplicationContext context, Operation operation)
     {
-        // A service with a guard has its version among the site-specific fields.
         var resource = context.ResourceOf(operation);
-        if (resource?.Guard is not null || context.RevisionIn(operation) is not null) return "";
+        if (resource is { Traits.HasVersionInBody: true } || context.RevisionIn(operation) is not null) return "";
         var body = context.HasRevisionFields(operation) ? JsonTree.TryParse(operation.Body.Span) as JsonObject : null;
         var fields = body?.Select(static member => member.Key).Except(resource?.SiteSpecific.Select(static field => field.Text) ?? []);
         var parameters = operation.Target.Split('?', 2) is [_, var query] ? query.Split('&').Select(Forms.NameOf) : [];
@@ -78,7 +77,7 @@ internal static class RevisionRules
             ? refusal.Status == 428 || (refusal.Status == 409 && lacking.Contains("rev", StringComparison.OrdinalIgnoreCase))
             : refusal.Status is 409 or 412 or 428 || (refusal.Status is 404 or 410 && operation.Kind == OperationKind.Delete);
         var resource = context.ResourceOf(operation);
-        if (!isOfRevision || resource?.Guard is not null) return null;
+        if (!isOfRevision || resource is { Traits.HasVersionInBody: true }) return null;
 
         var message = ResponseText.MessageIn(Excerpts.Of(refusal)).Trim();
         var kind = resource is null or { Collection.IsConvention: true } ? "" : $" for {resource.Name}";

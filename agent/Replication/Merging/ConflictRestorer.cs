@@ -2,14 +2,14 @@ using System.Text.Json.Nodes;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Bodies;
+using Cheops.Agent.Replication.Documents;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
-using Cheops.Agent.Replication.Merging.Documents;
 using Cheops.Agent.Replication.Merging.Records;
-using Cheops.Agent.Replication.Merging.Steps;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Changes;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Agent.Translation.Text;
@@ -121,7 +121,7 @@ internal sealed class ConflictRestorer(ProtocolParts parts, ReplicaDocuments doc
     // A service that chooses ids gives a new one. Some never take a UUID again that they have had.
     private Operation CreateOf(ReplicantRecord former, JsonObject document)
     {
-        var (kind, key, content) = (parts.Context.ResourceOf(former), former.Key, ResourceContent.Of(ResourceContent.BytesOf(document)));
+        var (kind, key, content) = (parts.Context.ResourceOf(former), former.Key, ResourceContent.Of(JsonTree.BytesOf(document)));
         var read = new ContentRead(new(ReplyKind.Responded, new BufferedResponse(200, default, default), ""), key) { Content = content };
         var original = new Original(parts.Instance.Contents.AsCopy(documents.AsOperator(former)), former, read);
         var create = parts.Instance.Copier.CreateOf(original);

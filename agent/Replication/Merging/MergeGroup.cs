@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Replication.Documents;
 using Cheops.Agent.Replication.Execution;
-using Cheops.Agent.Replication.Merging.Documents;
 using Cheops.Agent.Replication.Merging.Moves;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Steps;

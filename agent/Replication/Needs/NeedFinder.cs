@@ -137,7 +137,7 @@ internal sealed class NeedFinder(
 
         // Where a kind's objects say who wrote what, sites differ on purpose.
         ResourceContent? content = null;
-        if (found is { Shown: not null, IsNameTaken: false, Need.Kind.Guard: null } && IsAlwaysAsked(found.Need)
+        if (found is { Shown: not null, IsNameTaken: false, Need.Kind.Traits.RecordsWriters: false } && IsAlwaysAsked(found.Need)
             && (found.Record is null || sites.Any(site => checks.LastAt(found.Key, site) is { IsWrong: true })))
         {
             var id = found.Record?.LocalIds.GetValueOrDefault(context.Site) ?? found.Key.MetaId;

@@ -30,7 +30,7 @@ internal sealed class ReplicaComparer(
     /// <param name="head">Supplies the replicant and the user.</param>
     /// <param name="wanted">Another site's content, with meta-ids; null to look only whether the resource is there.</param>
     public Task<ReplicaObservation> CompareAsync(Operation head, ResourceContent? wanted) =>
-        CompareAsync(head.WithBody(ResourceContent.BytesOf(wanted?.Item ?? [])), null, wanted);
+        CompareAsync(head.WithBody(JsonTree.BytesOf(wanted?.Item ?? [])), null, wanted);
 
     private async Task<ReplicaObservation> CompareAsync(Operation described, Comparison? comparison, ResourceContent? wanted)
     {

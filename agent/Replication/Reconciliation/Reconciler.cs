@@ -275,7 +275,7 @@ internal sealed class Reconciler(
         Original original, Principal principal, ImmutableArray<string> sites, bool isPatient, CommandProgress? progress = null)
     {
         progress?.Enter(Phase.Comparing, [.. sites]);
-        var described = As(principal, instance.Copier.CreateOf(original)).WithBody(ResourceContent.BytesOf(original.Content.Item));
+        var described = As(principal, instance.Copier.CreateOf(original)).WithBody(JsonTree.BytesOf(original.Content.Item));
         described = described with { Replicant = original.Read!.Key };
         var question = new ContentProbe(described, Comparison.Whole, original.Content) { IsPatient = isPatient };
         return probe.ObserveAsync(question with { IsUnlimited = progress?.IsUnlimited == true }, sites);

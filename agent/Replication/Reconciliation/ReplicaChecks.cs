@@ -6,6 +6,7 @@ using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Support;
+using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Proto;
 using Cheops.Proto.Http;
@@ -231,7 +232,7 @@ internal sealed class ReplicaChecks(ReplicationContext context, GroupRegistry gr
             return (exists with { Described = reader }, null);
 
         // Released agents take each site's own values for differences, so they compare only what clients name and write.
-        var item = ResourceContent.BytesOf(content.Item);
+        var item = JsonTree.BytesOf(content.Item);
         if (AdoptedRecord.IsNamedByClients(resource, record.Key.MetaId) && resource is not { Copy.Headers.Length: > 0 })
             reader = reader with { Body = context.RulesOf(reader).Resources.WithoutControllerFields(item, item) };
         return (new(reader, Comparison.GivenFields, content), null);

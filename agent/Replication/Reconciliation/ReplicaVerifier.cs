@@ -7,6 +7,7 @@ using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Support;
+using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Proto.Http;
 using Cheops.Proto.Operations;
@@ -130,7 +131,7 @@ internal sealed class ReplicaVerifier
         if (own?.Content is { } content)
         {
             if (own.IsOtherThan(record, Site)) return NoReplica("another resource has the replica's id there");
-            var described = (reader with { Replicant = own.Key }).WithBody(ResourceContent.BytesOf(content.Item));
+            var described = (reader with { Replicant = own.Key }).WithBody(JsonTree.BytesOf(content.Item));
             var holders = group.RemainingSites.Where(site => site != Site && record.LocalIds.ContainsKey(site));
             others = await _probe.ObserveAsync(new ContentProbe(described, Comparison.Whole, content) { IsPatient = true }, holders);
 

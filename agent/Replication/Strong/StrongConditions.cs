@@ -98,7 +98,7 @@ internal sealed class StrongConditions(ReplicationContext context, CurrentReplic
     }
 
     private bool MayNameRevision(Operation operation) => context.RevisionIn(operation) is not null
-        || (context.ResourceOf(operation)?.Guard is not null
+        || (context.ResourceOf(operation) is { Traits.HasVersionInBody: true }
             && (!operation.BodyHash.IsEmpty || context.RulesOf(operation).Writes.VersionIn(operation.Body.Span).Length > 0));
 
     // Empty unless the revision is the replica's. No barrier is needed: a version that is outdated already is refused in the log.

@@ -68,6 +68,14 @@ public static class Preconditions
         }
     }
 
+    /// <summary>Whether a body has the value of a replica's precondition field anywhere; null for a kind without such a field.</summary>
+    public static bool? RepeatsIdentity(ResourceProfile resource, JsonNode body, JsonObject replica)
+    {
+        if (resource.Guard is not { } field) return null;
+        return JsonTree.At(replica, field.Segments)?.ToJsonString() is ['"', _, .., '"'] identity
+            && body.ToJsonString().Contains(identity[1..^1], StringComparison.Ordinal);
+    }
+
     private static byte[] WithTest(FieldPath field, ReadOnlySpan<byte> rest, string identity)
     {
         var (path, value) = (JsonEncodedText.Encode(JsonPatchEdit.PointerTo(field)), JsonEncodedText.Encode(identity));

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 
@@ -37,6 +38,16 @@ internal static class JsonTree
             return null;
         }
     }
+
+    /// <summary>The value at a path of member names; null when it is absent.</summary>
+    public static JsonNode? At(JsonNode? node, IEnumerable<string> names) =>
+        names.Aggregate(node, static (holder, name) => (holder as JsonObject)?[name]);
+
+    /// <summary>A string's text, or any other value as it is written; empty for none.</summary>
+    public static string TextOf(JsonNode? value) =>
+        value is null ? "" : value.GetValueKind() == JsonValueKind.String ? value.GetValue<string>() : value.ToJsonString();
+
+    public static byte[] BytesOf(JsonNode node) => Encoding.UTF8.GetBytes(node.ToJsonString());
 
     /// <summary>A node's value as an integer; null for any other node.</summary>
     public static long? NumberIn(JsonNode? value) =>

@@ -61,10 +61,10 @@ internal sealed class ContentComparison
     private bool IsCompared => _resource.Copy.Refused.Length == 0 && (_isNamed || (_resource.Rest is null && _own.IsJson));
 
     private static ImmutableArray<string> FieldDifferences(JsonObject one, JsonObject other) =>
-        ResourceDiff.Differences(null, ResourceContent.BytesOf(one), ResourceContent.BytesOf(other), isWhole: true) ?? [];
+        ResourceDiff.Differences(null, JsonTree.BytesOf(one), JsonTree.BytesOf(other), isWhole: true) ?? [];
 
     private static bool HasFailed(ResourceContent content, RestProfile rest) =>
-        rest.Failed.Contains(ResourceContent.TextOf(ResourceContent.At(content.Item, rest.Status.Segments)));
+        rest.Failed.Contains(JsonTree.TextOf(JsonTree.At(content.Item, rest.Status.Segments)));
 
     // A service of another version may not show the field at all.
     private bool IsDerivedDifferently(FieldPath field) =>
@@ -86,17 +86,16 @@ internal sealed class ContentComparison
     private JsonObject ComparedFields(ResourceContent content)
     {
         if (_resource.Copy.Fields is { IsEmpty: false } named)
-            return Without(ResourceContent.BytesOf(content.Select(named)), _ignored.AddRange(_resource.Bookkeeping));
+            return Without(JsonTree.BytesOf(content.Select(named)), _ignored.AddRange(_resource.Bookkeeping));
         if (!IsCompared) return [];
 
         // A field that a controller owns at either site is no difference.
         var rules = _resource.Rules.Resources;
-        var body = rules.WithoutControllerFields(ResourceContent.BytesOf(content.Item), ResourceContent.BytesOf(_own.Item));
-        body = rules.WithoutControllerFields(body, ResourceContent.BytesOf(_wanted.Item));
+        var body = rules.WithoutControllerFields(JsonTree.BytesOf(content.Item), JsonTree.BytesOf(_own.Item));
+        body = rules.WithoutControllerFields(body, JsonTree.BytesOf(_wanted.Item));
         var fields = Without(body.Span, [.. ResourceDiff.IgnoredFields(_resource), .. _ignored]);
 
-        // A kind with a guard keeps its site's values apart from its users' data, and its profile names them.
-        if (_resource.Guard is not null) return fields;
+        if (_resource.Traits.NamesAllSiteFields) return fields;
         var members = (BodyFields.WrapperOf(_resource) is { } wrapper ? fields[wrapper] as JsonObject : null) ?? fields;
         OwnValues.Remove(members, isOfService: !_isNamed || _resource.Id is { Segments: [.., not ("id" or "_id" or "uuid")] });
         return fields;

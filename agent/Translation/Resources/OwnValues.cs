@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Text;
 
 namespace Cheops.Agent.Translation.Resources;
@@ -30,7 +31,7 @@ internal static class OwnValues
 
         foreach (var name in own)
         {
-            if (IsLink(name, resource[name])) resource[name] = WithoutSite(ResourceContent.TextOf(resource[name]));
+            if (IsLink(name, resource[name])) resource[name] = WithoutSite(JsonTree.TextOf(resource[name]));
             else resource.Remove(name);
         }
     }
@@ -50,14 +51,14 @@ internal static class OwnValues
     private static bool IsOfService(string name, JsonNode? value) =>
         (Ids.Contains(name) && IsId(value)) || IsCounter(name, value) || (name is "links" or "_links" && value is JsonObject or JsonArray);
 
-    private static bool IsId(JsonNode? value) => value is JsonValue && IsId(ResourceContent.TextOf(value));
+    private static bool IsId(JsonNode? value) => value is JsonValue && IsId(JsonTree.TextOf(value));
 
     private static bool IsId(string text) => text.Length > 0 && IdShape.Of(text) != IdKind.Name;
 
     // A past participle names what has happened at that site. A time such as 'expires_at' is the user's.
     private static bool IsEventTime(string name, JsonNode? value) =>
         (name.StartsWith("last", StringComparison.Ordinal) || Events.Any(end => name.EndsWith(end, StringComparison.Ordinal)))
-        && value is JsonValue && ResourceContent.TextOf(value) is [_, _, _, _, '-', _, _, '-', _, _, 'T' or ' ', _, _, ':', ..];
+        && value is JsonValue && JsonTree.TextOf(value) is [_, _, _, _, '-', _, _, '-', _, _, 'T' or ' ', _, _, ':', ..];
 
     private static bool IsCounter(string name, JsonNode? value) =>
         value?.GetValueKind() == JsonValueKind.Number

@@ -25,16 +25,16 @@ internal sealed class RepairRequests(ResourceProfile resource, string path, stri
     public List<MadeRequest> ForItem(ResourceContent own, ContentComparison comparison)
     {
         var (whole, patch) = comparison.Edit();
-        var merged = RequestBodies.WithoutSiteSpecific(resource, "application/json", ResourceContent.BytesOf(patch));
+        var merged = RequestBodies.WithoutSiteSpecific(resource, "application/json", JsonTree.BytesOf(patch));
 
         // A list is replaced as a whole, and its elements may have values of the other site.
-        var fitted = SiteFields.Fit(RequestBodies.AsReplaced(resource), ResourceContent.BytesOf(whole), ResourceContent.BytesOf(own.Item));
+        var fitted = SiteFields.Fit(RequestBodies.AsReplaced(resource), JsonTree.BytesOf(whole), JsonTree.BytesOf(own.Item));
         whole = JsonTree.TryParse((fitted ?? default).Span) as JsonObject ?? whole;
         var requests = new List<MadeRequest>();
         if (resource.Copy.Fields.IsEmpty)
         {
-            requests.Add(new("PUT", path, ResourceContent.BytesOf(whole)));
-            if (resource.Guard is null) requests.Add(new("PUT", path, WithoutReadOnly(ResourceContent.BytesOf(whole))));
+            requests.Add(new("PUT", path, JsonTree.BytesOf(whole)));
+            if (!resource.Traits.EchoesWrites) requests.Add(new("PUT", path, WithoutReadOnly(JsonTree.BytesOf(whole))));
         }
 
         // A service that takes only some fields refuses those that it has merely shown. It may take a PUT as a merge.
@@ -70,9 +70,9 @@ internal sealed class RepairRequests(ResourceProfile resource, string path, stri
     private IEnumerable<MadeRequest> Fill(IEnumerable<RequestTemplate> templates, JsonObject element) =>
         from template in templates
         where template.Unless is not { } unless
-            || ResourceContent.TextOf(ResourceContent.At(element, unless.Field.Segments)) != unless.Value
+            || JsonTree.TextOf(JsonTree.At(element, unless.Field.Segments)) != unless.Value
         let body = template.Body.Length == 0 ? null : FillValue(JsonTree.Parse(Encoding.UTF8.GetBytes(template.Body)), element)
-        select new MadeRequest(template.Method, TargetOf(template, element), body is null ? default : ResourceContent.BytesOf(body));
+        select new MadeRequest(template.Method, TargetOf(template, element), body is null ? default : JsonTree.BytesOf(body));
 
     // A string that is one variable becomes that value, of any type. A member whose variable the element lacks is left out.
     private JsonNode? FillValue(JsonNode? template, JsonObject element)
@@ -91,7 +91,7 @@ internal sealed class RepairRequests(ResourceProfile resource, string path, stri
         }
 
         if (template?.GetValueKind() != JsonValueKind.String) return template?.DeepClone();
-        var text = ResourceContent.TextOf(template);
+        var text = JsonTree.TextOf(template);
         return text is ['{', .. var variable, '}'] && !variable.Contains('{', StringComparison.Ordinal)
             ? ValueOf(variable, element)?.DeepClone()
             : FillText(text, element, static text => text);
@@ -102,7 +102,7 @@ internal sealed class RepairRequests(ResourceProfile resource, string path, stri
         var (filled, at) = (new StringBuilder(), 0);
         while (template.IndexOf('{', at) is >= 0 and var open && template.IndexOf('}', open) is > 0 and var close)
         {
-            filled.Append(template, at, open - at).Append(encode(ResourceContent.TextOf(ValueOf(template[(open + 1)..close], element))));
+            filled.Append(template, at, open - at).Append(encode(JsonTree.TextOf(ValueOf(template[(open + 1)..close], element))));
             at = close + 1;
         }
 
@@ -119,10 +119,10 @@ internal sealed class RepairRequests(ResourceProfile resource, string path, stri
     }
 
     // A wrapped resource is changed by the fields that differ. For a bare one a PUT may replace everything, so it gets all fields.
-    private byte[] WithAllFields(JsonObject whole, JsonObject patch) => ResourceContent.BytesOf(
+    private byte[] WithAllFields(JsonObject whole, JsonObject patch) => JsonTree.BytesOf(
         BodyFields.WrapperOf(resource) is not null
             ? patch
-            : ResourceContent.Of(ResourceContent.BytesOf(whole)).Select(resource.Copy.Fields));
+            : ResourceContent.Of(JsonTree.BytesOf(whole)).Select(resource.Copy.Fields));
 
     private static byte[] JsonPatchOf(JsonObject whole, JsonObject patch)
     {
@@ -135,6 +135,6 @@ internal sealed class RepairRequests(ResourceProfile resource, string path, stri
             steps.Add((JsonNode)step);
         }
 
-        return ResourceContent.BytesOf(steps);
+        return JsonTree.BytesOf(steps);
     }
 }

@@ -1,7 +1,5 @@
 using System.Buffers.Text;
 using System.Security.Cryptography;
-using System.Text;
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Translation.Json;
@@ -34,8 +32,12 @@ internal sealed class ResourceContent
         (_parts, _hashes) = (item[PartsMember] as JsonObject ?? [], item[HashesMember] as JsonObject ?? []);
         item.Remove(PartsMember);
         item.Remove(HashesMember);
-        if (!IsJson && item[FileMember] is JsonArray { Count: 2 } file && Base64.IsValid(TextOf(file[1])) && item.Remove(FileMember))
-            File = (TextOf(file[0]), Convert.FromBase64String(TextOf(file[1])));
+        if (!IsJson && item[FileMember] is JsonArray and [var mediaType, var bytes] && Base64.IsValid(JsonTree.TextOf(bytes)))
+        {
+            File = (JsonTree.TextOf(mediaType), Convert.FromBase64String(JsonTree.TextOf(bytes)));
+            item.Remove(FileMember);
+        }
+
         Item = item;
     }
 
@@ -52,7 +54,7 @@ internal sealed class ResourceContent
     public bool HasData => _hashes.Count > (IsJson ? 0 : 1);
 
     /// <summary>The paths of the fields that are their site's own. <see cref="Item"/> has the common values in their place.</summary>
-    public IEnumerable<string> OwnPaths => (_parts[OwnPart] as JsonArray ?? []).Select(TextOf);
+    public IEnumerable<string> OwnPaths => (_parts[OwnPart] as JsonArray ?? []).Select(JsonTree.TextOf);
 
     /// <summary>Records <see cref="OwnPaths"/>, while <see cref="Item"/> still has the own values.</summary>
     public void NoteOwn(List<string> paths)
@@ -82,24 +84,14 @@ internal sealed class ResourceContent
     /// <summary>Reads what <see cref="Encode"/> has written; null for anything else.</summary>
     public static ResourceContent? Decode(ReadOnlySpan<byte> bytes) => JsonTree.TryParse(bytes) is JsonObject item ? new(item) : null;
 
-    /// <summary>The value at a path of member names; null when it is absent.</summary>
-    public static JsonNode? At(JsonNode? node, IEnumerable<string> names) =>
-        names.Aggregate(node, static (holder, name) => (holder as JsonObject)?[name]);
-
-    /// <summary>A string's text, or any other value as it is written; empty for none.</summary>
-    public static string TextOf(JsonNode? value) =>
-        value is null ? "" : value.GetValueKind() == JsonValueKind.String ? value.GetValue<string>() : value.ToJsonString();
-
-    public static byte[] BytesOf(JsonNode node) => Encoding.UTF8.GetBytes(node.ToJsonString());
-
     /// <summary>Whether the representation has a value.</summary>
-    public bool Has(FieldValue value) => TextOf(At(Item, value.Field.Segments)) == value.Value;
+    public bool Has(FieldValue value) => JsonTree.TextOf(JsonTree.At(Item, value.Field.Segments)) == value.Value;
 
     /// <summary>Adds the elements in a response. A member counts as <c>key</c> and <c>value</c>, and a scalar as <c>value</c>.</summary>
     public void AddElements(PartProfile part, JsonNode? response)
     {
         if (_parts[part.Name] is not JsonArray elements) _parts[part.Name] = elements = [];
-        var found = part.Elements is { } field ? At(response, field.Segments) : response;
+        var found = part.Elements is { } field ? JsonTree.At(response, field.Segments) : response;
         foreach (var (key, value) in found as JsonObject ?? [])
             elements.Add((JsonNode)new JsonObject { ["key"] = key, ["value"] = value?.DeepClone() });
         foreach (var element in found as JsonArray ?? [])
@@ -115,7 +107,7 @@ internal sealed class ResourceContent
         return ElementsOf(part).FindAll(element => !others.Remove(KeyOf(element)));
 
         string KeyOf(JsonObject element) =>
-            string.Join('\0', part.Fields.Select(name => TextOf(element[name] ?? At(element, name.Split('.')))));
+            string.Join('\0', part.Fields.Select(name => JsonTree.TextOf(element[name] ?? JsonTree.At(element, name.Split('.')))));
     }
 
     /// <summary>Records the hash of the data at a path below the item; empty for no data.</summary>
@@ -126,7 +118,8 @@ internal sealed class ResourceContent
     {
         foreach (var (path, hash) in _hashes)
         {
-            if ((path == Itself || other._hashes.ContainsKey(path)) && TextOf(hash) != TextOf(other._hashes[path])) yield return path;
+            var isComparable = path == Itself || other._hashes.ContainsKey(path);
+            if (isComparable && JsonTree.TextOf(hash) != JsonTree.TextOf(other._hashes[path])) yield return path;
         }
     }
 
@@ -137,7 +130,7 @@ internal sealed class ResourceContent
         if (mediaType is not null) all[FileMember] = new JsonArray(mediaType, Convert.ToBase64String(file));
         if (_parts.Count > 0) all[PartsMember] = _parts.DeepClone();
         if (_hashes.Count > 0) all[HashesMember] = _hashes.DeepClone();
-        return BytesOf(all);
+        return JsonTree.BytesOf(all);
     }
 
     /// <summary>Those of some fields that have a value, in their places. Services show an unset number as an empty string.</summary>
@@ -146,7 +139,7 @@ internal sealed class ResourceContent
         var selected = new JsonObject();
         foreach (var field in fields)
         {
-            if (At(Item, field.Segments) is not { } value || TextOf(value).Length == 0) continue;
+            if (JsonTree.At(Item, field.Segments) is not { } value || JsonTree.TextOf(value).Length == 0) continue;
             var holder = selected;
             foreach (var name in field.Segments[..^1]) holder = holder[name] as JsonObject ?? (JsonObject)(holder[name] = new JsonObject());
             holder[field.Segments[^1]] = value.DeepClone();

@@ -99,7 +99,7 @@ public sealed class ContractTests
         }
 
         Assert.False(rules.ResetsOmittedFields("application/merge-patch+json"));
-        Assert.Null(rules.DryRunOptionIgnoredInQuery(null));
+        if (rules.DeletionConfirmed() is { } confirmation) Assert.IsType<JsonObject>(JsonNode.Parse(confirmation));
         if (rules.DeleteBody(Field, "/a?b=c", "u\"1") is { } body) Assert.Equal("u\"1", JsonFields.Read(Field, body));
         Assert.DoesNotContain(Foreign, error => rules.IsAlreadyExists(error) || rules.MayLackCapacity(error, isNamedByClient: false));
         Assert.True(rules.MayLackCapacity("Quota exceeded", isNamedByClient: true));
@@ -156,7 +156,7 @@ public sealed class ContractTests
             Assert.Equal(Collection, await discovery.FindServedAsync(Collection, 8..10, _ => Responds(200)));
             Assert.Equal(Collection, await discovery.FindServedAsync(Collection, 8..10, _ => Task.FromResult<ServiceResponse?>(null)));
             Assert.Null(await discovery.FindServedAsync(Collection, 8..10, _ => Responds(404)));
-            Assert.StartsWith(Collection, discovery.KindProbe(Collection, Field) ?? Collection, StringComparison.Ordinal);
+            Assert.StartsWith(Collection, discovery.KindProbe(Collection), StringComparison.Ordinal);
         }
 
         static Task<ServiceResponse?> Responds(int status) => Task.FromResult<ServiceResponse?>(new(status, default));

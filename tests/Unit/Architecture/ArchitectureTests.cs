@@ -19,8 +19,8 @@ public sealed class ArchitectureTests
         "Mesh", "Mesh/Protocol", "Mesh/Relaying", "Mesh/Node", "Mesh/Nats", "Membership/State", "Settings", "Redirection",
 
         // What is known of applications, and the pure code that uses it.
-        "Applications", "Profiles", "Profiles/Inference", "Translation/Ids", "Translation/Changes", "Translation/Resources",
-        "Translation/Shares", "Workflows", "Tracing", "Planning",
+        "Applications", "Profiles", "Translation/Documents", "Profiles/Inference", "Translation/Ids", "Translation/Changes",
+        "Translation/Resources", "Translation/Shares", "Workflows", "Tracing", "Planning",
 
         // One request at one site.
         "Interception", "Logging", "Calls/Bodies", "Calls", "Identity", "Requests/Links", "Requests", "Api",
@@ -33,14 +33,14 @@ public sealed class ArchitectureTests
         // Replication.
         "Replication/Model", "Replication/Traces",
         "Replication/Bodies", "Replication/Index", "Replication/Instance", "Replication/Runs", "Replication/Execution",
-        "Replication/Probing", "Replication/Handovers",
+        "Replication/Documents", "Replication/Probing", "Replication/Handovers",
         "Replication/Consensus/State", "Replication/Consensus/Groups", "Replication/Consensus/Moves", "Replication/Consensus",
         "Replication/Reconciliation", "Replication/Writes/Context", "Replication/Needs", "Replication/Writes/Steps",
         "Replication/Writes/Verbatim", "Replication/Writes",
-        "Replication/Reads", "Replication/Shares", "Replication/Strong",
-        "Replication/Merging/Documents", "Replication/Merging/Records", "Replication/Merging/Storage", "Replication/Merging/Sync",
+        "Replication/Reads", "Replication/Shares", "Replication/Strong", "Replication/Differences",
+        "Replication/Merging/Records", "Replication/Merging/Storage", "Replication/Merging/Sync",
         "Replication/Merging/Steps", "Replication/Merging/Moves", "Replication/Merging",
-        "Replication/Differences", "Replication/Status", "Replication/Admin", "Replication",
+        "Replication/Status", "Replication/Admin", "Replication",
 
         // The applications' own code, the composition, the command line, and Program.cs.
         "Applications/Rest", "Applications/Kubernetes", "Applications/OpenStack",
@@ -134,6 +134,14 @@ public sealed class ArchitectureTests
         var reconciler = Types.Single(type => type.Name == "Reconciler");
         Assert.DoesNotContain($"{reconciler.Namespace}.{reconciler.Name}", Types.Single(type => type.Name == observer).Types);
     }
+
+    // A guard is a precondition. Code that means "behaves like Kubernetes" asks for one of the kind's traits.
+    [Theory]
+    [InlineData("Profiles.ResourceProfile.get_Guard")]
+    [InlineData("Profiles.ResourceProfile.get_DeletionGuard")]
+    public void Only_preconditions_ask_for_a_guard(string getter) => Assert.Equal(
+        ["Profiles/ResourceReader", "Translation/Changes/Preconditions"],
+        CallersOf(getter).Where(caller => caller != "Profiles/ResourceProfile"));
 
     [Fact]
     public void The_namespace_is_the_folder() => AssertNone(

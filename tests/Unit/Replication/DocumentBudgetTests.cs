@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json.Nodes;
-using Cheops.Agent.Replication.Merging.Documents;
 using Cheops.Agent.Support;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Proto;
 using Cheops.Tests.Unit.Collaboration;
 using Microsoft.Extensions.Time.Testing;

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Security.Cryptography;
-using Cheops.Agent.Replication.Merging.Documents;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Merging.Records;

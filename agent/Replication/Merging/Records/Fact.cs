@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
-using Cheops.Agent.Replication.Merging.Documents;
+using Cheops.Agent.Replication.Documents;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Merging.Records;

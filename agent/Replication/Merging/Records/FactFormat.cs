@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using Cheops.Agent.Replication.Merging.Documents;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 

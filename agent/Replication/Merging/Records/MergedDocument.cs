@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using Cheops.Agent.Replication.Merging.Documents;
-using Cheops.Agent.Translation.Resources;
+using Cheops.Agent.Translation.Documents;
+using Cheops.Agent.Translation.Json;
 
 namespace Cheops.Agent.Replication.Merging.Records;
 
@@ -139,7 +139,7 @@ internal sealed class MergedDocument
         foreach (var change in _changes)
         {
             if (change.Values.FirstOrDefault(field => field.Path == order.Path) is { Content: { } content })
-                orders.Insert(0, ResourceContent.TextOf(Field.Parse(content)));
+                orders.Insert(0, JsonTree.TextOf(Field.Parse(content)));
         }
 
         return order with { Content = Field.Quote(string.Join('/', orders)) };

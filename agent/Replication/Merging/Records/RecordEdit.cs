@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Replication.Index;
-using Cheops.Agent.Replication.Merging.Documents;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 

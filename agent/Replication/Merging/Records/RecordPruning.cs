@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using Cheops.Agent.Replication.Merging.Documents;
+using Cheops.Agent.Translation.Documents;
 
 namespace Cheops.Agent.Replication.Merging.Records;
 

@@ -1,4 +1,5 @@
-using Cheops.Agent.Replication.Merging.Documents;
+using Cheops.Agent.Replication.Documents;
+using Cheops.Agent.Translation.Documents;
 
 namespace Cheops.Agent.Replication.Merging.Records;
 

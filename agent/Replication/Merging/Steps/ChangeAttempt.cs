@@ -58,8 +58,9 @@ internal sealed class ChangeAttempt
 
     public bool IsTerminating => Replica is { Replicant.IsTerminating: true };
 
-    /// <summary>Whether its request might bring a deleted replica back, of which it did not know. A guard rules that out.</summary>
-    public bool MayRevive => IsTerminating && IsConcurrent && _parts.Context.ResourceOf(Replica!.Replicant)?.Guard is null;
+    /// <summary>Whether its request might bring a deleted replica back, of which it did not know.</summary>
+    public bool MayRevive =>
+        IsTerminating && IsConcurrent && _parts.Context.ResourceOf(Replica!.Replicant) is not { Traits.RefusesRevival: true };
 
     public TimeSpan Age => _parts.Context.Time.GetElapsedTime(Retry.StartedAt);
 

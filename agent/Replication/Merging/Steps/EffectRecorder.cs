@@ -1,9 +1,10 @@
+using Cheops.Agent.Replication.Documents;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Index;
-using Cheops.Agent.Replication.Merging.Documents;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Text;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
@@ -67,7 +68,7 @@ internal sealed class EffectRecorder(StepParts parts, Deletions deletions, Actio
             var unchanged = form.Sent!.Fields.All.Where(sent => sent.Kind == FieldKind.Leaf && read.Fields.Shows(sent)).ToList();
             var drifted = _store.Read(() => unchanged.Count == 0 || !IsUpToDate(slot.Record) ? [] : unchanged
                 .Select(static sent => sent.Path).Except(slot.Record.Touched)
-                .Select(path => Recorded(path) ?? (form.Shape.IsDescribed ? new Field(path, null) : null)).OfType<Field>()
+                .Select(path => Recorded(path) ?? (form.Shape.Traits.EchoesWrites ? new Field(path, null) : null)).OfType<Field>()
                 .Where(known => !known.IsWriteOnly && !known.IsQuiet && !form.Shape.LooksSiteOwn(known) && !read.Fields.Shows(known))
                 .Where(known => after?.Fields[known.Path] == read.Fields[known.Path] && FieldPointer.LastName(known.Path) is var name
                     && !DocumentShape.IsVersion(name)).ToList());

@@ -1,8 +1,9 @@
+using Cheops.Agent.Replication.Documents;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
-using Cheops.Agent.Replication.Merging.Documents;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Merging.Steps;

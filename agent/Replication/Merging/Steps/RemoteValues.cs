@@ -1,9 +1,10 @@
+using Cheops.Agent.Replication.Documents;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Index;
-using Cheops.Agent.Replication.Merging.Documents;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 

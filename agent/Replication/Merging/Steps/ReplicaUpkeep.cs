@@ -1,7 +1,7 @@
 using Cheops.Agent.Replication.Index;
-using Cheops.Agent.Replication.Merging.Documents;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Proto.Operations;
 

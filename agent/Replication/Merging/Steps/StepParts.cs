@@ -1,11 +1,12 @@
 using System.Text;
+using Cheops.Agent.Replication.Documents;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Instance;
-using Cheops.Agent.Replication.Merging.Documents;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Reconciliation;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
@@ -60,7 +61,7 @@ internal sealed record StepParts(ProtocolParts Shared, RecordStore Store, Replic
         // A time or a link may be the user's. An id or a version would stand in the way of a new resource.
         var fields = read is null ? new MergedDocument(edit.Record).Fields() : read.Fields.All.Where(field =>
             written.Contains(field.Path) || !shape.LooksSiteOwn(field)
-            || (!shape.IsDescribed && !shape.IsTimestamp(field)
+            || (!shape.Traits.NamesAllSiteFields && !shape.IsTimestamp(field)
                 && FieldPointer.LastName(field.Path) is not ("id" or "_id" or "uuid" or "_rev")));
 
         // Only its request has a resource that is no document.

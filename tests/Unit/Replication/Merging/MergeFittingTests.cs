@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Hosting;
-using Cheops.Agent.Replication.Merging.Documents;
+using Cheops.Agent.Replication.Documents;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Tests.Unit.Replication.Merging;

@@ -1,9 +1,9 @@
 using System.Text;
 using Cheops.Agent.Identity;
-using Cheops.Agent.Replication.Merging.Documents;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Merging.Sync;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Proto.Operations;
 using Cheops.Store.Log;
 using Cheops.Tests.Twins;

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
-using Cheops.Agent.Replication.Merging.Documents;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Sync;
+using Cheops.Agent.Translation.Documents;
 
 namespace Cheops.Tests.Unit.Replication.Merging;
 

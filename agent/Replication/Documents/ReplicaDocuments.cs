@@ -4,15 +4,15 @@ using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
-using Cheops.Agent.Replication.Merging.Documents;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Proto;
 using Cheops.Proto.Http;
 using Cheops.Proto.Operations;
 
-namespace Cheops.Agent.Replication.Merging.Steps;
+namespace Cheops.Agent.Replication.Documents;
 
 /// <summary>What a read of a replica has shown.</summary>
 /// <param name="Reply">The service's reply.</param>
@@ -112,13 +112,14 @@ internal sealed class ReplicaDocuments(ReplicationContext context, LocalInstance
         var (shape, key) = (form.Shape, form.Request.Replicant);
         if (response is not { Status: 200 or 201, IsOutline: false } || shape.NeedsOwnReads || form.Below.Length > 0) return null;
         if (instance.Contents.OwnFields?.HasAny(key) == true) return null;
-        if (response.Body.Span.TrimStart(" \t\r\n"u8) is not [(byte)'{', ..] || !(shape.IsDescribed || form.EditsItem)) return null;
+        if (!shape.Traits.EchoesWrites && !form.EditsItem) return null;
+        if (response.Body.Span.TrimStart(" \t\r\n"u8) is not [(byte)'{', ..]) return null;
 
         var body = instance.Ids.ToMeta(key, instance.Ids.LocalPath(form.Request), response.Body);
         if (shape.Read(ResourceContent.Of(body.Span)) is not { } after) return null;
 
         // A client may ask for a table, or for the metadata alone.
-        if (shape.IsDescribed) return form.Request.Header("Accept").Contains("as=", StringComparison.Ordinal) ? null : after;
+        if (shape.Traits.EchoesWrites) return form.Request.Header("Accept").Contains("as=", StringComparison.Ordinal) ? null : after;
 
         var isAlike = before?.Fields.All.Count == after.Fields.All.Count && after.Fields.All.All(field => before.Fields.Has(field.Path));
         return isAlike ? after : null;

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
-using Cheops.Agent.Translation.Resources;
+using Cheops.Agent.Translation.Json;
 
-namespace Cheops.Agent.Replication.Merging.Documents;
+namespace Cheops.Agent.Translation.Documents;
 
 /// <summary>Writes fields into a JSON document.</summary>
 internal static class DocumentEditor
@@ -86,7 +86,7 @@ internal static class DocumentEditor
     private static void Sort(JsonArray list, string order)
     {
         var next = 0;
-        foreach (var segment in ResourceContent.TextOf(Field.Parse(order)).Split('/'))
+        foreach (var segment in JsonTree.TextOf(Field.Parse(order)).Split('/'))
         {
             if (Child(list, segment) is not { } element || list.IndexOf(element) < next) continue;
 

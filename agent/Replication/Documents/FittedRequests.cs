@@ -3,10 +3,12 @@ using Cheops.Agent.Identity;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Translation.Changes;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Ids;
+using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Resources;
 
-namespace Cheops.Agent.Replication.Merging.Documents;
+namespace Cheops.Agent.Replication.Documents;
 
 /// <summary>Values that are to be written into a replica.</summary>
 /// <param name="Values">The values.</param>
@@ -88,13 +90,13 @@ internal sealed class FittedRequests
             if (!isSteps) forms.Add(() => Made("PATCH", target, Patch(isDeep: true), patch));
         }
 
-        if (!isPut && !_form.Shape.IsDescribed)
+        if (!isPut && !Kind.Traits.TakesPatches)
             forms.Add(() => Made("PUT", itemPath, _wrapper is null ? Whole(isComplete: true) : Patch(isDeep: false), Json));
         return forms;
     }
 
     private static MadeRequest Made(string method, string target, JsonNode body, string type) =>
-        new(method, target, ResourceContent.BytesOf(body), type.Length > 0 ? type : Json);
+        new(method, target, JsonTree.BytesOf(body), type.Length > 0 ? type : Json);
 
     private JsonObject Inner(JsonObject? document) => (_wrapper is null ? document : document?[_wrapper] as JsonObject) ?? [];
 
@@ -106,7 +108,7 @@ internal sealed class FittedRequests
     // A service may refuse members that it has only shown, so the body has those that some user has written.
     private JsonObject Whole(bool isComplete)
     {
-        if (_form.Shape.IsDescribed) return _target;
+        if (Kind.Traits.EchoesWrites) return _target;
 
         var (whole, members) = (Inner(WithUnread()), new JsonObject());
         foreach (var (name, value) in whole)
@@ -131,7 +133,7 @@ internal sealed class FittedRequests
 
         // A service may require members that the user has only repeated.
         var whole = Inner(WithUnread());
-        foreach (var (name, sent) in _form.Shape.IsDescribed ? [] : Inner(Sent))
+        foreach (var (name, sent) in Kind.Traits.EchoesWrites ? [] : Inner(Sent))
         {
             // A mask must not take the place of what it hides.
             if (!patch.ContainsKey(name) && whole[name] is { } value && (JsonNode.DeepEquals(value, sent) || !IsHidden(name)))
@@ -202,7 +204,7 @@ internal sealed class FittedRequests
 
     // With the replica's version, the service refuses the request if a controller has written since the read.
     private JsonObject Guarded(JsonObject body) =>
-        Kind.Rules.Fields.Version is { } field && ResourceContent.At(_replica, field.Segments) is { } version
+        Kind.Rules.Fields.Version is { } field && JsonTree.At(_replica, field.Segments) is { } version
             ? DocumentEditor.With(body, [new(field.Segments.Aggregate("", FieldPointer.Member), version.ToJsonString())])
             : body;
 }

@@ -7,11 +7,12 @@ using Cheops.Agent.Profiles.Inference;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Translation.Changes;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Json;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
-namespace Cheops.Agent.Replication.Merging.Documents;
+namespace Cheops.Agent.Replication.Documents;
 
 /// <summary>What kind of request a user has sent, as far as merging needs that.</summary>
 internal sealed class RequestForm

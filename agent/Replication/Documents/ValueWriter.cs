@@ -4,14 +4,14 @@ using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
-using Cheops.Agent.Replication.Merging.Documents;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Proto;
 using Cheops.Proto.Http;
 using Cheops.Proto.Operations;
 
-namespace Cheops.Agent.Replication.Merging.Steps;
+namespace Cheops.Agent.Replication.Documents;
 
 /// <summary>How the writing of values has ended.</summary>
 /// <param name="Refusal">The service's most telling refusal; null for none.</param>
@@ -92,7 +92,7 @@ internal sealed class ValueWriter(LocalInstance instance, ReplicaDocuments docum
         // What a service derives may come out otherwise here.
         List<Field> Lacking(List<Field> values) => values.FindAll(value =>
             value is { Overrides: true, IsOpaque: false, IsWriteOnly: false }
-                && !(value.IsDerived && (value.IsQuiet || !form.Shape.IsDescribed))
+                && !(value.IsDerived && (value.IsQuiet || !form.Shape.Traits.EchoesWrites))
             && !read.Document!.Shows(value));
 
         async Task<ReplicaRead> ReadAsync() => (await documents.ReadAsync(replicant, form.Request)).Final() is { Document: not null } now

@@ -1,10 +1,11 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Identity;
-using Cheops.Agent.Translation.Resources;
+using Cheops.Agent.Translation.Documents;
+using Cheops.Agent.Translation.Json;
 using Cheops.Proto.Operations;
 
-namespace Cheops.Agent.Replication.Merging.Documents;
+namespace Cheops.Agent.Replication.Documents;
 
 /// <summary>What an accepted request has done to a replica, in the terms of merging.</summary>
 /// <param name="Values">The values that it has set.</param>
@@ -28,7 +29,7 @@ internal sealed record RequestEffect(List<Field> Values, List<string> Touched, b
             var isAsked = sent?[field.Path] is not null && (!shape.IsTimestamp(field) || sent.Shows(field));
             if (!isAsked && shape.LooksSiteOwn(field)) continue;
 
-            values.Add(Marked(form, isAsked || sent is null || shape.IsDescribed ? field : field.Marked(FieldMarks.Quiet)));
+            values.Add(Marked(form, isAsked || sent is null || shape.Traits.EchoesWrites ? field : field.Marked(FieldMarks.Quiet)));
         }
 
         return values;
@@ -56,7 +57,7 @@ internal sealed record RequestEffect(List<Field> Values, List<string> Touched, b
         {
             if (ofUser.Exists(static field => FieldPointer.IsPart(field.Path))) return new(ofUser, []);
             if (method is not ("PUT" or "PATCH" or "DELETE")) return action;
-            if (ofUser.Count == 0) return shape.IsDescribed ? null : Unseen(form);
+            if (ofUser.Count == 0) return shape.Traits.EchoesWrites ? null : Unseen(form);
 
             // No difference says whether such a request sets a whole list or one element. Its path does.
             return !ofUser.Exists(field => IsList(field) || IsList(before.Fields[field.Path]))
@@ -69,13 +70,13 @@ internal sealed record RequestEffect(List<Field> Values, List<string> Touched, b
             IsAsked(form, field, before.Fields, recorded) && !unread.Exists(one => FieldPointer.IsWithin(field.Path, one.Path)));
 
         // A controller may have written between the two reads.
-        if (shape.IsDescribed && values.Count > 0 && shape.OfControllers(after) is var isOfController)
+        if (shape.Traits.RecordsWriters && values.Count > 0 && shape.OfControllers(after) is var isOfController)
             values.RemoveAll(value => isOfController(value.Path) && form.Sent?.Fields.Shows(value) != true);
         if (method == "PUT") unread.RemoveAll(value => Field.AreSame(recorded(value.Path)?.Content, value.Content));
 
         // A body that names no field and changes one is an instruction, such as {"add": 1}.
         var instructs = unread.Exists(value => !CredentialNames.Has(value.Path) && !after.Fields.Has(value.Path));
-        if (form.Request.RetrySafety != RetrySafety.Idempotent && !shape.IsDescribed
+        if (form.Request.RetrySafety != RetrySafety.Idempotent && !shape.Traits.EchoesWrites
             && ((instructs && values.Count == 0 && ofUser.Count > 0) || values.Exists(value => IsSum(form, value, before.Fields))))
         {
             return action;
@@ -83,7 +84,7 @@ internal sealed record RequestEffect(List<Field> Values, List<string> Touched, b
 
         if (values.Count + unread.Count > 0)
             return new([.. values.Select(value => Marked(form, value)), .. unread], instructs ? action.Touched : []);
-        if (shape.IsDescribed) return JsonNode.DeepEquals(before.Json, after.Json) ? null : new([], []);
+        if (shape.Traits.EchoesWrites) return JsonNode.DeepEquals(before.Json, after.Json) ? null : new([], []);
         if (form is { Body: null, Form: null, Request.BodySize: > 0 }) return method == "PUT" ? new([], []) : action;
 
         // What was asked for and is not seen may still happen, so sites with the same state get the request.
@@ -104,22 +105,22 @@ internal sealed record RequestEffect(List<Field> Values, List<string> Touched, b
 
         if (form.Sent?.Fields[path] is { } asked)
         {
-            return Field.AreSame(asked.Content, field.Content) || shape.IsDescribed
+            return Field.AreSame(asked.Content, field.Content) || shape.Traits.EchoesWrites
                 || (!Field.AreSame(asked.Content, before[path]?.Content) && !DocumentShape.IsVersion(FieldPointer.LastName(path)));
         }
 
-        if (shape.IsDescribed && field.Content is null && recorded(path) is not null) return true;
+        if (shape.Traits.EchoesWrites && field.Content is null && recorded(path) is not null) return true;
 
         var top = "/" + FieldPointer.Segments(path)[0];
-        if (form.Body is JsonArray steps && (!shape.IsDescribed || shape.LooksSiteOwn(field)) && !FieldPointer.IsPart(path))
+        if (form.Body is JsonArray steps && (!shape.Traits.EchoesWrites || shape.LooksSiteOwn(field)) && !FieldPointer.IsPart(path))
         {
-            return steps.OfType<JsonObject>().Any(step => ResourceContent.TextOf(step["op"]) != "test" && (shape.IsDescribed
+            return steps.OfType<JsonObject>().Any(step => JsonTree.TextOf(step["op"]) != "test" && (shape.Traits.EchoesWrites
                 ? step.ToJsonString().Contains(FieldPointer.LastName(path), StringComparison.Ordinal)
-                : FieldPointer.IsWithin(ResourceContent.TextOf(step["path"]), top)
-                    || FieldPointer.IsWithin(ResourceContent.TextOf(step["from"]), top)));
+                : FieldPointer.IsWithin(JsonTree.TextOf(step["path"]), top)
+                    || FieldPointer.IsWithin(JsonTree.TextOf(step["from"]), top)));
         }
 
-        if (form.Sent is null || shape.IsDescribed || FieldPointer.IsPart(path))
+        if (form.Sent is null || shape.Traits.EchoesWrites || FieldPointer.IsPart(path))
             return !shape.LooksSiteOwn(field) || form.Form?.Values.ContainsKey(top[1..]) == true;
 
         // Some services clear what a PATCH leaves out.
@@ -138,7 +139,7 @@ internal sealed record RequestEffect(List<Field> Values, List<string> Touched, b
         var named = form.Sent?.Fields.All ?? form.Shape.Read(form.Form?.Values)?.Fields.All.Where(field =>
             !field.Path.Contains("csrf", StringComparison.OrdinalIgnoreCase)
                 && (!after.Has(field.Path) || CredentialNames.Has(field.Path)));
-        foreach (var sent in form.Shape.IsDescribed ? [] : named ?? [])
+        foreach (var sent in form.Shape.Traits.EchoesWrites ? [] : named ?? [])
         {
             var shown = after[sent.Path]?.Content;
             if (sent.IsQuiet || Field.AreSame(sent.Content, shown) || Field.AreSame(sent.Content, before[sent.Path]?.Content)) continue;

@@ -2,9 +2,8 @@ using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Translation.Json;
-using Cheops.Agent.Translation.Resources;
 
-namespace Cheops.Agent.Replication.Merging.Documents;
+namespace Cheops.Agent.Translation.Documents;
 
 /// <summary>
 /// The paths of fields: JSON Pointers (RFC 6901) with four more kinds of segment. <c>~kNAME=JSON</c> is the element of a list with that
@@ -80,7 +79,7 @@ internal static class FieldPointer
         var text = new StringBuilder();
         foreach (var segment in Segments(path).AsSpan(IsPart(path) ? 1 : 0))
         {
-            text.Append(IsElement(segment) && KeyOf(segment) is var key ? $"[{key[0]}={ResourceContent.TextOf(Field.Parse(key[1]))}]"
+            text.Append(IsElement(segment) && KeyOf(segment) is var key ? $"[{key[0]}={JsonTree.TextOf(Field.Parse(key[1]))}]"
                 : segment.Contains('.', StringComparison.Ordinal) ? $"['{Unescape(segment)}']"
                 : text.Length == 0 ? Unescape(segment)
                 : $".{Unescape(segment)}");

@@ -1,8 +1,10 @@
 using System.Text.Json.Nodes;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Translation.Documents;
+using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Resources;
 
-namespace Cheops.Agent.Replication.Merging.Documents;
+namespace Cheops.Agent.Replication.Documents;
 
 /// <summary>
 /// Lets parts and states merge like fields: a flavor's extra specs, an image's tags, its being deactivated. Each element is one value, and
@@ -28,8 +30,8 @@ internal static class PartFields
                         kept[name] = value?.DeepClone();
                 }
 
-                var names = (key.IsEmpty ? part.Fields : key).Select(name => element[name] ?? ResourceContent.At(element, name.Split('.')));
-                elements[string.Join(',', names.Select(ResourceContent.TextOf))] = new JsonArray(kept.DeepClone(), null);
+                var names = (key.IsEmpty ? part.Fields : key).Select(name => element[name] ?? JsonTree.At(element, name.Split('.')));
+                elements[string.Join(',', names.Select(JsonTree.TextOf))] = new JsonArray(kept.DeepClone(), null);
             }
 
             if (elements.Count > 0) all[part.Name] = elements;

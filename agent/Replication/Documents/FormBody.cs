@@ -3,10 +3,10 @@ using System.Text.Json.Nodes;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Changes;
-using Cheops.Agent.Translation.Resources;
+using Cheops.Agent.Translation.Json;
 using Cheops.Proto.Operations;
 
-namespace Cheops.Agent.Replication.Merging.Documents;
+namespace Cheops.Agent.Replication.Documents;
 
 /// <summary>A body that is a form. Its values have no types, so they count only where no read shows them.</summary>
 /// <param name="Values">Its text values by their names. Of a name that is repeated, the last counts.</param>
@@ -41,7 +41,7 @@ internal sealed record FormBody(JsonObject Values, bool HasFile)
         foreach (var (name, value) in members)
         {
             foreach (var one in value is JsonArray list ? [.. list] : new List<JsonNode?> { value })
-                parameters.Add($"{Uri.EscapeDataString(name)}={Uri.EscapeDataString(ResourceContent.TextOf(one))}");
+                parameters.Add($"{Uri.EscapeDataString(name)}={Uri.EscapeDataString(JsonTree.TextOf(one))}");
         }
 
         return Encoding.ASCII.GetBytes(string.Join('&', parameters));

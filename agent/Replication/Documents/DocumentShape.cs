@@ -2,11 +2,12 @@ using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Proto;
 
-namespace Cheops.Agent.Replication.Merging.Documents;
+namespace Cheops.Agent.Replication.Documents;
 
 /// <summary>One state of a replica.</summary>
 /// <param name="Json">Its representation with meta-ids, and with its parts under <see cref="FieldPointer.PartsMember"/>.</param>
@@ -49,8 +50,7 @@ internal sealed class DocumentShape
     /// <summary>Whether a response to a change cannot stand for a read.</summary>
     public bool NeedsOwnReads => !Parts.IsEmpty || Kind.Copy.Headers.Length > 0;
 
-    /// <summary>Whether the profile names all fields of a site, so that any other field that changes is the user's doing.</summary>
-    public bool IsDescribed => Kind.Guard is not null;
+    public KindTraits Traits => Kind.Traits;
 
     public static DocumentShape Of(ResourceProfile kind) => Known.GetValue(kind, static kind => new(kind));
 
@@ -69,7 +69,7 @@ internal sealed class DocumentShape
         try
         {
             return json is JsonObject whole
-                && JsonTree.TryParse(JsonFields.Edit(ResourceContent.BytesOf(whole), new BodyEdit(_ignored))) is JsonObject merged
+                && JsonTree.TryParse(JsonFields.Edit(JsonTree.BytesOf(whole), new BodyEdit(_ignored))) is JsonObject merged
                     ? new(whole, new FieldSet(merged, Kind.Keys, Bounds.FieldPathsLengthMax))
                     : null;
         }
@@ -84,7 +84,7 @@ internal sealed class DocumentShape
     public bool LooksSiteOwn(Field field)
     {
         if (FieldPointer.IsAmong(field.Path, Kind.Choosable) || IsTimestamp(field)) return true;
-        if (IsDescribed || field.Kind != FieldKind.Leaf || FieldPointer.IsPart(field.Path)) return false;
+        if (Traits.NamesAllSiteFields || field.Kind != FieldKind.Leaf || FieldPointer.IsPart(field.Path)) return false;
 
         var name = FieldPointer.LastName(field.Path);
         return name is "id" or "_id" or "uuid" || IsVersion(name) || EndsInAny(name, Links)
@@ -94,7 +94,7 @@ internal sealed class DocumentShape
     /// <summary>Finds the paths of a replica that its site's controllers have written.</summary>
     public Predicate<string> OfControllers(Document replica)
     {
-        var whole = ResourceContent.BytesOf(replica.Json);
+        var whole = JsonTree.BytesOf(replica.Json);
         var others = Read(JsonTree.TryParse(Kind.Rules.Resources.WithoutControllerFields(whole, whole).Span)) ?? replica;
         return path => replica.Fields.Has(path) && !others.Fields.Has(path);
     }

@@ -2,7 +2,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Translation.Json;
 
-namespace Cheops.Agent.Replication.Merging.Documents;
+namespace Cheops.Agent.Translation.Documents;
 
 /// <summary>What a <see cref="Field"/> stands for. The numbers are stored.</summary>
 internal enum FieldKind : byte

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 
-namespace Cheops.Agent.Replication.Merging.Documents;
+namespace Cheops.Agent.Translation.Documents;
 
 /// <summary>The fields of one document.</summary>
 internal sealed class FieldSet
