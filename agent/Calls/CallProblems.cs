@@ -1,6 +1,5 @@
 using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
-using Cheops.Agent.Replication.Instance;
 using Cheops.Proto;
 using Cheops.Proto.Http;
 using Cheops.Proto.Problems;

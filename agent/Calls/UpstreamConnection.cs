@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using Cheops.Agent.Interception;
-using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Transport;
 using Cheops.Proto.Http;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;

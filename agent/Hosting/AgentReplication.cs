@@ -12,7 +12,7 @@ using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication;
 using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Consensus;
-using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;

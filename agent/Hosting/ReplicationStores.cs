@@ -1,5 +1,5 @@
 using Cheops.Agent.Replication.Consensus.Groups;
-using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Support;
 using Cheops.Proto.Operations;
 using Cheops.Raft;

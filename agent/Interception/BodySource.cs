@@ -1,5 +1,4 @@
 using System.Buffers;
-using Cheops.Agent.Replication.Instance;
 using Cheops.Proto.Http;
 
 namespace Cheops.Agent.Interception;

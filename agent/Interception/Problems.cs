@@ -1,4 +1,3 @@
-using Cheops.Agent.Replication.Instance;
 using Cheops.Proto;
 using Cheops.Proto.Http;
 using Cheops.Proto.Problems;

@@ -4,7 +4,7 @@ using Cheops.Agent.Api;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Progress;
 using Cheops.Agent.Replication.Index;
-using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Credentials;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Needs;
 using Cheops.Agent.Replication.Reconciliation;

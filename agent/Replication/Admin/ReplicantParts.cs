@@ -1,5 +1,5 @@
 using Cheops.Agent.Replication.Index;
-using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Copies;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Json;
 using Cheops.Proto.Operations;

@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using Cheops.Agent.Replication.Documents;
 using Cheops.Agent.Replication.Index;
-using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Json;

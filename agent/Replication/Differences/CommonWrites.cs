@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Documents;
 using Cheops.Agent.Replication.Index;
-using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Replication.Writes.Context;

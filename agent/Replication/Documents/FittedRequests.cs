@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Profiles;
-using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Ids;

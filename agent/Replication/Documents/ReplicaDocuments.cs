@@ -1,9 +1,14 @@
 using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Interception;
-using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Execution.Jobs;
+using Cheops.Agent.Replication.Execution.Senders;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Copies;
+using Cheops.Agent.Replication.Instance.Credentials;
+using Cheops.Agent.Replication.Instance.Reading;
+using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Documents;

@@ -5,7 +5,7 @@ using System.Text.Json.Nodes;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Profiles.Inference;
 using Cheops.Agent.Replication.Index;
-using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Json;

@@ -1,9 +1,11 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Interception;
-using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Execution.Senders;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Revisions;
+using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Resources;

@@ -1,7 +1,13 @@
 using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Bodies;
+using Cheops.Agent.Replication.Execution.Jobs;
+using Cheops.Agent.Replication.Execution.Outcomes;
+using Cheops.Agent.Replication.Execution.Senders;
 using Cheops.Agent.Replication.Index;
-using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Credentials;
+using Cheops.Agent.Replication.Instance.Reading;
+using Cheops.Agent.Replication.Instance.Revisions;
+using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto;
 using Cheops.Proto.Http;
@@ -39,7 +45,7 @@ internal sealed class AttemptRunner(
     private const string Hidden = "its service hides the replica from this user";
     private const string GoneOrHidden = "its service answers 404: the replica was gone already, or is hidden from this user and remains";
 
-    private readonly RefusalPatience _patience = new(context, client, requests, replicas);
+    private readonly TransientRefusals _refusals = new(context, client, requests, replicas);
 
     /// <exception cref="IOException">The service cannot be asked what is in doubt, or the body cannot be had now.</exception>
     /// <exception cref="OperationCanceledException">The operation is not due any more.</exception>
@@ -299,7 +305,7 @@ internal sealed class AttemptRunner(
         var isRepetition = retry.MayBeExecuted && job.Operation.RetrySafety == RetrySafety.Idempotent;
         var refusedFor = context.Time.GetElapsedTime(retry.NoteRefusal(context.Time.GetTimestamp()));
         var isLasting = refusedFor > TimeSpan.FromMilliseconds(Bounds.FollowRefusedMs);
-        var mayPass = !isLasting && await _patience.MayPassAsync(attempt, refusal);
+        var mayPass = !isLasting && await _refusals.MayPassAsync(attempt, refusal);
         if (await identity.ExplainRefusalAsync(job, refusal, isFinal: !mayPass, cancellation) is { } absent) return absent;
         if (mayPass && !isRepetition) return null;
         if (refusal.Status == 409 && await identity.IsPredecessorTerminatingAsync(job, cancellation)) return null;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Replication.Bodies;
+using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;

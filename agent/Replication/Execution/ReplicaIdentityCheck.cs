@@ -1,8 +1,12 @@
 using System.Text;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Execution.Jobs;
+using Cheops.Agent.Replication.Execution.Outcomes;
+using Cheops.Agent.Replication.Execution.Senders;
 using Cheops.Agent.Replication.Index;
-using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Reading;
+using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Agent.Translation.Text;

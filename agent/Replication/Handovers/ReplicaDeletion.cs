@@ -1,6 +1,7 @@
 using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Execution;
-using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Execution.Jobs;
+using Cheops.Agent.Replication.Instance.Credentials;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Json;

@@ -1,6 +1,11 @@
 using Cheops.Agent.Calls;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance.Copies;
+using Cheops.Agent.Replication.Instance.Credentials;
+using Cheops.Agent.Replication.Instance.Reading;
+using Cheops.Agent.Replication.Instance.Rights;
+using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
 
 namespace Cheops.Agent.Replication.Instance;

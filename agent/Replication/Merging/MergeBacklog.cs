@@ -15,7 +15,7 @@ internal sealed class MergeBacklog
     // The changes that some site may have left, and the operations that have finished lately.
     private readonly Dictionary<OperationId, Place> _open = [];
     private readonly Queue<OperationView> _finished = new();
-    private readonly HashSet<RecordSlot> _withSetbacks = [];
+    private readonly HashSet<RecordSlot> _withUnapplied = [];
 
     /// <summary>Where a change is.</summary>
     internal sealed record Place(RecordSlot Slot, Change Change);
@@ -32,7 +32,7 @@ internal sealed class MergeBacklog
     public int OpenCount => _open.Count;
 
     public Place? Locate(OperationId id) => _store.Read(() =>
-        _open.GetValueOrDefault(id) ?? WithSetbacks(_withSetbacks).FirstOrDefault(place => place.Change.Id == id));
+        _open.GetValueOrDefault(id) ?? WithUnapplied(_withUnapplied).FirstOrDefault(place => place.Change.Id == id));
 
     public OperationView? Find(OperationId id) => _store.Read(() => Locate(id) is { } place
         ? ViewOf(place)
@@ -45,7 +45,7 @@ internal sealed class MergeBacklog
             if (_store.Find(key) is not { Record: var record } slot) return new([], []);
 
             var ahead = _store.Remaining.SelectMany(site => record.Ahead(record.ProgressOf(site).Passed, Bounds.MergeBacklogMax));
-            var views = ViewsOf(ahead.Select(change => new Place(slot, change)).Concat(WithSetbacks([slot])));
+            var views = ViewsOf(ahead.Select(change => new Place(slot, change)).Concat(WithUnapplied([slot])));
             return new(views.RemoveAll(static view => view.IsFinished), []) { Failed = views.RemoveAll(static view => !view.IsDiverged) };
         }
     }
@@ -56,14 +56,14 @@ internal sealed class MergeBacklog
         {
             var unsettled = _store.Slots.Where(static slot => slot is { Intent: not null, IsWorking: true, Waiting: not null })
                 .Select(slot => new OperationView(slot.Intent!.Request, 0, _store.Site, _store.Sites));
-            return ViewsOf(_open.Values.Concat(WithSetbacks(_withSetbacks))).AddRange(unsettled)
+            return ViewsOf(_open.Values.Concat(WithUnapplied(_withUnapplied))).AddRange(unsettled)
                 .RemoveAll(view => view is { IsFinished: true, IsDiverged: false } || !filter(view));
         }
     }
 
     public ImmutableArray<OperationView> Diverged()
     {
-        lock (_store.Gate) return ViewsOf(WithSetbacks(_withSetbacks)).RemoveAll(static view => !view.IsDiverged);
+        lock (_store.Gate) return ViewsOf(WithUnapplied(_withUnapplied)).RemoveAll(static view => !view.IsDiverged);
     }
 
     public ImmutableArray<OperationView> History()
@@ -80,9 +80,9 @@ internal sealed class MergeBacklog
         }
     }
 
-    private static IEnumerable<Place> WithSetbacks(IEnumerable<RecordSlot> slots) => slots.SelectMany(static slot => slot.Record.Progresses
-        .SelectMany(static progress => progress.Setbacks)
-        .Select(setback => slot.Record.Find(setback.Change)).OfType<Change>().Select(change => new Place(slot, change)));
+    private static IEnumerable<Place> WithUnapplied(IEnumerable<RecordSlot> slots) => slots.SelectMany(static slot => slot.Record.Progresses
+        .SelectMany(static progress => progress.Unapplied)
+        .Select(unapplied => slot.Record.Find(unapplied.Change)).OfType<Change>().Select(change => new Place(slot, change)));
 
     private OperationView ViewOf(Place place) => _store.ViewOf(place.Slot, place.Change);
 
@@ -95,9 +95,9 @@ internal sealed class MergeBacklog
 
     private void OnFactChanged(RecordSlot slot, Fact? former, Fact? now)
     {
-        if (now is SiteProgress { Setbacks.IsEmpty: false }) _withSetbacks.Add(slot);
-        if (former is SiteProgress { Setbacks.IsEmpty: false } && slot.Record.Progresses.All(static one => one.Setbacks.IsEmpty))
-            _withSetbacks.Remove(slot);
+        if (now is SiteProgress { Unapplied.IsEmpty: false }) _withUnapplied.Add(slot);
+        if (former is SiteProgress { Unapplied.IsEmpty: false } && slot.Record.Progresses.All(static one => one.Unapplied.IsEmpty))
+            _withUnapplied.Remove(slot);
         if ((former ?? now) is not Change change) return;
 
         if (change.Kind is ChangeKind.Action or ChangeKind.Deletion) Accumulated += (now is null ? 0 : 1) - (former is null ? 0 : 1);

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Documents;
-using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Merging.Moves;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Steps;
@@ -209,7 +209,7 @@ internal sealed class MergeGroup : ISiteGroup
         {
             if (read.Origin == _parts.Site && found.Status == ServiceResult.NoReplica) edit.Replica = null;
             else if (edit.Record.Base is { } create && edit.Progress.Holds(create))
-                edit.Pass(create, new(create.Dot, SetbackKind.Failed, found));
+                edit.Pass(create, new(create.Dot, UnappliedState.Failed, found));
         });
         return Store.SyncAsync();
     }

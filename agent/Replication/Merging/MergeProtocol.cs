@@ -4,6 +4,7 @@ using System.Collections.Immutable;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Replication.Documents;
 using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Execution.Senders;
 using Cheops.Agent.Replication.Merging.Moves;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Steps;

@@ -23,7 +23,7 @@ internal sealed class RecordMirror
         store.FactChanged += (slot, former, now) =>
         {
             if ((former ?? now) is Replica or Change { Kind: <= ChangeKind.Copy } && (former is null || now is null)) _stale.Add(slot.Key);
-            if (now is SiteProgress { Setbacks.IsEmpty: false }) _stale.Add(slot.Key);
+            if (now is SiteProgress { Unapplied.IsEmpty: false }) _stale.Add(slot.Key);
             if (ReferenceEquals(former?.Request, now?.Request)) return;
 
             if (now?.Request is { } added) parts.Blobs.Retain(added.BodyHash);

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Progress;
-using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Credentials;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Operations;
 

@@ -1,7 +1,7 @@
 using System.Text;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Index;
-using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Credentials;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Changes;

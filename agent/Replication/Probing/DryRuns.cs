@@ -1,8 +1,11 @@
 using System.Text;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
-using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Execution.Jobs;
+using Cheops.Agent.Replication.Execution.Senders;
 using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Rights;
+using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
 using Cheops.Proto;

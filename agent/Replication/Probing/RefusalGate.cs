@@ -2,7 +2,7 @@ using System.Text;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Index;
-using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Credentials;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Proto.Problems;

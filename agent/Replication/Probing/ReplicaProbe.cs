@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Mesh;
-using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Copies;
+using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Resources;

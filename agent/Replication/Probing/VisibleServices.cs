@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Cheops.Agent.Profiles;
-using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Copies;
+using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Operations;
 

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Copies;
 
 namespace Cheops.Agent.Replication.Reconciliation;
 

@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using System.Text;
-using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Changes;

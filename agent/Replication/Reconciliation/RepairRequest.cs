@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Progress;
-using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Copies;
+using Cheops.Agent.Replication.Instance.Credentials;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto;
 using Cheops.Proto.Operations;

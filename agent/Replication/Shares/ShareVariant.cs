@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
-using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Index;
-using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Shares;

@@ -2,7 +2,7 @@ using System.Text;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Index;
-using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Runs;
 using Cheops.Agent.Replication.Writes.Context;

@@ -2,7 +2,7 @@ using Cheops.Agent.Calls;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Index;
-using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Revisions;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Needs;
 using Cheops.Agent.Replication.Writes.Context;

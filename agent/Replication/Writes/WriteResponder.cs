@@ -2,7 +2,7 @@ using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Bodies;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Planning;
-using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Execution.Senders;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Replication.Writes.Context;

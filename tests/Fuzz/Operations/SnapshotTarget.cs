@@ -1,6 +1,6 @@
 using Cheops.Agent.Replication.Consensus.Groups;
 using Cheops.Agent.Replication.Consensus.State;
-using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 using static Cheops.Tests.Fuzz.FuzzException;

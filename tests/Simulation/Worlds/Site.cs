@@ -12,7 +12,7 @@ using Cheops.Agent.Mesh.Protocol;
 using Cheops.Agent.Replication;
 using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Consensus;
-using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Transport;
 using Cheops.Agent.Workflows;

@@ -1,5 +1,5 @@
 using Cheops.Agent.Identity;
-using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Proto.Operations;
 using Cheops.Store.Log;

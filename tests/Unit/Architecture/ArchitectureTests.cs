@@ -32,7 +32,11 @@ public sealed class ArchitectureTests
 
         // Replication.
         "Replication/Model", "Replication/Traces",
-        "Replication/Bodies", "Replication/Index", "Replication/Instance", "Replication/Runs", "Replication/Execution",
+        "Replication/Bodies", "Replication/Index",
+        "Replication/Instance/Credentials", "Replication/Instance/Sending", "Replication/Instance/Reading", "Replication/Instance/Rights",
+        "Replication/Instance/Revisions", "Replication/Instance/Copies", "Replication/Instance", "Replication/Runs",
+        "Replication/Execution/Jobs", "Replication/Execution/Ordering", "Replication/Execution/Senders", "Replication/Execution/Outcomes",
+        "Replication/Execution",
         "Replication/Documents", "Replication/Probing", "Replication/Handovers",
         "Replication/Consensus/State", "Replication/Consensus/Groups", "Replication/Consensus/Moves", "Replication/Consensus",
         "Replication/Reconciliation", "Replication/Writes/Context", "Replication/Needs", "Replication/Writes/Steps",
@@ -108,19 +112,23 @@ public sealed class ArchitectureTests
     [Fact]
     public void Only_the_reader_and_the_senders_call_the_instance() => Assert.Equal(
         [
-            "Replication/Execution/DirectSender", "Replication/Execution/OperationSender", "Replication/Execution/ReplicaRepairer",
-            "Replication/Instance/ChangeRight", "Replication/Instance/ReplicaReader",
+            "Replication/Execution/ReplicaRepairer",
+            "Replication/Execution/Senders/DirectSender",
+            "Replication/Execution/Senders/OperationSender",
+            "Replication/Instance/Reading/ReplicaReader",
+            "Replication/Instance/Rights/ChangeRight",
         ],
-        CallersOf("Replication.Instance.InstanceClient.SendAsync").Where(caller => caller != "Replication/Instance/InstanceClient"));
+        CallersOf("Replication.Instance.Sending.InstanceClient.SendAsync")
+            .Where(caller => caller != "Replication/Instance/Sending/InstanceClient"));
 
     // Each of these three takes a client's request, an operation, or the agent's own user, and no other code has a connection.
     // The collector of traces is no service, and has a pool of its own.
     [Theory]
     [InlineData(
         "Calls.UpstreamPool.AcquireAsync",
-        "Calls/LocalServiceClient Calls/Places Replication/Instance/PooledReplicaService Tracing/Export/Collector")]
-    [InlineData("Replication.Instance.IReplicaService.SendAsync", "Replication/Instance/InstanceClient")]
-    [InlineData("Replication.Instance.IReplicaService.ReadAsync", "Replication/Instance/InstanceClient")]
+        "Calls/LocalServiceClient Calls/Places Replication/Instance/Sending/PooledReplicaService Tracing/Export/Collector")]
+    [InlineData("Replication.Instance.Sending.IReplicaService.SendAsync", "Replication/Instance/Sending/InstanceClient")]
+    [InlineData("Replication.Instance.Sending.IReplicaService.ReadAsync", "Replication/Instance/Sending/InstanceClient")]
     public void No_service_is_called_without_a_principal(string method, string callers) =>
         Assert.Equal(callers.Split(' '), CallersOf(method).Where(caller => caller != "Calls/UpstreamPool"));
 

@@ -1,4 +1,4 @@
-using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Proto.Operations;
 using Cheops.Store.Log;
 using Cheops.Tests.Twins;

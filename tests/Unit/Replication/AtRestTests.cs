@@ -2,8 +2,8 @@ using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Consensus.State;
-using Cheops.Agent.Replication.Execution;
-using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Execution.Jobs;
+using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 

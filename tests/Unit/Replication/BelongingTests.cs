@@ -1,7 +1,7 @@
 using System.Text;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Interception;
-using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Tests.Unit.Replication;

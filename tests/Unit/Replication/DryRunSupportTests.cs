@@ -1,5 +1,5 @@
 using System.Text;
-using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Rights;
 
 namespace Cheops.Tests.Unit.Replication;
 

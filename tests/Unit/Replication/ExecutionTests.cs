@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Interception;
-using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Index;
-using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Operations;
 

@@ -1,4 +1,4 @@
-using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Credentials;
 
 namespace Cheops.Tests.Unit.Replication;
 

@@ -1,7 +1,7 @@
 using System.Text;
 using Cheops.Agent.Interception;
-using Cheops.Agent.Replication.Execution;
-using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Execution.Jobs;
+using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 

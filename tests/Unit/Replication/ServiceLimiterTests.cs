@@ -1,5 +1,5 @@
 using Cheops.Agent.Interception;
-using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Proto;
 using Microsoft.Extensions.Time.Testing;
 

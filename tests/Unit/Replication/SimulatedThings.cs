@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Cheops.Agent.Interception;
-using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Sending;
 
 namespace Cheops.Tests.Unit.Replication;
 

@@ -3,6 +3,7 @@ using Cheops.Agent.Calls;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;

@@ -3,7 +3,6 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Replication;
-using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes;
 using Cheops.Agent.Replication.Writes.Context;

@@ -1,5 +1,6 @@
 using Cheops.Agent.Replication.Consensus.State;
-using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Execution.Jobs;
+using Cheops.Agent.Replication.Execution.Ordering;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
 using Cheops.Proto;

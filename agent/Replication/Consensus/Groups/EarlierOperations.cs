@@ -1,7 +1,7 @@
 using System.Text;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Consensus.State;
-using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Execution.Ordering;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto;

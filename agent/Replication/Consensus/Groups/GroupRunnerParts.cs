@@ -1,7 +1,8 @@
 using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Index;
-using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
 
 namespace Cheops.Agent.Replication.Consensus.Groups;

@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Operations;
 using Cheops.Raft;

@@ -1,5 +1,5 @@
 using Cheops.Agent.Replication.Consensus.State;
-using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Consensus.Groups;

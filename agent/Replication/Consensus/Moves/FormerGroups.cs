@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Consensus.Groups;
 using Cheops.Agent.Replication.Consensus.State;
-using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Credentials;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
 using Cheops.Proto.Operations;

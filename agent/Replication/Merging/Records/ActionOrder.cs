@@ -25,15 +25,15 @@ internal static class ActionOrder
         if (ready.TrueForAll(other => Differences(own, other).Count == 0))
             return sites.All(one => ready.Exists(other => other.Site == one) || IsWithoutReplica(record, one)) ? agrees : null;
 
-        // A site that may lack actions also waits for one that has them and only lags, or both would insist at once.
+        // A site that may lack actions also waits for one that has them and only lags, or both would reassert at once.
         var isOutranked = ready.Exists(other => Outranks(other, own)) || (own.Deviates(Deviation.Yields) && sites.Any(IsAwaited));
-        return own.Insisted < Bounds.MergeInsistedMax && !isOutranked ? new(StepKind.Insist) : null;
+        return own.Reassertions < Bounds.MergeInsistedMax && !isOutranked ? new(StepKind.Reassert) : null;
 
         bool IsAwaited(string one) => record.ProgressOf(one) is var other && !other.Deviates(Deviation.Yields) && MayCompare(record, other);
     }
 
     /// <summary>Records a site's values where others differ, and the others' values as conflicts.</summary>
-    public static void Insist(RecordEdit edit, ImmutableArray<string> sites, Change insistence)
+    public static void Reassert(RecordEdit edit, ImmutableArray<string> sites, Change reassertion)
     {
         var (own, values) = (edit.Progress, new List<Field>());
         foreach (var other in Ready(edit.Record, sites))
@@ -52,11 +52,11 @@ internal static class ActionOrder
             }
         }
 
-        if (values.Count > 0) edit.Make(insistence with { Values = [.. values] });
+        if (values.Count > 0) edit.Make(reassertion with { Values = [.. values] });
 
         Author AuthorAt(SiteProgress progress) =>
             edit.Record.Changes.FirstOrDefault(change => change.Stamp == progress.LastStep)?.Author
-            ?? new Author("", progress.Site, insistence.Author.AtUnixMs);
+            ?? new Author("", progress.Site, reassertion.Author.AtUnixMs);
     }
 
     private static List<SiteProgress> Ready(MergeRecord record, ImmutableArray<string> sites) =>
@@ -67,7 +67,7 @@ internal static class ActionOrder
 
     // A site with an action in doubt may lack it, and its values would undo that action everywhere.
     private static bool MayCompare(MergeRecord record, SiteProgress progress) => record.LiveReplicaOf(progress.Site) is not null
-        && progress.Setbacks.All(setback => setback.Kind == SetbackKind.Skipped || record.Find(setback.Change) is null);
+        && progress.Unapplied.All(unapplied => unapplied.Kind == UnappliedState.Skipped || record.Find(unapplied.Change) is null);
 
     private static bool IsWithoutReplica(MergeRecord record, string site) =>
         record.ReplicaOf(site) is null && record.Ahead(record.ProgressOf(site).Passed, 1).Count == 0;

@@ -86,20 +86,20 @@ internal sealed record Conflict(ReplicantKey Key, ConflictNote Note, List<Remova
 
         var winner = (shown ?? merged.Above(value))?.Change ?? merged.Base;
         var reason = isDeleted || winner is null ? "the resource was deleted"
-            : winner.Kind == ChangeKind.Insistence ? $"{winner.Site} could not take it"
+            : winner.Kind == ChangeKind.Reassertion ? $"{winner.Site} could not take it"
             : "another change has won";
         return new(ConflictKind.Field, field, change.Author, reason)
         {
             Dot = change.Dot,
             Request = field.IsOpaque ? change.Request : null,
             Kept = shown?.Field.Content,
-            KeptBy = winner?.Kind != ChangeKind.Insistence
+            KeptBy = winner?.Kind != ChangeKind.Reassertion
                 ? winner?.Author
                 : record.Edits.LastOrDefault(HasSetShown)?.Author ?? winner.Author with { User = "" },
         };
 
-        // An insistence is sent as the user of the change that it answers, who has not written its values.
-        bool HasSetShown(Change other) => other.Kind != ChangeKind.Insistence
+        // A reassertion is sent as the user of the change that it answers, who has not written its values.
+        bool HasSetShown(Change other) => other.Kind != ChangeKind.Reassertion
             && other.Values.Any(one => one.Path == field.Path && Field.AreSame(one.Content, shown?.Field.Content));
     }
 }

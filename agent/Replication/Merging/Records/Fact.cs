@@ -32,7 +32,7 @@ internal enum ChangeKind : byte
     Values,
 
     /// <summary>A site's present values, by which it ends a difference. Its request writes those that have no author.</summary>
-    Insistence,
+    Reassertion,
 
     Action,
 
@@ -83,7 +83,7 @@ internal sealed record Change : Fact
 internal sealed record Replica(ReplicantRecord Replicant, ImmutableArray<Dot> Creates) : Fact;
 
 /// <summary>The numbers are stored.</summary>
-internal enum SetbackKind : byte
+internal enum UnappliedState : byte
 {
     /// <summary>The service has refused it. It is tried again after the changes that follow it.</summary>
     Deferred,
@@ -101,7 +101,7 @@ internal enum SetbackKind : byte
 }
 
 /// <summary>A change that a site has passed without carrying it out.</summary>
-internal sealed record Setback(Dot Change, SetbackKind Kind, ServiceResult Result);
+internal sealed record UnappliedChange(Dot Change, UnappliedState Kind, ServiceResult Result);
 
 /// <summary>How a replica may differ from another one that holds the same changes. The numbers are stored.</summary>
 [Flags]
@@ -130,10 +130,10 @@ internal sealed record SiteProgress : Fact
 {
     public static SiteProgress None { get; } = new();
 
-    /// <summary>The changes that the site has passed. It has carried out all but its setbacks.</summary>
+    /// <summary>The changes that the site has passed. It has carried out all but the unapplied ones.</summary>
     public VersionVector Passed { get; init; } = VersionVector.Empty;
 
-    public ImmutableArray<Setback> Setbacks { get; init; } = [];
+    public ImmutableArray<UnappliedChange> Unapplied { get; init; } = [];
 
     public Deviation Deviation { get; init; }
 
@@ -143,8 +143,8 @@ internal sealed record SiteProgress : Fact
     /// <summary>The stamp of the user's change that has last changed a touched field here.</summary>
     public long LastStep { get; init; }
 
-    /// <summary>How often the site has insisted since a user's change.</summary>
-    public byte Insisted { get; init; }
+    /// <summary>How often the site has reasserted values since a user's change.</summary>
+    public byte Reassertions { get; init; }
 
     /// <summary>All fields that the actions which this site has passed have changed.</summary>
     public ImmutableArray<string> Touched { get; init; } = [];
@@ -154,12 +154,12 @@ internal sealed record SiteProgress : Fact
 
     public bool Deviates(Deviation any) => (Deviation & any) != 0;
 
-    public Setback? SetbackOf(Dot change) => Setbacks.IsEmpty ? null : Setbacks.FirstOrDefault(setback => setback.Change == change);
+    public UnappliedChange? UnappliedOf(Dot change) => Unapplied.IsEmpty ? null : Unapplied.FirstOrDefault(one => one.Change == change);
 
-    public bool Holds(Change change) => Passed.Covers(change.Dot) && SetbackOf(change.Dot) is null;
+    public bool Holds(Change change) => Passed.Covers(change.Dot) && UnappliedOf(change.Dot) is null;
 
     /// <summary>Whether the site has nothing left to do for a change.</summary>
-    public bool IsPast(Change change) => Passed.Covers(change.Dot) && SetbackOf(change.Dot) is null or { Kind: SetbackKind.Skipped };
+    public bool IsPast(Change change) => Passed.Covers(change.Dot) && UnappliedOf(change.Dot) is null or { Kind: UnappliedState.Skipped };
 }
 
 /// <summary>The numbers are stored.</summary>

@@ -93,8 +93,9 @@ internal static class FactFormat
             .Byte(change.IsRepeatable ? (byte)1 : (byte)0).List(change.Creates, Put).List(change.Values, Put).Texts(change.Touched)
             .Text(change.Manager).Put(change.Replicant),
         Replica replica => writer.Byte(2).Put(replica.Replicant).List(replica.Creates, Put),
-        SiteProgress progress => writer.Byte(3).Put(progress.Passed).List(progress.Setbacks, Put).Byte((byte)progress.Deviation)
-            .Number(progress.Stamp).Number(progress.LastStep).Byte(progress.Insisted).Texts(progress.Touched).List(progress.Observed, Put),
+        SiteProgress progress => writer.Byte(3).Put(progress.Passed).List(progress.Unapplied, Put).Byte((byte)progress.Deviation)
+            .Number(progress.Stamp).Number(progress.LastStep).Byte(progress.Reassertions).Texts(progress.Touched)
+            .List(progress.Observed, Put),
         ConflictNote note => writer.Byte(4).Byte((byte)note.Kind).Put(note.Lost).Put(note.Author).Text(note.Reason).Text(note.Kept ?? "")
             .Put(note.KeptBy ?? new Author("", "", 0)).Put(note.Replicant),
         Ruling ruling => writer.Byte(5).Put(ruling.Change).Text(ruling.At).Byte((byte)ruling.How).Text(ruling.LocalId)
@@ -128,11 +129,11 @@ internal static class FactFormat
             3 => new SiteProgress
             {
                 Passed = ReadVector(ref reader),
-                Setbacks = ReadList(ref reader, ReadSetback),
+                Unapplied = ReadList(ref reader, ReadUnapplied),
                 Deviation = (Deviation)reader.Byte(),
                 Stamp = ReadBelow(ref reader, long.MaxValue / 2),
                 LastStep = reader.Number(),
-                Insisted = reader.Byte(),
+                Reassertions = reader.Byte(),
                 Touched = ReadList(ref reader, ReadText),
                 Observed = ReadList(ref reader, ReadField),
             },
@@ -169,11 +170,11 @@ internal static class FactFormat
     private static Author ReadAuthor(ref EntryReader reader) =>
         new(ReadText(ref reader), ReadSite(ref reader), ReadBelow(ref reader, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()));
 
-    private static EntryWriter Put(this EntryWriter writer, Setback setback) =>
-        writer.Put(setback.Change).Byte((byte)setback.Kind).Small(setback.Result.Status).Text(setback.Result.Excerpt);
+    private static EntryWriter Put(this EntryWriter writer, UnappliedChange unapplied) =>
+        writer.Put(unapplied.Change).Byte((byte)unapplied.Kind).Small(unapplied.Result.Status).Text(unapplied.Result.Excerpt);
 
-    private static Setback ReadSetback(ref EntryReader reader) =>
-        new(ReadDot(ref reader), (SetbackKind)reader.Byte(), new(reader.Small(), "", ReadText(ref reader)));
+    private static UnappliedChange ReadUnapplied(ref EntryReader reader) =>
+        new(ReadDot(ref reader), (UnappliedState)reader.Byte(), new(reader.Small(), "", ReadText(ref reader)));
 
     private static EntryWriter Put(this EntryWriter writer, ReplicantRecord? record) =>
         writer.Bytes(record is null ? default : record.Encode().Span);

@@ -61,10 +61,11 @@ internal sealed class MergeRecord(ReplicantKey key, Action<Fact?, Fact?>? onChan
 
     /// <summary>Whether a site's replica is just what the changes that it has passed have made of it.</summary>
     public bool IsWhole(SiteProgress progress) =>
-        progress.Deviation == Deviation.None && progress.Setbacks.All(setback => Find(setback.Change) is null);
+        progress.Deviation == Deviation.None && progress.Unapplied.All(unapplied => Find(unapplied.Change) is null);
 
     /// <summary>Whether a site has denied a user the right to a request that has changed fields without setting them.</summary>
-    public bool IsForbiddenAction(Setback setback) => setback.Result.Status == 403 && Find(setback.Change) is { Touched.IsEmpty: false };
+    public bool IsForbiddenAction(UnappliedChange unapplied) =>
+        unapplied.Result.Status == 403 && Find(unapplied.Change) is { Touched.IsEmpty: false };
 
     /// <summary>A site's replica, unless all that it stands for was deleted.</summary>
     public Replica? LiveReplicaOf(string site) => ReplicaOf(site) is { } replica && replica.Creates.Any(IsLive) ? replica : null;

@@ -23,8 +23,8 @@ internal enum StepKind
     /// <summary>Reads the fields that actions have changed.</summary>
     Observe,
 
-    /// <summary>Insists on what it has read, since other sites have other values.</summary>
-    Insist,
+    /// <summary>Reasserts what it has read, since other sites have other values.</summary>
+    Reassert,
 
     /// <summary>Ends the comparison.</summary>
     Agree,
@@ -52,28 +52,28 @@ internal sealed record NextStep(StepKind Kind, Change? Change = null, Ruling? Ru
         {
             var change = record.Find(ruling.Change);
             var isWaiting = change is not null && (!progress.Passed.Covers(change.Dot)
-                || progress.SetbackOf(change.Dot) is { Kind: SetbackKind.Deferred or SetbackKind.Retried });
+                || progress.UnappliedOf(change.Dot) is { Kind: UnappliedState.Deferred or UnappliedState.Retried });
             if (!isWaiting || (ruling.How != Resolve.Retry && (ruling.Change == head?.Dot || progress.Passed.Covers(ruling.Change))))
                 return new(StepKind.Obey, change, ruling);
         }
 
         if (progress.Deviates(Deviation.Unverified)) return isEarly && head is null ? null : new(StepKind.Verify, head);
-        if (With(SetbackKind.Retried).FirstOrDefault() is { } retried) return new(StepKind.CarryOut, retried);
-        if (With(SetbackKind.InDoubt).FirstOrDefault() is { } doubtful) return IsVoid(doubtful) ? new(StepKind.GiveUp, doubtful) : null;
-        if ((head ?? With(SetbackKind.Deferred).FirstOrDefault()) is { } next) return new(StepKind.CarryOut, next);
-        if (With(SetbackKind.Failed).FirstOrDefault(IsVoid) is { } failed) return new(StepKind.GiveUp, failed);
+        if (With(UnappliedState.Retried).FirstOrDefault() is { } retried) return new(StepKind.CarryOut, retried);
+        if (With(UnappliedState.InDoubt).FirstOrDefault() is { } doubtful) return IsVoid(doubtful) ? new(StepKind.GiveUp, doubtful) : null;
+        if ((head ?? With(UnappliedState.Deferred).FirstOrDefault()) is { } next) return new(StepKind.CarryOut, next);
+        if (With(UnappliedState.Failed).FirstOrDefault(IsVoid) is { } failed) return new(StepKind.GiveUp, failed);
         if (record.LiveReplicaOf(site) is null) return IsNowhere(record, sites) ? new(StepKind.Forget) : null;
         if (progress.Deviates(Deviation.Stale)) return hasHeardAll ? new(StepKind.Rebase) : null;
 
         return ActionOrder.NextStep(record, site, sites);
 
-        IEnumerable<Change> With(SetbackKind kind) => progress.Setbacks.IsEmpty
+        IEnumerable<Change> With(UnappliedState kind) => progress.Unapplied.IsEmpty
             ? []
-            : progress.Setbacks.Where(setback => setback.Kind == kind).Select(setback => record.Find(setback.Change)).OfType<Change>();
+            : progress.Unapplied.Where(one => one.Kind == kind).Select(one => record.Find(one.Change)).OfType<Change>();
 
         bool IsVoid(Change change) => change.Kind switch
         {
-            ChangeKind.Values or ChangeKind.Insistence =>
+            ChangeKind.Values or ChangeKind.Reassertion =>
                 new MergedDocument(record) is var merged && !change.Values.Any(value => merged.Shows(change, value)),
             ChangeKind.Deletion => record.ReplicaOf(site) is null,
             ChangeKind.Create => record.LiveReplicaOf(site) is not null && record.Base!.Dot != change.Dot,
@@ -83,5 +83,5 @@ internal sealed record NextStep(StepKind Kind, Change? Change = null, Ruling? Ru
 
     private static bool IsNowhere(MergeRecord record, ImmutableArray<string> sites) => record.Base is not null && sites.All(site =>
         record.ReplicaOf(site) is null && record.ProgressOf(site) is var progress && record.Ahead(progress.Passed, 1).Count == 0
-        && progress.Setbacks.All(static setback => setback.Kind is SetbackKind.Failed or SetbackKind.Skipped));
+        && progress.Unapplied.All(static unapplied => unapplied.Kind is UnappliedState.Failed or UnappliedState.Skipped));
 }

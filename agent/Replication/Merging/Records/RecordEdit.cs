@@ -57,16 +57,16 @@ internal sealed class RecordEdit(MergeRecord record, string site, Dot last)
     /// <param name="mayRepeat">False if its request would do more to another replica than the change says.</param>
     public Change Make(Change change, bool mayRepeat = true)
     {
-        var isInsistence = change.Kind == ChangeKind.Insistence;
+        var isReassertion = change.Kind == ChangeKind.Reassertion;
         var values = change.Values.RemoveAll(FillsUnset);
         foreach (var path in values.IsEmpty ? [] : Seen.TurnedBy(values)) values = values.Add(new(path, null, Marks: FieldMarks.Quiet));
         TakeOutSeen(change);
         change = (Change)Add(change with
         {
-            Values = isInsistence ? ImmutableArray.CreateRange(values, static value => value.Marked(FieldMarks.Quiet)) : values,
-            Stamp = Math.Max(Math.Max(record.HighestStamp, Progress.Stamp) + 1, isInsistence ? 0 : change.Author.AtUnixMs * 1000),
+            Values = isReassertion ? ImmutableArray.CreateRange(values, static value => value.Marked(FieldMarks.Quiet)) : values,
+            Stamp = Math.Max(Math.Max(record.HighestStamp, Progress.Stamp) + 1, isReassertion ? 0 : change.Author.AtUnixMs * 1000),
             Basis = Progress.Passed,
-            IsRepeatable = record.IsWhole(Progress) && !isInsistence && mayRepeat,
+            IsRepeatable = record.IsWhole(Progress) && !isReassertion && mayRepeat,
             Creates = change.Creates.IsEmpty ? Replica?.Creates ?? [] : change.Creates,
         });
 
@@ -75,7 +75,7 @@ internal sealed class RecordEdit(MergeRecord record, string site, Dot last)
 
         var lastStep = Progress.LastStep;
         Pass(change);
-        if (isInsistence) Progress = Progress with { Insisted = (byte)(Progress.Insisted + 1), LastStep = lastStep };
+        if (isReassertion) Progress = Progress with { Reassertions = (byte)(Progress.Reassertions + 1), LastStep = lastStep };
         return change;
     }
 
@@ -86,27 +86,27 @@ internal sealed class RecordEdit(MergeRecord record, string site, Dot last)
             Progress = Progress with { Touched = [.. change.Touched.Union(Progress.Touched).Take(Bounds.MergeTouchedMax)] };
     }
 
-    /// <summary>Records that the site has passed a change: with a setback, or else for good.</summary>
-    public void Pass(Change change, Setback? setback = null)
+    /// <summary>Records that the site has passed a change: as unapplied, or else for good.</summary>
+    public void Pass(Change change, UnappliedChange? unapplied = null)
     {
         NoteTouched(change);
-        var others = Progress.Setbacks.RemoveAll(one => one.Change == change.Dot || IsForgotten(one));
-        var isOfUser = change.Kind != ChangeKind.Insistence;
+        var others = Progress.Unapplied.RemoveAll(one => one.Change == change.Dot || IsForgotten(one));
+        var isOfUser = change.Kind != ChangeKind.Reassertion;
         var isStep = change.Kind is ChangeKind.Action or ChangeKind.Create || !change.Touched.IsEmpty
             || record.Progresses.Any(one => !one.Touched.IsEmpty && change.Values.Any(value => one.Touched.Contains(value.Path)));
         Progress = Progress with
         {
             Passed = Progress.Passed.With(change.Basis).With(change.Dot),
-            Setbacks = setback is null ? others : others.Add(setback),
+            Unapplied = unapplied is null ? others : others.Add(unapplied),
             Stamp = Math.Max(Progress.Stamp, change.Stamp),
             LastStep = !isStep ? Progress.LastStep : isOfUser ? change.Stamp : 0,
-            Insisted = isOfUser && !Progress.Passed.Covers(change.Dot) ? (byte)0 : Progress.Insisted,
+            Reassertions = isOfUser && !Progress.Passed.Covers(change.Dot) ? (byte)0 : Progress.Reassertions,
             Observed = [],
         };
 
         // Only the last of very many actions that were left out are told as such. One that was forbidden must stay known.
-        bool IsForgotten(Setback one) => one.Kind == SetbackKind.Skipped && Progress.Setbacks.Length > Bounds.MergeReplacedKept
-            && record.Find(one.Change) is { Values.IsEmpty: true } && one != Progress.Setbacks.FirstOrDefault(record.IsForbiddenAction);
+        bool IsForgotten(UnappliedChange one) => one.Kind == UnappliedState.Skipped && Progress.Unapplied.Length > Bounds.MergeReplacedKept
+            && record.Find(one.Change) is { Values.IsEmpty: true } && one != Progress.Unapplied.FirstOrDefault(record.IsForbiddenAction);
     }
 
     /// <summary>The delta; null when nothing was edited.</summary>
@@ -122,7 +122,7 @@ internal sealed class RecordEdit(MergeRecord record, string site, Dot last)
 
         if (Progress.Deviates(Deviation.Partial) && record.Ahead(Progress.Passed, 1).Count == 0) Unmark(Deviation.Partial);
         if (Replica is null) Progress = Progress with { Deviation = Deviation.None, Touched = [] };
-        Add(Progress with { Setbacks = Progress.Setbacks.RemoveAll(setback => record.Find(setback.Change) is null) });
+        Add(Progress with { Unapplied = Progress.Unapplied.RemoveAll(unapplied => record.Find(unapplied.Change) is null) });
         return new(record.Key, [.. _added], [.. _removed]);
     }
 
@@ -146,7 +146,7 @@ internal sealed class RecordEdit(MergeRecord record, string site, Dot last)
         }
 
         // A change that was left out here may be in the replica all the same, by a repair.
-        foreach (var unheld in Progress.Setbacks.Select(setback => record.Find(setback.Change)).OfType<Change>())
+        foreach (var unheld in Progress.Unapplied.Select(unapplied => record.Find(unapplied.Change)).OfType<Change>())
         {
             foreach (var old in unheld.Values.Where(old => (written.ContainsKey(old.Path) || IsOverridden(old.Path)) && !old.IsOpaque))
             {
@@ -162,8 +162,8 @@ internal sealed class RecordEdit(MergeRecord record, string site, Dot last)
             {
                 var isEqual = written.TryGetValue(old.Path, out var value) && Field.AreSame(value.Content, old.Content);
 
-                // If an insistence loses, the user's value that it stood for is the conflict.
-                if (isEqual && change.Kind == ChangeKind.Insistence && !old.IsQuiet && earlier.Kind != ChangeKind.Create) continue;
+                // If a reassertion loses, the user's value that it stood for is the conflict.
+                if (isEqual && change.Kind == ChangeKind.Reassertion && !old.IsQuiet && earlier.Kind != ChangeKind.Create) continue;
 
                 var isReplaced = replacesAll || value is not null || IsOverridden(old.Path) || (old.IsTerminal && above.Contains(old.Path));
                 if (!isEqual && !(isReplaced && isOfReplica)) continue;

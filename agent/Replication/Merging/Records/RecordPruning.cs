@@ -21,7 +21,7 @@ internal static class RecordPruning
             var (chain, passed) = (record.Chains[next], long.MaxValue);
             foreach (var progress in progresses) passed = Math.Min(passed, progress.Passed[chain[0].Dot.Writer]);
 
-            // A comparison needs a user to read and to insist as.
+            // A comparison needs a user to read and to reassert as.
             for (var at = Math.Min(MergeRecord.CountUpTo(chain, passed), chain.Count - (isCompared ? 1 : 0)) - 1; at >= 0; at--)
             {
                 var change = chain[at];
@@ -29,7 +29,7 @@ internal static class RecordPruning
 
                 // A site may have passed a change without its service's verdict, and may still be sent its values (ValueAuthors).
                 if (change.Kind is ChangeKind.Create or ChangeKind.Values && (needsAuthors ??= NeedsAuthors())) continue;
-                if (isCompared && progresses.Any(one => one.SetbackOf(change.Dot) is { } own && record.IsForbiddenAction(own))) continue;
+                if (isCompared && progresses.Any(one => one.UnappliedOf(change.Dot) is { } own && record.IsForbiddenAction(own))) continue;
 
                 // Its site must still see that the deletion's user did not know it.
                 deletions ??= [.. record.Edits.Where(edit => edit.Kind == ChangeKind.Deletion && !IsDone(edit))];

@@ -55,22 +55,22 @@ internal static class RecordViews
         foreach (var site in sites)
         {
             var progress = record.ProgressOf(site);
-            var setback = progress.SetbackOf(change.Dot);
-            var ruling = setback is null
+            var unapplied = progress.UnappliedOf(change.Dot);
+            var ruling = unapplied is null
                 ? null
                 : record.Remarks.OfType<Ruling>().LastOrDefault(one => one.Change == change.Dot && one.At == site);
             var step = !remaining.Contains(site) ? SiteStep.Removed
                 : !progress.Passed.Covers(change.Dot) || ruling is { How: Resolve.Retry } ? SiteStep.Pending
-                : setback is null || ruling is { How: Resolve.Done } ? SiteStep.Applied
+                : unapplied is null || ruling is { How: Resolve.Done } ? SiteStep.Applied
                 : ruling is not null ? SiteStep.Skipped
-                : setback.Kind switch
+                : unapplied.Kind switch
                 {
-                    SetbackKind.Failed => SiteStep.Failed,
-                    SetbackKind.InDoubt => SiteStep.InDoubt,
-                    SetbackKind.Skipped => SiteStep.Skipped,
+                    UnappliedState.Failed => SiteStep.Failed,
+                    UnappliedState.InDoubt => SiteStep.InDoubt,
+                    UnappliedState.Skipped => SiteStep.Skipped,
                     _ => SiteStep.Pending,
                 };
-            if (step != SiteStep.Pending) view = view.With(site, step, step == SiteStep.Applied ? CreatedAt(site) : setback?.Result);
+            if (step != SiteStep.Pending) view = view.With(site, step, step == SiteStep.Applied ? CreatedAt(site) : unapplied?.Result);
         }
 
         return view;
@@ -81,7 +81,7 @@ internal static class RecordViews
     }
 
     private static Operation ShownRequest(ReplicantKey key, Change change) =>
-        change is { Request: { } request, Kind: not ChangeKind.Insistence } ? request with { Id = change.Id } : new()
+        change is { Request: { } request, Kind: not ChangeKind.Reassertion } ? request with { Id = change.Id } : new()
         {
             Id = change.Id,
             Kind = change.Kind <= ChangeKind.Copy ? OperationKind.Create
@@ -91,7 +91,7 @@ internal static class RecordViews
             Origin = change.Site,
             Replicant = key,
             Resource = change.Request?.Resource ?? change.Replicant?.Resource ?? "",
-            Method = change.Kind == ChangeKind.Insistence ? "PATCH" : "GET",
+            Method = change.Kind == ChangeKind.Reassertion ? "PATCH" : "GET",
             Target = key.ItemPath(),
             User = change.Author.User,
             AtUnixMs = change.Author.AtUnixMs,

@@ -6,7 +6,7 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Merging.Records;
 
 /// <summary>
-/// Says whose rights a site's service is to judge before its replica gets a value. An insistence has no author, since it only repeats what
+/// Says whose rights a site's service is to judge before its replica gets a value. A reassertion has no author, since it only repeats what
 /// users have written at its site. So it is never trusted, whichever release has sent it.
 /// </summary>
 /// <param name="record">The record.</param>
@@ -22,23 +22,23 @@ internal sealed class ValueAuthors(MergeRecord record, string site, Func<Operati
     public Change? Of(Field value)
     {
         var winner = _merged.At(value.Path)?.Change ?? _merged.Base;
-        var author = winner is { Kind: ChangeKind.Insistence } ? Behind(winner, value) : winner;
+        var author = winner is { Kind: ChangeKind.Reassertion } ? Behind(winner, value) : winner;
         return author is { Request: not null } && !IsAccepted(author) ? author : null;
     }
 
-    /// <summary>Whether an insistence may have a value from an action that the site has forbidden. No request writes that alone.</summary>
-    public bool IsOfForbiddenAction(Field value) => _merged.At(value.Path)?.Change.Kind == ChangeKind.Insistence
-        && record.ProgressOf(site).Setbacks.Any(record.IsForbiddenAction)
+    /// <summary>Whether a reassertion may have a value from an action that the site has forbidden. No request writes that alone.</summary>
+    public bool IsOfForbiddenAction(Field value) => _merged.At(value.Path)?.Change.Kind == ChangeKind.Reassertion
+        && record.ProgressOf(site).Unapplied.Any(record.IsForbiddenAction)
         && record.Touched.Exists(path => FieldPointer.IsWithin(value.Path, path));
 
     private bool IsAccepted(Change change) => change.Site == site || record.ReplicaOf(site)?.Creates.FirstOrDefault() == change.Dot;
 
-    // A change that the insisting site could not take has taken the value out of the record. Then only its author's request has it.
-    private Change? Behind(Change insistence, Field value)
+    // A change that the reasserting site could not take has taken the value out of the record. Then only its author's request has it.
+    private Change? Behind(Change reassertion, Field value)
     {
-        var known = record.Edits.Where(one => one.Kind is ChangeKind.Create or ChangeKind.Values && insistence.IsAfter(one)).ToList();
+        var known = record.Edits.Where(one => one.Kind is ChangeKind.Create or ChangeKind.Values && reassertion.IsAfter(one)).ToList();
         return known.FindLast(change => change.Values.Any(one => one.Path == value.Path && Field.AreSame(one.Content, value.Content)))
-            ?? known.Find(change => change.Request is not null && insistence.Basis.Covers(change.Dot) && Asks(FormOf(change), value));
+            ?? known.Find(change => change.Request is not null && reassertion.Basis.Covers(change.Dot) && Asks(FormOf(change), value));
     }
 
     private RequestForm FormOf(Change change) =>

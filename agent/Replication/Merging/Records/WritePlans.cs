@@ -3,7 +3,7 @@ using Cheops.Agent.Translation.Documents;
 
 namespace Cheops.Agent.Replication.Merging.Records;
 
-/// <summary>Says which values a site writes into its replica, and on which it insists.</summary>
+/// <summary>Says which values a site writes into its replica, and which it reasserts.</summary>
 internal static class WritePlans
 {
     /// <summary>The winning values of some changes of one user.</summary>
@@ -87,7 +87,7 @@ internal static class WritePlans
     /// The present values by which a site answers a change that its service refuses. There are none unless the change did not know one of
     /// the site's own, since any other refusal is no matter of merging.
     /// </summary>
-    public static List<Field> ToInsistOn(MergeRecord record, string site, Change refused, List<Field> written, Document replica)
+    public static List<Field> ToReassert(MergeRecord record, string site, Change refused, List<Field> written, Document replica)
     {
         var own = new List<Field>();
         var isUnknown = false;
@@ -98,7 +98,7 @@ internal static class WritePlans
             var isConcurrent = !refused.Basis.Covers(change.Dot);
             isUnknown |= isConcurrent && !change.Touched.IsEmpty;
             own.AddRange(change.Values.Where(value => !value.IsOpaque && (isConcurrent
-                || (change.Kind != ChangeKind.Create && !value.IsQuiet && refused.Kind == ChangeKind.Insistence && IsWritten(value)))));
+                || (change.Kind != ChangeKind.Create && !value.IsQuiet && refused.Kind == ChangeKind.Reassertion && IsWritten(value)))));
         }
 
         if ((own.Count == 0 && !isUnknown) || written.Exists(static value => value.IsOpaque)) return [];
@@ -111,7 +111,7 @@ internal static class WritePlans
     /// <summary>What a replica has in the place of some values.</summary>
     public static List<Field> PresentAt(List<Field> paths, Document replica)
     {
-        // An element that is insisted on begins anew at the other sites, so its members go with it.
+        // An element that is reasserted begins anew at the other sites, so its members go with it.
         var within = replica.Fields.All.Where(field => paths.Exists(one => one.Overrides && FieldPointer.IsBelow(field.Path, one.Path)));
         return
         [

@@ -1,6 +1,6 @@
 using Cheops.Agent.Interception;
-using Cheops.Agent.Replication.Execution;
-using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Execution.Jobs;
+using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Model;
@@ -22,9 +22,10 @@ internal sealed class ChangeAttempt
     {
         (_parts, _prerequisites, _passedBefore, Slot, Change, Retry) = (parts, prerequisites, prerequisites.Passed, slot, change, retry);
         var progress = slot.Record.ProgressOf(parts.Site);
-        (Replica, Replicant, Setback) = (slot.Record.ReplicaOf(parts.Site), parts.Store.ReplicantOf(slot), progress.SetbackOf(change.Dot));
+        (Replica, Replicant) = (slot.Record.ReplicaOf(parts.Site), parts.Store.ReplicantOf(slot));
+        Unapplied = progress.UnappliedOf(change.Dot);
         IsConcurrent = !change.Basis.Covers(progress.Passed);
-        IsForgotten = Setback is null && parts.Store.MayBeForgotten(change);
+        IsForgotten = Unapplied is null && parts.Store.MayBeForgotten(change);
         IsInStep = change.IsRepeatable && !IsForgotten && slot.Record.IsWhole(progress) && progress.Passed.IsSameAs(change.Basis);
         _mayUseSiteCredential = Rulings(slot.Record).Any(static ruling => ruling.IsForWaiting);
     }
@@ -40,7 +41,7 @@ internal sealed class ChangeAttempt
     public ReplicantRecord? Replicant { get; }
 
     /// <summary>How an earlier attempt has ended; null at the first.</summary>
-    public Setback? Setback { get; }
+    public UnappliedChange? Unapplied { get; }
 
     /// <summary>Whether the replica holds changes that the change did not know.</summary>
     public bool IsConcurrent { get; }
@@ -76,7 +77,7 @@ internal sealed class ChangeAttempt
         {
             IsForgotten = IsForgotten,
             BegunAtUnixMs = Slot.Begun?.Author.AtUnixMs,
-            IsConfirmed = Setback is { Kind: SetbackKind.Retried },
+            IsConfirmed = Unapplied is { Kind: UnappliedState.Retried },
             MayUseSiteCredential = _mayUseSiteCredential,
             BodyHolders = [Change.Site, .. store.Remaining.Remove(Change.Site)],
         };
@@ -96,38 +97,38 @@ internal sealed class ChangeAttempt
 
     /// <summary>Records that the site has passed the change.</summary>
     /// <returns>True, which says that the step is over.</returns>
-    public bool Pass(Action<RecordEdit>? also = null, SetbackKind? kind = null, ServiceResult? result = null)
+    public bool Pass(Action<RecordEdit>? also = null, UnappliedState? kind = null, ServiceResult? result = null)
     {
-        if (kind == SetbackKind.InDoubt) _parts.Context.Events.Publish(OperationInDoubt.Of(_parts.Store.ViewOf(Slot, Change), result!));
+        if (kind == UnappliedState.InDoubt) _parts.Context.Events.Publish(OperationInDoubt.Of(_parts.Store.ViewOf(Slot, Change), result!));
         _parts.Store.Edit(Slot.Key, edit =>
         {
             _prerequisites.Passed++;
-            if (Slot.Begun?.Dot == Change.Dot && kind != SetbackKind.InDoubt) _parts.Store.SaveUnderWay(Slot, Slot.Intent, null);
+            if (Slot.Begun?.Dot == Change.Dot && kind != UnappliedState.InDoubt) _parts.Store.SaveUnderWay(Slot, Slot.Intent, null);
 
             // A replica that has skipped changes lacks what they left to the ones that are still to come.
             if (!edit.Progress.Passed.Covers(Change.Basis)) edit.Mark(Deviation.Partial);
-            edit.Pass(Change, kind is { } setback ? new(Change.Dot, setback, result!) : null);
-            foreach (var ruling in kind == SetbackKind.Deferred ? [] : Rulings(edit.Record)) edit.Remove(new(ruling.Dot));
+            edit.Pass(Change, kind is { } unapplied ? new(Change.Dot, unapplied, result!) : null);
+            foreach (var ruling in kind == UnappliedState.Deferred ? [] : Rulings(edit.Record)) edit.Remove(new(ruling.Dot));
             also?.Invoke(edit);
         });
         Outcome = kind switch
         {
             null => "applied",
-            SetbackKind.Skipped => "skipped",
-            SetbackKind.Failed => "failed",
-            SetbackKind.InDoubt => "in-doubt",
+            UnappliedState.Skipped => "skipped",
+            UnappliedState.Failed => "failed",
+            UnappliedState.InDoubt => "in-doubt",
             _ => null,
         };
         return true;
     }
 
     public bool Skip(int status, string reason, Action<RecordEdit>? also = null) =>
-        Pass(also, SetbackKind.Skipped, new(status, "", reason));
+        Pass(also, UnappliedState.Skipped, new(status, "", reason));
 
     public bool Fail(int status, string reason, Action<RecordEdit>? also = null)
     {
         _parts.Context.Events.Publish(new OperationFailed(_parts.Store.ViewOf(Slot, Change), reason));
-        return Pass(also, SetbackKind.Failed, new(status, "", Excerpts.Of(reason)));
+        return Pass(also, UnappliedState.Failed, new(status, "", Excerpts.Of(reason)));
     }
 
     /// <summary>Records the executor's outcome; false when there is none yet.</summary>
@@ -141,10 +142,10 @@ internal sealed class ChangeAttempt
         }),
         OutcomeKind.Absent => Pass(
             outcome.Result.Status == ServiceResult.NoReplica ? static edit => edit.Replica = null : null,
-            SetbackKind.Skipped,
+            UnappliedState.Skipped,
             outcome.Result),
-        OutcomeKind.InDoubt => Pass(null, SetbackKind.InDoubt, outcome.Result),
-        _ => Pass(null, SetbackKind.Failed, outcome.Result),
+        OutcomeKind.InDoubt => Pass(null, UnappliedState.InDoubt, outcome.Result),
+        _ => Pass(null, UnappliedState.Failed, outcome.Result),
     };
 
     private IEnumerable<Ruling> Rulings(MergeRecord record) =>

@@ -1,7 +1,6 @@
 using Cheops.Agent.Replication.Documents;
-using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Execution.Ordering;
 using Cheops.Agent.Replication.Index;
-using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Model;

@@ -1,5 +1,5 @@
 using Cheops.Agent.Replication.Documents;
-using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;
@@ -125,7 +125,7 @@ internal sealed class EffectRecorder(StepParts parts, Deletions deletions, Actio
 
         void Make(RecordEdit edit)
         {
-            var isRecorded = edit.Progress.Setbacks.IsEmpty && edit.Record.LiveReplicaOf(_site) is not null;
+            var isRecorded = edit.Progress.Unapplied.IsEmpty && edit.Record.LiveReplicaOf(_site) is not null;
             edit.Before = isRecorded ? null : form.Shape.Read(slot.Intent!.Before)?.Fields;
             edit.Make(change!, mayRepeat: !CarriesDrift(slot, form, change!));
         }
@@ -158,12 +158,12 @@ internal sealed class EffectRecorder(StepParts parts, Deletions deletions, Actio
     // A repair overwrites the winning values that this site has refused, so they become conflicts. The repair itself does the writing.
     private void RecordOverruled(RecordSlot slot, DocumentShape shape, Document source) => _store.Edit(slot.Key, edit =>
     {
-        var refused = new MergedDocument(edit.Record).Shown.Where(value => edit.Progress.SetbackOf(value.Change.Dot) is not null)
+        var refused = new MergedDocument(edit.Record).Shown.Where(value => edit.Progress.UnappliedOf(value.Change.Dot) is not null)
             .Select(static value => value.Field)
             .Where(field => field is { IsOpaque: false, IsWriteOnly: false } && !source.Fields.Shows(field));
         var drifted = WritePlans.OfDocument(edit.Record, _site, shape, source, keepsActions: true).Values;
         if (WritePlans.PresentAt([.. refused, .. drifted], source) is [_, ..] present)
-            edit.Make(parts.OwnChange(ChangeKind.Insistence, null) with { Values = [.. present] });
+            edit.Make(parts.OwnChange(ChangeKind.Reassertion, null) with { Values = [.. present] });
     });
 
     private async Task RecordCreateAsync(RecordSlot slot, Operation request, ExecutionOutcome outcome)

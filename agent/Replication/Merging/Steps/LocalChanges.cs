@@ -1,7 +1,8 @@
 using System.Text;
 using Cheops.Agent.Replication.Documents;
-using Cheops.Agent.Replication.Execution;
-using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Execution.Jobs;
+using Cheops.Agent.Replication.Instance.Reading;
+using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Model;
@@ -185,7 +186,7 @@ internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder)
     // A create in doubt may have made the resource, and a change of that would reach no other site.
     private bool IsAwaited(RecordSlot slot) => _store.Read(() => slot.Record.ProgressOf(_site) is var progress
         && slot.Record.Edits.Any(change => change.Kind <= ChangeKind.Copy && (!progress.Passed.Covers(change.Dot)
-            || progress.SetbackOf(change.Dot) is { Kind: SetbackKind.InDoubt or SetbackKind.Retried })));
+            || progress.UnappliedOf(change.Dot) is { Kind: UnappliedState.InDoubt or UnappliedState.Retried })));
 
     private MergeExecution ExecutionOf(RecordSlot slot, Operation request, bool mayBeExecuted, bool isVerifiedByRead = false)
     {

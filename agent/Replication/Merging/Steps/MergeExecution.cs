@@ -1,5 +1,5 @@
 using Cheops.Agent.Interception;
-using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto;

@@ -1,5 +1,5 @@
 using Cheops.Agent.Interception;
-using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Execution.Ordering;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Model;
@@ -135,12 +135,12 @@ internal sealed class Prerequisites(StepParts parts)
     {
         var progress = slot.Record.ProgressOf(parts.Site);
         var ahead = slot.Record.Ahead(progress.Passed, countMax);
-        return progress.Setbacks.IsEmpty
+        return progress.Unapplied.IsEmpty
             ? ahead
-            : [.. With(SetbackKind.Retried), .. With(SetbackKind.InDoubt), .. ahead, .. With(SetbackKind.Deferred)];
+            : [.. With(UnappliedState.Retried), .. With(UnappliedState.InDoubt), .. ahead, .. With(UnappliedState.Deferred)];
 
-        IEnumerable<Change> With(SetbackKind kind) =>
-            progress.Setbacks.Where(setback => setback.Kind == kind).Select(setback => slot.Record.Find(setback.Change)).OfType<Change>();
+        IEnumerable<Change> With(UnappliedState kind) =>
+            progress.Unapplied.Where(one => one.Kind == kind).Select(one => slot.Record.Find(one.Change)).OfType<Change>();
     }
 
     private Change? EarlierIn(RecordSlot other, RecordSlot slot, Change change) =>

@@ -1,6 +1,6 @@
 using System.Text;
 using Cheops.Agent.Mesh;
-using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;
@@ -28,7 +28,7 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
             throw new IOException(reason);
         }
 
-        if (change is { Request: { } request, Kind: not ChangeKind.Insistence } && parts.Shared.Waits is { } waits
+        if (change is { Request: { } request, Kind: not ChangeKind.Reassertion } && parts.Shared.Waits is { } waits
             && (change.Kind == ChangeKind.Deletion || OperationHeaders.AwaitedBy(request).Length > 0)
             && await waits.WhyWaitingAsync(_store.Id, _store.ViewOf(attempt.Slot, change)) is { } wait)
         {
@@ -84,7 +84,7 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
 
         if (slot.Begun?.Dot == change.Dot) _store.SaveUnderWay(slot, slot.Intent, null);
         if (ruling.How == Resolve.Retry && change.Request is { } request) parts.Shared.Journal.Forget(request.Id);
-        var kind = ruling.How == Resolve.Retry ? SetbackKind.Retried : SetbackKind.Skipped;
+        var kind = ruling.How == Resolve.Retry ? UnappliedState.Retried : UnappliedState.Skipped;
         edit.Pass(change, ruling.How == Resolve.Done ? null : new(change.Dot, kind, new(0, "", "by decision of a person")));
         if (ruling.How == Resolve.Retry) return;
 
@@ -150,8 +150,8 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
     {
         var replicant = create.Replicant!.WithReplicaOf(_site, localId.Length > 0 ? localId : edit.Record.Key.MetaId, identity);
         edit.Replica = new(replicant, create.Kind == ChangeKind.Create ? create.Creates.Add(create.Dot) : create.Creates);
-        var missed = edit.Progress.Setbacks.RemoveAll(setback => setback.Kind != SetbackKind.Skipped);
-        edit.Progress = edit.Progress with { Setbacks = edit.Progress.Setbacks.RemoveRange(missed) };
+        var missed = edit.Progress.Unapplied.RemoveAll(unapplied => unapplied.Kind != UnappliedState.Skipped);
+        edit.Progress = edit.Progress with { Unapplied = edit.Progress.Unapplied.RemoveRange(missed) };
         if (missed.Any(one => !create.Basis.Covers(one.Change) && edit.Record.Find(one.Change)?.Creates.Any(edit.Record.IsLive) != false))
             edit.Mark(Deviation.Stale | Deviation.Reordered | Deviation.Yields);
     }
@@ -172,7 +172,7 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
         if (outcome is { Kind: OutcomeKind.Refused or OutcomeKind.NotExecuted } && change.Replicant is null && !request.IsRepair())
         {
             return attempt.Replica is { Replicant.IsTerminating: true }
-                ? attempt.Pass(null, SetbackKind.Skipped, outcome.Result)
+                ? attempt.Pass(null, UnappliedState.Skipped, outcome.Result)
                 : Note($"{_site} has refused it with {outcome.Result.Status}", outcome.Result.Status, Deviation.None);
         }
 

@@ -1,5 +1,5 @@
 using Cheops.Agent.Replication.Documents;
-using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;
@@ -63,8 +63,8 @@ internal sealed class RemoteValues(StepParts parts)
         }
 
         // Changes that were refused one by one may be valid together.
-        var batch = _store.Read(() => slot.Record.ProgressOf(_site).Setbacks
-            .Where(other => attempt.Setback is not null && other.Kind == SetbackKind.Deferred && other.Change != change.Dot)
+        var batch = _store.Read(() => slot.Record.ProgressOf(_site).Unapplied
+            .Where(other => attempt.Unapplied is not null && other.Kind == UnappliedState.Deferred && other.Change != change.Dot)
             .Select(other => slot.Record.Find(other.Change)).OfType<Change>()
             .Where(other =>
                 other is { Kind: ChangeKind.Values, Request: not null, Values: not [{ IsOpaque: true }] }
@@ -127,23 +127,23 @@ internal sealed class RemoteValues(StepParts parts)
         foreach (var newer in edit.Record.Edits.Where(newer => newer.IsAfter(sent) && newer.Request is not null))
         {
             if (edit.Progress.Holds(newer) && newer.Values.Any(value => FieldPointer.IsBelow(value.Path, sent.Values[0].Path)))
-                edit.Pass(newer, new(newer.Dot, SetbackKind.Deferred, new(0, "", "")));
+                edit.Pass(newer, new(newer.Dot, UnappliedState.Deferred, new(0, "", "")));
         }
     }
 
     private static RecordEdit Merged(ChangeAttempt attempt, RecordEdit edit)
     {
         edit.Mark(attempt.IsConcurrent && edit.Record.Touched.Count > 0 ? Deviation.Partial | Deviation.Reordered : Deviation.Partial);
-        if (attempt.Change.Kind == ChangeKind.Insistence && UndoesActions(attempt.Change, edit)) edit.Mark(Deviation.Yields);
+        if (attempt.Change.Kind == ChangeKind.Reassertion && UndoesActions(attempt.Change, edit)) edit.Mark(Deviation.Yields);
         if (attempt.Change.Kind == ChangeKind.Create && edit.Replica is { } replica && !replica.Creates.Contains(attempt.Change.Dot))
             edit.Replica = replica with { Creates = replica.Creates.Add(attempt.Change.Dot) };
         return edit;
     }
 
-    // Whether the insistence overwrites actions that it did not know. Its own site runs them afterwards, and so has the right result.
-    private static bool UndoesActions(Change insistence, RecordEdit edit) => edit.Record.Changes.Any(change =>
-        !insistence.Basis.Covers(change.Dot) && edit.Progress.Holds(change)
-        && insistence.Values.Any(value => change.Touched.Contains(value.Path)));
+    // Whether the reassertion overwrites actions that it did not know. Its own site runs them afterwards, and so has the right result.
+    private static bool UndoesActions(Change reassertion, RecordEdit edit) => edit.Record.Changes.Any(change =>
+        !reassertion.Basis.Covers(change.Dot) && edit.Progress.Holds(change)
+        && reassertion.Values.Any(value => change.Touched.Contains(value.Path)));
 
     // Null when another resource has the replica's name.
     private Task<WriteResult?> FitAsync(ChangeAttempt attempt, Operation request, Func<Document, ValueWrite> plan) =>
@@ -163,7 +163,7 @@ internal sealed class RemoteValues(StepParts parts)
 
         var refused = new ServiceResult(refusal.Status, "", Excerpts.Of(refusal));
         var isInvalid = refusal.Status is 400 or 409 or 422;
-        if (isInvalid && attempt.Setback is null && HasOthersLeft(attempt)) return attempt.Pass(Merge, SetbackKind.Deferred, refused);
+        if (isInvalid && attempt.Unapplied is null && HasOthersLeft(attempt)) return attempt.Pass(Merge, UnappliedState.Deferred, refused);
 
         // Only the site itself can tell a lost replica from one that is hidden from this user.
         var reader = isInvalid && change.Request is { } request ? parts.Documents.Admit(request, slot.Key) : null;
@@ -172,26 +172,26 @@ internal sealed class RemoteValues(StepParts parts)
         if (read.IsGone && isOpen) return Lost();
 
         // A site that has refused a change for its own reasons must not take it back everywhere after an edit of its own.
-        var mayInsist = isInvalid && attempt.Setback is not { Kind: SetbackKind.Retried };
-        var present = !mayInsist || change.Request is null || read.Final().Document is not { } replica ? [] : _store.Read(() =>
-            slot.Record.ProgressOf(_site).Insisted < Bounds.MergeInsistedMax
-                || (attempt.Setback is null && change.Kind != ChangeKind.Insistence)
-                ? WritePlans.ToInsistOn(slot.Record, _site, change, written, replica)
+        var mayReassert = isInvalid && attempt.Unapplied is not { Kind: UnappliedState.Retried };
+        var present = !mayReassert || change.Request is null || read.Final().Document is not { } replica ? [] : _store.Read(() =>
+            slot.Record.ProgressOf(_site).Reassertions < Bounds.MergeInsistedMax
+                || (attempt.Unapplied is null && change.Kind != ChangeKind.Reassertion)
+                ? WritePlans.ToReassert(slot.Record, _site, change, written, replica)
                 : []);
         if (present.Count == 0)
         {
             parts.Context.Events.Publish(new OperationRefused(_store.ViewOf(slot, change), refusal.Status, IsInDoubt: false));
-            return attempt.Pass(Merge, SetbackKind.Failed, refused);
+            return attempt.Pass(Merge, UnappliedState.Failed, refused);
         }
 
-        // The refused values were never seen here, so the insistence leaves them in the record, as conflicts.
-        var insistence = parts.OwnChange(ChangeKind.Insistence, change.Request) with { Values = [.. present], Manager = change.Manager };
+        // The refused values were never seen here, so the reassertion leaves them in the record, as conflicts.
+        var reassertion = parts.OwnChange(ChangeKind.Reassertion, change.Request) with { Values = [.. present], Manager = change.Manager };
         _store.Transact(() =>
         {
-            attempt.Pass(Merge, SetbackKind.Failed, refused);
+            attempt.Pass(Merge, UnappliedState.Failed, refused);
             _store.Edit(slot.Key, edit =>
             {
-                edit.Make(insistence);
+                edit.Make(reassertion);
                 edit.Pass(change);
             });
         });
@@ -204,5 +204,5 @@ internal sealed class RemoteValues(StepParts parts)
 
     private bool HasOthersLeft(ChangeAttempt attempt) => _store.Read(() => attempt.Slot.Record.ProgressOf(_site) is var progress
         && (attempt.Slot.Record.Ahead(progress.Passed.With(attempt.Change.Dot), 1).Count > 0
-            || progress.Setbacks.Any(static setback => setback.Kind == SetbackKind.Deferred)));
+            || progress.Unapplied.Any(static unapplied => unapplied.Kind == UnappliedState.Deferred)));
 }

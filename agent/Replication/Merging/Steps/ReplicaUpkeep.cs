@@ -75,7 +75,7 @@ internal sealed class ReplicaUpkeep(StepParts parts)
             var reason = $"the replica at {_site} lacks changes; {slot.Key.Advice("repair")} at another site brings them";
             if (isGone) edit.Replica = null;
             else if (result is not { IsDone: true } && edit.Record.Base is { } create)
-                edit.Pass(create, new(create.Dot, SetbackKind.Failed, new(409, "", reason)));
+                edit.Pass(create, new(create.Dot, UnappliedState.Failed, new(409, "", reason)));
         });
     }
 
@@ -94,12 +94,12 @@ internal sealed class ReplicaUpkeep(StepParts parts)
             FieldPointer.IsElement(FieldPointer.LastName(path)) ? FieldKind.Element : FieldKind.Leaf);
     }
 
-    public void Insist(RecordSlot slot) => _store.Edit(slot.Key, edit =>
+    public void Reassert(RecordSlot slot) => _store.Edit(slot.Key, edit =>
     {
-        if (ActionOrder.NextStep(slot.Record, _site, _store.Remaining)?.Kind != StepKind.Insist) return;
+        if (ActionOrder.NextStep(slot.Record, _site, _store.Remaining)?.Kind != StepKind.Reassert) return;
 
         var request = NewestIn(slot.Record) ?? parts.Instance.Origins.Sign(parts.Documents.AsOperator(_store.ReplicantOf(slot)!));
-        ActionOrder.Insist(edit, _store.Remaining, parts.OwnChange(ChangeKind.Insistence, request));
+        ActionOrder.Reassert(edit, _store.Remaining, parts.OwnChange(ChangeKind.Reassertion, request));
     });
 
     /// <summary>Ends a replicant without a request to any service.</summary>

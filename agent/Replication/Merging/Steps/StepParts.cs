@@ -1,7 +1,9 @@
 using System.Text;
 using Cheops.Agent.Replication.Documents;
 using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Execution.Ordering;
 using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Model;

@@ -1,6 +1,7 @@
-using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Execution.Jobs;
+using Cheops.Agent.Replication.Execution.Ordering;
 using Cheops.Agent.Replication.Index;
-using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Model;
@@ -180,8 +181,8 @@ internal sealed class StepRunner(StepParts parts, LocalChanges local, RemoteChan
                 case { Kind: StepKind.Agree }:
                     _store.Edit(slot.Key, static edit => edit.Unmark(Deviation.Reordered | Deviation.Yields));
                     break;
-                case { Kind: StepKind.Insist }:
-                    upkeep.Insist(slot);
+                case { Kind: StepKind.Reassert }:
+                    upkeep.Reassert(slot);
                     break;
                 case { Kind: StepKind.Forget }:
                     upkeep.Forget(slot.Key);

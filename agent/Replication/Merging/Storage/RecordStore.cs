@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto;

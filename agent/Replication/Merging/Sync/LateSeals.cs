@@ -1,4 +1,4 @@
-using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Credentials;
 using Cheops.Agent.Replication.Merging.Records;
 
 namespace Cheops.Agent.Replication.Merging.Sync;

@@ -1,6 +1,6 @@
 using Cheops.Agent.Calls;
 using Cheops.Agent.Mesh;
-using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Credentials;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Model;

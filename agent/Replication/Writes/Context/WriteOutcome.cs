@@ -1,6 +1,6 @@
 using Cheops.Agent.Calls;
 using Cheops.Agent.Interception;
-using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Operations;
 using Cheops.Proto.Problems;

@@ -1,5 +1,5 @@
 using Cheops.Agent.Calls;
-using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Execution.Senders;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Probing;

@@ -1,6 +1,7 @@
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Index;
-using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Credentials;
+using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
 

@@ -1,5 +1,5 @@
 using Cheops.Agent.Replication.Index;
-using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Proto.Operations;

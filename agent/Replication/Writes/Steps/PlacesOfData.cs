@@ -1,6 +1,7 @@
 using System.Text;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Translation.Changes;

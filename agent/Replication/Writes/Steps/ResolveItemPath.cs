@@ -3,6 +3,7 @@ using Cheops.Agent.Calls;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Translation.Json;

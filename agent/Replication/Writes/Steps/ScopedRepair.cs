@@ -1,4 +1,4 @@
-using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Credentials;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Agent.Replication.Writes.Context;

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Proto.Operations;
 

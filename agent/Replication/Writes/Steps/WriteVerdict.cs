@@ -1,8 +1,11 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Interception;
-using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Execution.Senders;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Copies;
+using Cheops.Agent.Replication.Instance.Reading;
+using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Replication.Reconciliation;

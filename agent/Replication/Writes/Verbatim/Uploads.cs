@@ -2,7 +2,7 @@ using Cheops.Agent.Calls;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Profiles;
-using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Credentials;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Proto;

@@ -4,6 +4,7 @@ using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Credentials;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Ids;
 using Cheops.Proto.Http;

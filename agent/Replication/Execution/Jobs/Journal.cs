@@ -1,0 +1,213 @@
+using System.Collections.Concurrent;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+using Cheops.Store.Log;
+
+namespace Cheops.Agent.Replication.Execution.Jobs;
+
+/// <summary>
+/// A write-ahead journal, in this site's operation log, for requests whose execution no read can verify. It notes that a request is about
+/// to be sent, and then its response. After a crash, an operation with the first note and without the second is in doubt.
+/// </summary>
+internal sealed class Journal
+{
+    /// <summary>The stored kind of a record that notes a request before it is sent.</summary>
+    public const byte SendingKind = 128;
+
+    /// <summary>The stored kind of a record that notes a response.</summary>
+    public const byte ResponseKind = 129;
+
+    // The journal holds its records in the log like a group. No set of sites has this id.
+    private static readonly GroupId Owner = new(1);
+
+    private readonly ConcurrentDictionary<OperationId, Note> _notes;
+    private readonly IOperationLog _log;
+    private readonly LogRetention _retention;
+    private readonly Lock _gate = new();
+    private long _heldFrom = long.MaxValue;
+    private long _lastPosition = -1;
+
+    /// <summary>The journal's state of one operation.</summary>
+    /// <param name="Group">The operation's group.</param>
+    /// <param name="Index">The operation's index in the group's log.</param>
+    /// <param name="Position">The position of the operation's oldest journal record in this site's log.</param>
+    /// <param name="Status">The response's status; 0 while only the request is noted.</param>
+    /// <param name="LocalId">The id in the response; empty for none.</param>
+    internal sealed record Note(GroupId Group, long Index, long Position, int Status, string LocalId);
+
+    /// <summary>The payload of a record: the group, the entry's index, the operation, the status, the id.</summary>
+    internal static ReadOnlyMemory<byte> Encode(OperationId id, Note note) =>
+        new EntryWriter().Id(new OperationId(note.Group.Value)).Number(note.Index).Id(id).Small(note.Status).Text(note.LocalId).Written;
+
+    /// <summary>Reads what <see cref="Encode"/> wrote; null for any other payload.</summary>
+    internal static (OperationId Id, Note Note)? Decode(long position, ReadOnlyMemory<byte> payload)
+    {
+        var reader = new EntryReader(payload);
+        var (group, index, id) = (new GroupId(reader.Id().Value), reader.Number(), reader.Id());
+        var note = new Note(group, index, position, reader.Small(), reader.Text(Bounds.LocalIdSizeMax));
+        return reader.IsWhole ? (id, note) : null;
+    }
+
+    private Journal(IOperationLog log, LogRetention retention, ConcurrentDictionary<OperationId, Note> notes) =>
+        (_log, _retention, _notes) = (log, retention, notes);
+
+    /// <summary>Collects the journal's records while the log is opened.</summary>
+    internal sealed class Recovery
+    {
+        private readonly ConcurrentDictionary<OperationId, Note> _notes = new();
+
+        /// <summary>Reads a record of the log. Records of other kinds are skipped.</summary>
+        public void Visit(long position, in LogRecord record, ReadOnlySpan<byte> payload)
+        {
+            if (record.Kind is not (SendingKind or ResponseKind)) return;
+            if (Decode(position, payload.ToArray()) is not (var id, var note)) return;
+            _notes.AddOrUpdate(id, note, (_, known) => known with { Status = note.Status, LocalId = note.LocalId });
+        }
+
+        /// <summary>The journal of the log that was opened.</summary>
+        public Journal Open(IOperationLog log, LogRetention retention)
+        {
+            var journal = new Journal(log, retention, _notes);
+            journal.Retain();
+            retention.ForwardBy(Owner, journal.ForwardAsync);
+            return journal;
+        }
+    }
+
+    /// <summary>An operation's note; null for none.</summary>
+    public Note? Find(OperationId id) => _notes.GetValueOrDefault(id);
+
+    /// <summary>Notes, durably, that an operation is about to be sent.</summary>
+    /// <exception cref="OperationLogException">The note is not stored, so the operation must not be sent.</exception>
+    public async ValueTask NoteSendingAsync(GroupId group, long index, OperationId id)
+    {
+        // A request that was turned away unprocessed has a status on record. It needs a new note when it is sent again.
+        if (_notes.GetValueOrDefault(id) is { Status: 0 }) return;
+        var position = await AppendAsync(SendingKind, id, new Note(group, index, 0, 0, ""));
+        await _log.WaitDurableAsync(position);
+    }
+
+    /// <summary>Notes the response. The note becomes durable with the log's next flush.</summary>
+    public async Task NoteResponseAsync(OperationId id, int status, string localId)
+    {
+        if (!_notes.TryGetValue(id, out var note)) return;
+        try
+        {
+            await AppendAsync(ResponseKind, id, note with { Status = status, LocalId = localId });
+        }
+        catch (OperationLogException)
+        {
+            // Without this note a crash leaves the operation in doubt, which is safe.
+        }
+    }
+
+    /// <summary>
+    /// Notes, durably, a request that the service has accepted and not finished. A read might not distinguish its resource from another
+    /// one of the same name.
+    /// </summary>
+    public async Task NoteAcceptedAsync(GroupId group, long index, OperationId id, int status, string localId)
+    {
+        if (_notes.ContainsKey(id)) return;
+        try
+        {
+            await _log.WaitDurableAsync(await AppendAsync(ResponseKind, id, new Note(group, index, 0, status, localId)));
+        }
+        catch (OperationLogException)
+        {
+            // Without this note a crash leaves the operation in doubt, which is safe.
+        }
+    }
+
+    /// <summary>Makes the notes so far durable; false when the log has failed.</summary>
+    public async Task<bool> TrySyncAsync()
+    {
+        try
+        {
+            if (Volatile.Read(ref _lastPosition) is var last && last >= _log.DurableUntil) await _log.WaitDurableAsync(last);
+            return true;
+        }
+        catch (OperationLogException)
+        {
+            return false;
+        }
+    }
+
+    private async Task<long> AppendAsync(byte kind, OperationId id, Note note)
+    {
+        var position = await _log.AppendAsync(new LogRecord { Group = Owner, Kind = kind, Payload = Encode(id, note) });
+        _notes.AddOrUpdate(id, note with { Position = position }, (_, known) => note with { Position = known.Position });
+
+        // Until now the group has held the log, by the operation's own entry, which lies before this record.
+        lock (_gate)
+        {
+            _lastPosition = Math.Max(_lastPosition, position);
+            if (position < _heldFrom) _retention.Keep(Owner, _heldFrom = position);
+        }
+
+        return position;
+    }
+
+    /// <summary>Forgets an operation that certainly was not executed, or that a person retries.</summary>
+    public void Forget(OperationId id)
+    {
+        if (_notes.TryRemove(id, out _)) Retain();
+    }
+
+    /// <summary>Forgets the operations before the index from which a group's entries are applied again after a crash.</summary>
+    /// <remarks>
+    /// A note must outlive the recording of its outcome, because the next start may not know yet that the outcome's entry is committed.
+    /// </remarks>
+    public void ForgetBefore(GroupId group, long index)
+    {
+        foreach (var (id, note) in _notes)
+        {
+            if (note.Group == group && note.Index < index) _notes.TryRemove(id, out _);
+        }
+
+        Retain();
+    }
+
+    /// <summary>A group's operations that have notes.</summary>
+    public List<OperationId> NotedOf(GroupId group)
+    {
+        var noted = new List<OperationId>();
+        foreach (var (id, note) in _notes)
+        {
+            if (note.Group == group) noted.Add(id);
+        }
+
+        return noted;
+    }
+
+    /// <summary>Forgets operations whose outcomes are durable elsewhere.</summary>
+    public void Forget(List<OperationId> ids)
+    {
+        foreach (var id in ids) _notes.TryRemove(id, out _);
+        Retain();
+    }
+
+    // Copies old notes to the log's end. A response that is noted meanwhile may be lost in a crash, which is safe: it is in doubt.
+    private async ValueTask ForwardAsync(long before)
+    {
+        var last = -1L;
+        foreach (var (id, note) in _notes.Where(pair => pair.Value.Position < before))
+        {
+            var record = new LogRecord { Group = Owner, Kind = note.Status == 0 ? SendingKind : ResponseKind, Payload = Encode(id, note) };
+            last = await _log.AppendAsync(record, RoomFor.Reclaiming);
+            _notes.TryUpdate(id, note with { Position = last }, note);
+        }
+
+        if (last >= 0) await _log.WaitDurableAsync(last);
+        Retain();
+    }
+
+    private void Retain()
+    {
+        lock (_gate)
+        {
+            _heldFrom = _notes.IsEmpty ? long.MaxValue : _notes.Values.Min(note => note.Position);
+            if (_heldFrom == long.MaxValue) _retention.Forget(Owner);
+            else _retention.Keep(Owner, _heldFrom);
+        }
+    }
+}

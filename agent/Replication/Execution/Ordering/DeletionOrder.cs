@@ -1,0 +1,80 @@
+using System.Text;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Execution.Jobs;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Changes;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Execution.Ordering;
+
+/// <summary>
+/// Says for every protocol which changes of other replicants keep their order with a deletion. A service may delete other resources too,
+/// and no refusal would show that it has found them in another state than at the other sites.
+/// </summary>
+/// <remarks>
+/// A deletion follows the earlier changes that it may concern, and a change follows the earlier deletions of what it names. A protocol asks
+/// only about changes that come first in its own order, so no two wait for each other. For one thread.
+/// </remarks>
+internal sealed class DeletionOrder(ServiceProfile profile, Operation operation)
+{
+    private readonly ReplicantKey _key = operation.Replicant;
+
+    private OperationDependencies Dependencies => field ??= new(profile, operation);
+
+    /// <summary>Why an operation waits, for an operator.</summary>
+    public static string Describe(OperationView earlier) =>
+        $"operation {earlier.Id} ({earlier.Method} {earlier.Target.Split('?')[0]}) comes first";
+
+    /// <summary>The outcome for a client that has waited in vain. It names no resource, since no service has let the user in.</summary>
+    public static ExecutionOutcome Refusal(OperationView earlier, string site) => ExecutionOutcome.Without(
+        OutcomeKind.NotExecuted,
+        503,
+        $"{site} has not finished the earlier operation {earlier.Id}, and a deletion keeps its place in the order. "
+        + $"Repeat this later or at another site; 'cheops operations' at {site} tells why");
+
+    /// <summary>Whether the operation must not be executed at a site before an earlier one is.</summary>
+    /// <param name="earlier">The earlier operation.</param>
+    /// <param name="request">Its request; null when that is not at hand.</param>
+    public bool Follows(OperationView earlier, Operation? request)
+    {
+        if (earlier.Key.Service != _key.Service || earlier.Key == _key) return false;
+        if (operation.Kind != OperationKind.Delete) return earlier.Kind == OperationKind.Delete && Names(earlier);
+
+        // Deleting a run, or its container, is how a user ends the wait for it.
+        if (AwaitedRun.Of(earlier, null).Exists(run => run.Key == _key || Dependencies.Holds(run.Key))) return false;
+
+        // A deletion in another collection may end a link, and so save what it has linked.
+        if (profile.Cascades == CascadeRule.Anywhere)
+            return earlier.Kind != OperationKind.Delete || earlier.Key.Collection != _key.Collection;
+
+        return Dependencies.Holds(earlier.Key) || (earlier.Kind != OperationKind.Delete && MayChangeReference(earlier, request));
+    }
+
+    private bool Names(OperationView deletion) =>
+        (Dependencies.Needs(deletion.Key, deletion.Resource) && Dependencies.MayShareContainers(deletion.Key))
+        || (profile.Cascades == CascadeRule.Anywhere && RequestReferences.Of(profile, operation).Mentions(deletion.Key.MetaId));
+
+    // A request that ends a reference does not name what it has referred to, so the kinds must tell.
+    private bool MayChangeReference(OperationView earlier, Operation? request)
+    {
+        if (!Dependencies.MayShareContainers(earlier.Key)) return false;
+        if (request is null) return true;
+
+        var references = RequestReferences.Of(profile, request);
+        if (earlier.Kind == OperationKind.Update && KindOf(earlier.Key) is { } kind
+            && (kind.References.Any(MayNameDeleted) || (kind.Owners is { } owners && references.Mentions(owners.Segments[^1]))))
+        {
+            return true;
+        }
+
+        return references.Mentions(_key.MetaId)
+            && (references.UniqueIds.Contains(_key.MetaId) || references.Declared.Any(declared => declared.Id == _key.MetaId)
+                || references.Owners().Any(owner => owner.Name == _key.MetaId));
+    }
+
+    private bool MayNameDeleted(ResourceReference reference) => reference.Dependency != Dependency.Requirement
+        && (reference.Service == _key.Service || reference.Service == Profile.AnyService) && reference.Resource == KindOf(_key)?.Name;
+
+    // Operations name some kinds by a more general one, and paths do not.
+    private ResourceProfile? KindOf(ReplicantKey key) => profile.Paths.Match(Encoding.UTF8.GetBytes(key.Collection)).Resource;
+}

@@ -1,0 +1,134 @@
+using Cheops.Agent.Interception;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Execution.Jobs;
+using Cheops.Agent.Replication.Execution.Senders;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Reading;
+using Cheops.Agent.Replication.Instance.Sending;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Resources;
+using Cheops.Proto;
+using Cheops.Proto.Http;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Execution.Outcomes;
+
+/// <summary>
+/// Finds the resource that a create has made when its response was lost. A resource of the same name counts only if it is not older than
+/// the create and has the same content. Where several resources may share a name, it must also not have existed before.
+/// </summary>
+internal sealed class CreateLookup(
+    ReplicationContext context, LocalInstance instance, RequestBuilder requests, JobReader replicas, IReplicaVariant variants)
+{
+    /// <summary>Whether a create has made its resource here.</summary>
+    /// <exception cref="IOException">The service cannot be asked now.</exception>
+    public async Task<OutcomeEvidence> FindAsync(ExecutionJob job, CancellationToken cancellation)
+    {
+        // The replica here is that of an earlier create: a later one is not executed before this one is done.
+        if (job.Replicant is { } known && known.CreatedBy != job.View.Makes && known.LocalIds.ContainsKey(context.Site)) return new(false);
+        if (job.View.Key.MetaId.Length > 0)
+        {
+            var item = FinalResponse(job.Operation, await replicas.ReadItemAsync(job, cancellation));
+            if (item.Status == 200)
+            {
+                return MayHaveMade(job, item) switch
+                {
+                    true => new(true, item),
+                    false when IsRuledOut(job, item) => new(false),
+                    _ => default,
+                };
+            }
+
+            if (context.ResourceOf(job.Operation)?.IdChosenBy == IdChooser.Client) return new(false);
+        }
+
+        return await FindByKeyAsync(job, cancellation);
+    }
+
+    /// <summary>The resources with a create's natural key before it is sent; null for unique names or an unreadable list.</summary>
+    public async Task<IReadOnlyCollection<string>?> ListNamesakesAsync(ExecutionJob job, CancellationToken cancellation)
+    {
+        try
+        {
+            return SharesNames(job.Operation) ? await ListAsync(job, cancellation) : null;
+        }
+        catch (IOException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Whether a resource is what a create has made; null when its age and content do not show that.</summary>
+    public bool? MayHaveMade(ExecutionJob job, BufferedResponse item)
+    {
+        var (operation, resource) = (job.Operation, context.ResourceOf(job.Operation));
+        if (ReplicaIds.IsUnique(resource, job.View.Key.MetaId)) return true;
+        var createdAt = ResourceIdentity.CreatedAt(resource, item.Body.Span);
+        var begunAt = DateTimeOffset.FromUnixTimeMilliseconds(job.BegunAtUnixMs ?? operation.AtUnixMs);
+        var slack = TimeSpan.FromMilliseconds(Bounds.CreationSlackMs);
+
+        // A clock that was set back since the create began makes whatever it has made look older.
+        if (createdAt + slack < begunAt) return context.Time.GetUtcNow() + slack < begunAt ? null : false;
+
+        var desired = variants.Align(operation, requests.Desired(operation), item.Body);
+        return Representation.Agrees(context.RulesOf(operation).Fields, item.Body, desired) switch
+        {
+            true => true,
+            false => createdAt is null && !item.IsOutline ? false : null,
+            null => createdAt is null ? null : true,
+        };
+    }
+
+    // A service may store other values than it was sent, so only its age rules a resource out. Other content suffices at a following site
+    // with unique names: its service would refuse the repeated create, which is then shown as failed.
+    private bool IsRuledOut(ExecutionJob job, BufferedResponse other) => (!job.Decides && !SharesNames(job.Operation))
+        || ResourceIdentity.CreatedAt(context.ResourceOf(job.Operation), other.Body.Span) is not null;
+
+    private async Task<OutcomeEvidence> FindByKeyAsync(ExecutionJob job, CancellationToken cancellation)
+    {
+        var operation = job.Operation;
+        if (await ListAsync(job, cancellation) is not { } listed) return default;
+        var candidates = new List<(string Id, BufferedResponse Item, bool? IsMade)>();
+        var areOthersRuledOut = true;
+        foreach (var id in listed.Where(id => job.Namesakes?.Contains(id) != true))
+        {
+            var item = FinalResponse(operation, await replicas.ReadAsync(operation, operation.Replicant.ItemPath(id), cancellation));
+            if (item.Status != 200) throw CannotBeAsked(operation, new ServiceReply(ReplyKind.Responded, item, ""));
+            if (MayHaveMade(job, item) is not false and var isMade) candidates.Add((id, item, isMade));
+            else areOthersRuledOut &= IsRuledOut(job, item);
+        }
+
+        return candidates switch
+        {
+            [] when areOthersRuledOut => new(false),
+            [var (id, item, isMade)] when job.Namesakes is not null || (isMade == true && !SharesNames(operation)) => new(true, item, id),
+            _ => default,
+        };
+    }
+
+    // Null when the create has no natural key, or the list cannot be read to its end.
+    private async Task<List<string>?> ListAsync(ExecutionJob job, CancellationToken cancellation)
+    {
+        var operation = job.Operation;
+        if (instance.Ids.NaturalKeyOf(operation) is not { } search) return null;
+        var matches = await instance.Reader.FindByKeyAsync(
+            operation,
+            search,
+            JobReader.OptionsFor(operation),
+            cancellation,
+            isExcluded: id => instance.Ids.IsOfOtherReplicant(job.View.Key, operation.Resource, id));
+        FinalResponse(operation, matches.LastReply);
+        return matches.IsExhaustive ? matches.Ids : null;
+    }
+
+    private bool SharesNames(Operation operation) =>
+        operation is { Kind: OperationKind.Create, RetrySafety: RetrySafety.VerifyByLookup }
+        && context.ResourceOf(operation) is { SharesNames: true, IdChosenBy: IdChooser.Service };
+
+    private static BufferedResponse FinalResponse(Operation operation, ServiceReply reply) =>
+        reply.Response is { } response && !ServiceStatus.IsTransient(response.Status) ? response : throw CannotBeAsked(operation, reply);
+
+    private static IOException CannotBeAsked(Operation operation, ServiceReply reply) =>
+        new($"{operation.Replicant.Service} cannot be asked whether operation {operation.Id} was executed: {reply.Describe()}");
+}

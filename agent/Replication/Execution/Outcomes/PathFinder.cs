@@ -1,0 +1,189 @@
+using Cheops.Agent.Interception;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Execution.Jobs;
+using Cheops.Agent.Replication.Instance.Reading;
+using Cheops.Agent.Replication.Instance.Sending;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Resources;
+using Cheops.Agent.Translation.Text;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Execution.Outcomes;
+
+/// <summary>Where a new replica is.</summary>
+/// <param name="Address">Its address; the id is empty when the request seems to have made nothing.</param>
+/// <param name="Warning">Why its path is not known, for the client; empty when it is.</param>
+internal readonly record struct FoundPath(ReplicaAddress Address, string Warning = "");
+
+/// <summary>
+/// Finds the path of a new replica where neither the profile nor <c>Location</c> gives it. The guess is the collection's path with the
+/// response's id. It is read as the user before anything relies on it. If it is wrong, the response's own links and names are tried.
+/// </summary>
+/// <remarks>Each site finds its own path, since a guess can be right at one site by chance: two counters may stand equal there.</remarks>
+internal sealed class PathFinder(ReplicationContext context, ReplicaIds ids, JobReader replicas)
+{
+    private static readonly FoundPath Nothing = new(new ReplicaAddress(""));
+
+    /// <summary>Finds the address of what a create has made.</summary>
+    /// <param name="job">The create.</param>
+    /// <param name="response">Its response; without headers and body when only the journal's note is left.</param>
+    /// <param name="localId">What <see cref="ReplicaIds.LocalIdIn"/> has found in the response.</param>
+    /// <exception cref="OperationCanceledException">The agent shuts down.</exception>
+    public async ValueTask<FoundPath> FindAsync(ExecutionJob job, BufferedResponse response, string localId)
+    {
+        var (operation, guess) = (job.Operation, ReplicaAddress.Parse(localId));
+        if (guess.Kind != AddressKind.Unconfirmed || context.ResourceOf(operation) is not { } resource) return new(guess);
+        var search = new Search(operation, resource, response, ids.LocalPath(operation), guess, job.View.Key.MetaId);
+        if (search.IsActionOnItem) return Nothing;
+
+        // A service may show a resource only a moment after its create, and one that is busy has disproved nothing.
+        var began = context.Time.GetTimestamp();
+        for (var pause = Bounds.PathPauseFirstMs; ; pause = Math.Min(2 * pause, Bounds.FollowPauseMaxMs))
+        {
+            if (await TryAsync(search) is { } found) return found;
+            var mayBeLate = search.AtGuess is { Status: 404 } && response.Status != 202 && resource.Collection.IsConvention;
+            var waitMs = search.WasBusy ? Bounds.FollowRefusedMs : mayBeLate ? Bounds.PathLateMaxMs : 0;
+            if (context.Time.GetElapsedTime(began).TotalMilliseconds + pause > waitMs) return GiveUp(search);
+            await Task.Delay(TimeSpan.FromMilliseconds(pause), context.Time, context.Closing);
+        }
+    }
+
+    // Null when no path is proven.
+    private async Task<FoundPath?> TryAsync(Search search)
+    {
+        var key = search.Operation.Replicant;
+        var aboveItem = ids.LocalPathOf(key, key.Collection);
+        search.WasBusy = false;
+        if (search.Id.Length > 0)
+        {
+            search.AtGuess = await ReadAsync(search, $"{aboveItem}/{Uri.EscapeDataString(search.Id)}");
+
+            // A representation without an id contradicts nothing, so the guess stands.
+            if (search.AtGuess is { Status: 200 } read && search.IsShownBy(read) != false) return new(new ReplicaAddress(search.Id));
+        }
+
+        if (search.ShowsItemAbove) return Nothing;
+        foreach (var path in search.Guess.OtherPaths)
+        {
+            if (search.IsAbove(path) && search.Response.Status != 201) return Nothing;
+
+            // At a following site, the replicant's own name already leads to it.
+            var isOwn = path == $"{aboveItem}/{Uri.EscapeDataString(search.MetaId)}";
+            if (search.IsAbove(path) || (!isOwn && ids.IsReplicaAt(key, path))) continue;
+            var shown = await ReadAsync(search, path);
+            if (IsProven(search, path, shown)) return new(AddressAt(search, aboveItem, path, shown));
+        }
+
+        return null;
+    }
+
+    // A response that is no 201 may show a resource that was there before, such as a search's best match.
+    private bool IsProven(Search search, string path, BufferedResponse? read)
+    {
+        var (operation, isNew) = (search.Operation, search.Response.Status == 201);
+        var isStated = isNew && path == PathCandidates.PathIn(search.Response.Header("Location"));
+        if (read is not { Status: 200 }) return isStated && read is not { Status: 404 or 410 };
+        var isShown = search.IsShownBy(read);
+        return isShown != false
+            && (isStated || (isShown == true && isNew)
+                || PathCandidates.Reflects(search.Resource, read.Body, ids.ToLocal(operation, operation.Body)));
+    }
+
+    private ReplicaAddress AddressAt(Search search, string aboveItem, string path, BufferedResponse? read)
+    {
+        var slash = path.LastIndexOf('/');
+        var last = Uri.UnescapeDataString(path[(slash + 1)..]);
+        var id = search.Id.Length > 0 ? search.Id : last.Any(char.IsControl) ? "" : last;
+
+        // The number in a path may be another resource's id.
+        if (search.Id.Length == 0 && IdShape.Of(last) == IdKind.Number && read is { Status: 200 })
+            id = PathCandidates.IdIn(search.Resource, PathCandidates.Unwrapped(read.Body).Span) ?? id;
+        if (id == last && path[..slash] == aboveItem) return new(id);
+        var address = new ReplicaAddress(
+            id, AddressKind.Elsewhere, ids.MetaPathOf(search.Operation.Replicant, path[..slash]) + path[slash..]);
+        return address.FitsRecord ? address : new("", AddressKind.Unknown);
+    }
+
+    private FoundPath GiveUp(Search search)
+    {
+        var (status, collection, read) = (search.Response.Status, search.Operation.Replicant.Collection, search.AtGuess);
+        if (search.Id.Length == 0)
+        {
+            var uuid = PathCandidates.OnlyUuidIn(search.Response.Body);
+            if (uuid is null && status != 201) return IsCovered(search) ? Nothing : Nothing with { Warning = NoSignOfCreate(collection) };
+            var field = uuid?.Key is { Length: <= 64 } name && !name.Any(char.IsControl) ? name : null;
+            var line = ProfileAdvice.ItemLine(collection, null, field);
+            return Unknown(new(uuid?.Value ?? "", AddressKind.Unknown, field ?? ""), "the response names no path", line);
+        }
+
+        if (read is { Status: 200 })
+        {
+            var line = ProfileAdvice.ItemLine(collection, collection, null);
+            return Unknown(new(search.Id, AddressKind.Unknown), "another resource has its id in the path", line);
+        }
+
+        // A profile that names the kind says where its items are. Only another resource there disproves that.
+        if (!search.Resource.Collection.IsConvention && !search.WasBusy) return new(new ReplicaAddress(search.Id));
+        var unconfirmed = new ReplicaAddress(search.Id, AddressKind.Unconfirmed);
+        return read is { Status: 405 or 410 or 501 } || (read is { Status: 404 } && status != 202)
+            ? Unknown(unconfirmed, $"the path by its id gives {read.Status}", ProfileAdvice.ItemLine(collection, null, null))
+            : new(unconfirmed);
+    }
+
+    // A copy has its id already. Without a profile, each later write below a replicant gets a warning of its own.
+    private bool IsCovered(Search search)
+    {
+        var key = search.Operation.Replicant;
+        for (var above = search.Path.TrimEnd('/'); search.Resource.Collection.IsConvention && above.LastIndexOf('/') > 0;)
+        {
+            if (ids.IsReplicaAt(key, above = above[..above.LastIndexOf('/')])) return true;
+        }
+
+        return key.MetaId.Length > 0;
+    }
+
+    private static string NoSignOfCreate(string collection) =>
+        "executed, but the response names no path, so later changes of what it has made are not replicated. A profile needs "
+        + $"{ProfileAdvice.ItemLine(collection, collection, null)}, \"idChosenBy\": \"client\" for a field of the request, "
+        + "or \"items\": \"none\" if nothing is made";
+
+    private static FoundPath Unknown(ReplicaAddress address, string reason, string line) =>
+        new(address, $"made, but later changes may not be replicated: {reason}. A profile needs {line}");
+
+    // A service whose collections end in a slash has its items end in one, too.
+    private async Task<BufferedResponse?> ReadAsync(Search search, string path)
+    {
+        var target = search.Path.EndsWith('/') ? $"{path}/" : path;
+        var response = (await replicas.ReadAsync(search.Operation, target, context.Closing)).Response;
+        search.WasBusy |= response is null || (ServiceStatus.IsBusy(response.Status) && response.Status != 501);
+        return response;
+    }
+
+    private sealed record Search(
+        Operation Operation, ResourceProfile Resource, BufferedResponse Response, string Path, ReplicaAddress Guess, string MetaId)
+    {
+        public string Id => Guess.Id;
+
+        /// <summary>The latest response for the guessed path; null when there is none.</summary>
+        public BufferedResponse? AtGuess { get; set; }
+
+        /// <summary>Whether the service has failed a read of the latest round.</summary>
+        public bool WasBusy { get; set; }
+
+        /// <summary>Whether the request was an action below an item, and the response shows that item.</summary>
+        public bool IsActionOnItem => Above is { } above && above == Uri.EscapeDataString(Id);
+
+        /// <summary>Whether the response has the name or number by which the request's path names an item.</summary>
+        public bool ShowsItemAbove => Above is { } above && Guess.OtherPaths.Contains($"{Path.TrimEnd('/')}/{above}");
+
+        // The segment before what may be an action.
+        private string? Above => Response.Status != 201 && Path.TrimEnd('/').Split('/') is [.., { Length: > 0 } above, _] ? above : null;
+
+        /// <summary>Whether the request's own path is below a path.</summary>
+        public bool IsAbove(string path) => Path.StartsWith($"{path}/", StringComparison.Ordinal) && Path.Length > path.Length + 1;
+
+        /// <summary>Whether a representation is of the new resource; null when nothing shows that.</summary>
+        public bool? IsShownBy(BufferedResponse read) => PathCandidates.AreSame(Resource, Id, Response.Body, read.Body);
+    }
+}

@@ -1,0 +1,124 @@
+using System.Text;
+using Cheops.Agent.Interception;
+using Cheops.Agent.Replication.Execution.Jobs;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Credentials;
+using Cheops.Agent.Replication.Instance.Revisions;
+using Cheops.Agent.Replication.Instance.Sending;
+using Cheops.Agent.Replication.Model;
+using Cheops.Proto.Http;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Execution.Senders;
+
+/// <summary>Sends a job's request once. A request that no read can verify is journalled first, and its response after.</summary>
+internal sealed class OperationSender(
+    ReplicationContext context, LocalInstance instance, RequestBuilder requests, JobReader replicas, Journal journal)
+{
+    /// <exception cref="IOException">The journal cannot be written, or the body cannot be had now. Nothing was sent.</exception>
+    /// <exception cref="OperationCanceledException">The operation is not due any more. Nothing was sent.</exception>
+    public async Task<ServiceReply> SendAsync(ExecutionJob job, IExecutionContext execution, CancellationToken cancellation)
+    {
+        var operation = job.Operation;
+        ReadOnlyMemory<byte> replica = default;
+        if (!job.Decides && requests.NeedsReplica(operation))
+        {
+            var read = await replicas.ReadTargetAsync(operation, cancellation);
+
+            // A refusal of the user counts as the operation's. Waiting for it to pass would hold up every later change for ever.
+            if (read.Response is { Status: 403 }) return read;
+            if (read.Response is not { Status: 200 or 404 })
+                return new ServiceReply(ReplyKind.Unreachable, null, $"what is to be replaced cannot be read: {read.Describe()}");
+            if (read.Response.Status == 200) replica = read.Response.Body;
+            job = WithRevisions(job, read.Response);
+        }
+        else if (job.IsTagDemanded || (!job.Decides && requests.RevisionIn(operation) is not null))
+        {
+            var read = await ReadRevisionAsync(job, cancellation);
+            if (read.Response is null || ServiceStatus.IsTransient(read.Response.Status))
+                return new ServiceReply(ReplyKind.Unreachable, null, $"the replica's revision cannot be read: {read.Describe()}");
+            job = WithRevisions(job, read.Response);
+        }
+
+        var isJournalled = operation.RetrySafety == RetrySafety.JournalFirst && !job.IsVerifiedByRead;
+        if (isJournalled) await journal.NoteSendingAsync(job.Group, job.View.Position, operation.Id);
+
+        // A client that waits gets its own 401. Only work that goes on without the client may fall back to another credential.
+        var mayFallBack = !job.Decides || job.View.IsTakenOver || job.MayUseSiteCredential;
+        var reply = await instance.Client.SendAsync(operation, mayFallBack, BuildAsync, cancellation);
+        reply = ReportedFailures.Judge(context, job, reply);
+        if (!isJournalled) return reply;
+        if (reply.Kind == ReplyKind.Unreachable)
+            journal.Forget(operation.Id);
+        else if (reply.Response is { } response)
+            await journal.NoteResponseAsync(operation.Id, response.Status, instance.Ids.LocalIdIn(operation, response));
+        return reply;
+
+        async Task<(InstanceRequest, IAsyncDisposable?)> BuildAsync(Caller caller)
+        {
+            try
+            {
+                var built = await requests.BuildAsync(job, caller, replica, cancellation);
+
+                // Building may have fetched a body for long, and the group may have recorded a result meanwhile.
+                if (execution.IsDue) return built;
+                if (built.Body is not null) await built.Body.DisposeAsync();
+                throw new OperationCanceledException();
+            }
+            catch (Exception)
+            {
+                // Nothing was sent.
+                journal.Forget(operation.Id);
+                throw;
+            }
+        }
+    }
+
+    // A part below the item may have an entity tag of its own. A field of the profile is the item's.
+    private async Task<ServiceReply> ReadRevisionAsync(ExecutionJob job, CancellationToken cancellation) =>
+        job.Operation.Method != "POST" && requests.RevisionIn(job.Operation) is null or { Fields.IsEmpty: true }
+        && await replicas.ReadTargetAsync(job.Operation, cancellation) is { Response.Status: not (404 or 405) } ofTarget
+            ? ofTarget
+            : await replicas.ReadItemAsync(job, cancellation);
+
+    private ExecutionJob WithRevisions(ExecutionJob job, BufferedResponse replica) => replica.Status != 200 ? job : job with
+    {
+        Revision = !job.Decides && requests.RevisionIn(job.Operation) is { } profile ? OwnRevision.Of(profile, replica) : null,
+        Tag = job.IsTagDemanded ? OwnRevision.Of(OwnRevision.ByTag, replica) : null,
+    };
+
+    /// <summary>Sends one request of an upload, with the operation's headers and credential.</summary>
+    /// <param name="attempt">The attempt.</param>
+    /// <param name="method">The request's method.</param>
+    /// <param name="target">Its target, which this site's service may have issued. It is sent as it is.</param>
+    /// <param name="withBody">Whether it carries the operation's body.</param>
+    public Task<ServiceReply> SendStepAsync(Attempt attempt, string method, string target, bool withBody = false)
+    {
+        var (job, execution, _, cancellation) = attempt;
+        if (!withBody) job = job with { Operation = job.Operation.WithBody(ReadOnlyMemory<byte>.Empty) };
+        return instance.Client.SendAsync(job.Operation, mayFallBack: !job.Decides || job.View.IsTakenOver, BuildAsync, cancellation);
+
+        async Task<(InstanceRequest, IAsyncDisposable?)> BuildAsync(Caller caller)
+        {
+            var (request, body) = await requests.BuildAsync(job, caller, default, cancellation);
+            var sent = Encoding.Latin1.GetBytes(QueryCredentials.Add(target, caller.Query));
+            if (execution.IsDue) return (request with { Method = method, Target = sent }, body);
+            if (body is not null) await body.DisposeAsync();
+            throw new OperationCanceledException();
+        }
+    }
+
+    /// <summary>Writes a create's body to an existing resource, by PUT or PATCH. That is idempotent, so it needs no note.</summary>
+    public Task<ServiceReply> ReplaceAsync(
+        ExecutionJob create, ReadOnlyMemory<byte> existing, string method, CancellationToken cancellation) =>
+        instance.Client.SendAsync(
+            create.Operation,
+            mayFallBack: true,
+            caller => Task.FromResult(
+                (requests.BuildReplacement(create, existing, caller) with { Method = method }, (IAsyncDisposable?)null)),
+            cancellation);
+
+    /// <summary>Sends a create whose name is in use, or another form of it. It is idempotent, or a look-up verifies it.</summary>
+    public Task<ServiceReply> ResendAsync(ExecutionJob create, CancellationToken cancellation) => instance.Client.SendAsync(
+        create.Operation, mayFallBack: true, caller => requests.BuildAsync(create, caller, default, cancellation), cancellation);
+}

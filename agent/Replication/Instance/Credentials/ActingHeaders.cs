@@ -1,0 +1,32 @@
+using Cheops.Agent.Replication.Model;
+
+namespace Cheops.Agent.Replication.Instance.Credentials;
+
+/// <summary>
+/// Tells by their names the headers with which a client acts as another user or within a tenant, such as <c>Impersonate-User</c> and
+/// <c>Sudo</c>. Every request that the agent makes for that client has them.
+/// </summary>
+internal static class ActingHeaders
+{
+    private static readonly string[] Words =
+    [
+        "impersonat", "sudo", "behalf", "runas", "run-as", "act-as", "acting", "-user", "-group", "-role", "tenant", "orgid", "org-id",
+        "organization", "project-id", "account-id", "workspace",
+    ];
+
+    public static bool Has(string name)
+    {
+        if (OperationHeaders.IsForAgents(name)) return false;
+
+        // Nearly every request has these, and the search costs 2 % of a replicated write.
+        if (name is "Host" or "Content-Type" or "content-type" or "Accept" or "X-Forwarded-Proto" or "X-Forwarded-Host") return false;
+
+        var lower = name.ToLowerInvariant();
+        foreach (var word in Words)
+        {
+            if (lower.Contains(word, StringComparison.Ordinal)) return true;
+        }
+
+        return false;
+    }
+}

@@ -1,0 +1,16 @@
+using System.Collections.Immutable;
+
+namespace Cheops.Agent.Replication.Instance.Credentials;
+
+/// <summary>The credential with which a request is sent.</summary>
+/// <param name="Headers">The headers by which the service knows the user.</param>
+/// <param name="AsFrontProxy">Whether the request needs a connection that presents the front proxy's certificate.</param>
+/// <param name="IsOwn">Whether the credential is this site's own, and not the user's.</param>
+internal readonly record struct Caller(ReadOnlyMemory<byte> Headers, bool AsFrontProxy, bool IsOwn)
+{
+    /// <summary>The credentials from the query of the user's request (<see cref="QueryCredentials"/>).</summary>
+    public ImmutableArray<string> Query { get; init; }
+
+    /// <summary>The site itself, with its own credential.</summary>
+    public static Caller Site(ReadOnlyMemory<byte> headers) => new(headers, AsFrontProxy: false, IsOwn: true);
+}

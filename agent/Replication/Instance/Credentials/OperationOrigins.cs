@@ -1,0 +1,70 @@
+using Cheops.Agent.Calls;
+using Cheops.Agent.Interception;
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Replication.Model;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Instance.Credentials;
+
+/// <summary>
+/// Proves at which site an operation was made. Any member of a group may lead it and write any origin into its log, and the origin decides
+/// as whom an asserted user arrives (<see cref="ForeignUsers"/>). So a site signs the operations of such users.
+/// </summary>
+internal sealed class OperationOrigins(ReplicationContext context, ISiteSigner signer)
+{
+    private const string Signature = "Cheops-Signature";
+
+    /// <summary>All sites that an operation's request has passed, its origin last.</summary>
+    public static string ViaOf(Operation operation) =>
+        Via.To(OperationHeaders.ViaOf(operation), operation.IsOriginProven || operation.User.Length == 0 ? operation.Origin : Via.Unproven);
+
+    /// <summary>An entry with this site's signature on the operations that it has made.</summary>
+    public GroupEntry Sign(GroupEntry entry) => entry switch
+    {
+        ProposedEntry proposed => proposed with { Operation = Sign(proposed.Operation) },
+        AdoptedEntry adopted => adopted with { Copies = [.. adopted.Copies.Select(Sign)] },
+        OpeningEntry opening => opening with { Copies = [.. opening.Copies.Select(Sign)] },
+        ClosingEntry closing => closing with { Move = Sign(closing.Move) },
+        _ => entry,
+    };
+
+    /// <summary>An operation, ready to be executed here. The signature is checked only where the origin matters.</summary>
+    /// <remarks>An operation that this agent has made, and that no log has held, is proven without one.</remarks>
+    public Operation Admit(Operation operation) =>
+        !operation.IsOriginProven && context.Mesh.Policy.Prefixed.Contains(operation.Replicant.Service)
+            ? Prove(operation)
+            : operation with { IsOriginProven = true };
+
+    /// <summary>An operation from a log, as the template of operations that this site makes and signs for the same user.</summary>
+    public Operation TakeOver(Operation operation)
+    {
+        var via = ViaOf(Prove(operation));
+        operation = operation with { Origin = context.Site, IsOriginProven = true, Headers = Unsigned(operation) };
+        return via == context.Site ? operation : operation.Through(via);
+    }
+
+    /// <summary>An operation with this site's signature, if this site has made it for an asserted user.</summary>
+    public Operation Sign(Operation operation)
+    {
+        if (operation is not { User.Length: > 0, IsOriginProven: true } || operation.Origin != context.Site) return operation;
+        var signed = operation.WithHeader(Signature, signer.Sign(Statement(operation)));
+        return (signed.Operator == Operation.Mergeable ? signed with { Body = default } : signed).ExceededLimit() is null
+            ? signed
+            : operation;
+    }
+
+    // An agent of an earlier release cannot sign.
+    private Operation Prove(Operation operation) => operation with
+    {
+        IsOriginProven = operation.User.Length == 0
+            || signer.IsSignedBy(operation.Origin, Statement(operation), operation.Header(Signature))
+            || context.Mesh.Sites.Any(site =>
+                site is { IsSelf: false, EntryVersion: > 0 } && site.Name == operation.Origin && !site.Has(PeerFeature.Signatures)),
+    };
+
+    // The deletion of a replica that has moved away is its move, with another kind.
+    private static ReadOnlySpan<byte> Statement(Operation operation) => new ProposedEntry(
+        operation with { Kind = OperationKind.Update, RetrySafety = RetrySafety.Idempotent, Headers = Unsigned(operation) }).Encode().Span;
+
+    private static byte[] Unsigned(Operation operation) => HeaderLines.Where(operation.Headers.Span, static name => name != Signature);
+}

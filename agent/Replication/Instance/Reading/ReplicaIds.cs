@@ -1,0 +1,120 @@
+using System.Text;
+using Cheops.Agent.Calls;
+using Cheops.Agent.Interception;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Ids;
+using Cheops.Agent.Translation.Json;
+using Cheops.Agent.Translation.Resources;
+using Cheops.Agent.Translation.Text;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Instance.Reading;
+
+/// <summary>Relates the meta-ids in operations to the ids at this site.</summary>
+internal sealed class ReplicaIds(ReplicationContext context, IdTranslation translation, RandomBytes random)
+{
+    /// <summary>Whether no other resource can ever have an id. A name that a client chooses may only look like such an id.</summary>
+    public static bool IsUnique(ResourceProfile? resource, string id) =>
+        (resource is not { IdChosenBy: IdChooser.Client } || resource.Id?.Segments[^1] is "id" or "uuid") && IdShape.IsUnique(id);
+
+    /// <summary>The operation's target with this site's ids.</summary>
+    public string LocalTarget(Operation operation) =>
+        translation.Translate(operation.Target, context.ProfileOf(operation.Replicant), operation.Replicant.Service, Direction.ToLocal);
+
+    public string LocalPath(Operation operation) => LocalTarget(operation).Split('?')[0];
+
+    /// <summary>A path of a replicant's service with this site's ids.</summary>
+    public string LocalPathOf(ReplicantKey key, string path) =>
+        translation.Translate(path, context.ProfileOf(key), key.Service, Direction.ToLocal);
+
+    /// <summary>A path of a replicant's service with meta-ids.</summary>
+    public string MetaPathOf(ReplicantKey key, string path) => translation.MetaPathOf(key.Service, path);
+
+    /// <summary>Whether a path of a replicant's service names any replicant here.</summary>
+    public bool IsReplicaAt(ReplicantKey key, string path) => translation.IsReplicaAt(key.Service, path);
+
+    /// <inheritdoc cref="IReplicaIds.NoteCreated"/>
+    public bool NoteCreated(ReplicantKey created, string localId) => translation.NoteCreated(created, localId);
+
+    /// <summary>A body of an operation with this site's ids.</summary>
+    public ReadOnlyMemory<byte> ToLocal(Operation operation, ReadOnlyMemory<byte> body)
+    {
+        if (!operation.IsJson()) return body;
+        var key = operation.Replicant;
+        return translation.Translate(body, operation.Target, context.ProfileOf(key), key.Service, Direction.ToLocal);
+    }
+
+    /// <summary>A translator that puts this site's ids into an operation's streamed body; null when none is needed.</summary>
+    public JsonTranslator? LocalTranslator(Operation operation)
+    {
+        if (!operation.IsJson()) return null;
+        var key = operation.Replicant;
+        return translation.TranslatorFor(operation.Target, context.ProfileOf(key), key.Service, Direction.ToLocal);
+    }
+
+    /// <summary>A representation that was read at a path of this site, with meta-ids.</summary>
+    public ReadOnlyMemory<byte> ToMeta(ReplicantKey key, string path, ReadOnlyMemory<byte> body) =>
+        translation.Translate(body, path, context.ProfileOf(key), key.Service, Direction.ToMeta);
+
+    /// <summary>Whether an id here belongs to the replica of another replicant than <paramref name="key"/>.</summary>
+    public bool IsOfOtherReplicant(ReplicantKey key, string resource, string localId) =>
+        translation.MetaIdOf(key, resource, localId) is { } metaId && metaId != key.MetaId;
+
+    /// <summary>The natural key of what a create makes, and the target that lists its candidates here; null when there is no key.</summary>
+    public (NaturalKey Key, string Target)? NaturalKeyOf(Operation create)
+    {
+        if (context.ResourceOf(create) is not { } resource || NaturalKey.Of(resource, ToLocal(create, create.Body).Span) is not { } key)
+            return null;
+        var path = Encoding.ASCII.GetBytes(LocalPath(create));
+        return (key, key.Target(context.ProfileOf(create.Replicant).Paths.Match(path), path));
+    }
+
+    /// <summary>Whether an operation is a change whose response has the id of the replica from then on.</summary>
+    public bool MayChangeId(Operation operation) =>
+        operation is { Kind: OperationKind.Update, Method: "POST" } && context.ResourceOf(operation) is { ChangesId: true };
+
+    /// <summary>The local id in the response to a create. It is a guess where neither the profile nor <c>Location</c> gives it.</summary>
+    /// <returns>Empty when the operation is no POST that creates. Any other create has its id in its path.</returns>
+    public string LocalIdIn(Operation operation, BufferedResponse response)
+    {
+        if (MayChangeId(operation) && response.Status < 400)
+            return JsonFields.Read(context.ResourceOf(operation)!.NewId!, response.Body.Span) is { } made && IsId(made) ? made : "";
+        if (operation is not { Kind: OperationKind.Create, Method: "POST" } || response.Status >= 400) return "";
+        if (context.ResourceOf(operation) is not { } resource) return "";
+        var reader = new BodyIdReader(resource);
+        reader.Feed(response.Body.Span);
+        var service = context.ProfileOf(operation.Replicant).Named(operation.Replicant.Service);
+        var location = Encoding.Latin1.GetBytes(response.Header("Location"));
+        var found = CreatedId.Find(service, Encoding.ASCII.GetBytes(LocalPath(operation)), location, reader);
+        var (id, key) = (found?.Id ?? "", operation.Replicant);
+        if (found is { Kind: AddressKind.ById } || (key.MetaId.Length > 0 && resource.IdChosenBy == IdChooser.Client)) return id;
+        var aboveItem = LocalPathOf(key, key.Collection);
+        var others = PathCandidates.Of(resource, aboveItem, response.Header("Location"), response.Body);
+        if (id.Length == 0)
+        {
+            var sent = response.Status == 201 ? operation.Body : default;
+            var guesses = PathCandidates.WithoutId(resource, aboveItem, response.Header("Location"), response.Body, sent);
+            others = [.. others.Union(guesses).Take(Bounds.PathCandidatesMax)];
+        }
+
+        return ReplicaAddress.Guess(id, [.. others.Where(path => path != $"{aboveItem}/{Uri.EscapeDataString(id)}")]).ToString();
+    }
+
+    /// <summary>
+    /// A meta-id for a resource that has an id at one site. A UUID or a name serves as it is. A number that a service has counted up
+    /// would mean another resource at another site. An id that a change may replace would stay with what the change leaves behind.
+    /// </summary>
+    public string NewMetaId(ReplicantKey key, string resource, string localId)
+    {
+        localId = ReplicaAddress.Parse(localId).Id;
+        var (kind, shape) = (context.ResourceOf(key, resource), IdShape.Of(localId));
+        if (kind is not { ChangesId: true } && (kind?.IdChosenBy == IdChooser.Client || shape != IdKind.Number)) return localId;
+        Span<byte> bytes = stackalloc byte[16];
+        random(bytes);
+        return IdShape.Make(shape == IdKind.Name ? IdKind.Uuid : shape, bytes);
+    }
+
+    private static bool IsId(string text) => Encoding.UTF8.GetByteCount(text) <= Bounds.LocalIdSizeMax && !text.Any(char.IsControl);
+}

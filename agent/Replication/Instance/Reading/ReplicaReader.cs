@@ -1,0 +1,168 @@
+using System.Text;
+using Cheops.Agent.Calls;
+using Cheops.Agent.Interception;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Progress;
+using Cheops.Agent.Replication.Instance.Credentials;
+using Cheops.Agent.Replication.Instance.Sending;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Ids;
+using Cheops.Agent.Translation.Resources;
+using Cheops.Agent.Translation.Text;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Instance.Reading;
+
+/// <summary>How <see cref="ReplicaReader"/> reads.</summary>
+[Flags]
+internal enum ReadOptions
+{
+    /// <summary>In JSON, with the user's own credential only.</summary>
+    None = 0,
+
+    /// <summary>After a 401, another credential may stand in, as <see cref="InstanceClient"/> decides.</summary>
+    WithFallback = 1,
+
+    /// <summary>In the encoding of the operation's body, so that the two can be compared or merged.</summary>
+    InBodyEncoding = 2,
+
+    /// <summary>By a HEAD, which only asks whether the resource exists.</summary>
+    HeadOnly = 16,
+
+    /// <summary>Of a body that is too large for memory, an outline will do (<see cref="BufferedResponse.IsOutline"/>).</summary>
+    Outline = 4,
+
+    /// <summary>With all of the operation's own headers, but for those of its body.</summary>
+    WithHeaders = 8,
+
+    /// <summary>
+    /// For the agent alone: where the service refuses an asserted user the read, the agent reads as itself. A role may allow a change
+    /// without the read. Such a response <see cref="BufferedResponse.IsAgents"/>.
+    /// </summary>
+    ForAgent = 32,
+}
+
+/// <summary>The resources that have a natural key.</summary>
+/// <param name="Ids">Their ids, as far as the list was read.</param>
+/// <param name="ReachedEnd">Whether the last page was read.</param>
+/// <param name="IsExhaustive">Whether, beyond that, every page was understood and the list's own total agrees.</param>
+/// <param name="LastReply">The reply for the last page that was requested.</param>
+internal readonly record struct KeyMatches(List<string> Ids, bool ReachedEnd, bool IsExhaustive, ServiceReply LastReply);
+
+/// <summary>Reads from this site's services, always on behalf of an operation's user. Replication sends no other GET.</summary>
+internal sealed class ReplicaReader(ReplicationContext context, InstanceClient client, IdTranslation translation)
+{
+    private static readonly byte[] AcceptJson = "Accept: application/json\r\n"u8.ToArray();
+
+    /// <summary>Sends a GET. A failure is reported in the reply, not thrown.</summary>
+    /// <param name="onBehalfOf">Supplies the service, the user and the client's address.</param>
+    /// <param name="target">The target, with this site's ids. Parents may have meta-ids, as in a replicant's key.</param>
+    /// <param name="options">How to read.</param>
+    /// <param name="cancellation">Aborts the request.</param>
+    /// <param name="receive">Gets the body of a 200 piece by piece; with null, the body is buffered in the reply.</param>
+    /// <param name="transfer">Counts the bytes that <paramref name="receive"/> gets.</param>
+    public Task<ServiceReply> GetAsync(
+        Operation onBehalfOf,
+        string target,
+        ReadOptions options,
+        CancellationToken cancellation,
+        Func<ReadOnlyMemory<byte>, ValueTask>? receive = null,
+        Transfer? transfer = null)
+    {
+        target = WithLocalParents(onBehalfOf.Replicant, target);
+        target = ResourcePaths.ReadPathOf(context.ProfileOf(onBehalfOf.Replicant).Paths.Match(Encoding.UTF8.GetBytes(target))) ?? target;
+        var profile = context.ProfileOf(onBehalfOf.Replicant);
+        var own = options.HasFlag(ReadOptions.WithHeaders)
+            ? HeaderLines.Where(onBehalfOf.Headers.Span, name => IsOwn(name) && profile.Rules.FrontProxy?.IsUserHeader(name) != true)
+            : [];
+        var takesOutline = options.HasFlag(ReadOptions.Outline);
+        var accept = options.HasFlag(ReadOptions.InBodyEncoding) && context.BinaryFormatOf(onBehalfOf) is { } format
+            ? Encoding.ASCII.GetBytes($"Accept: {format.MediaType}, application/json\r\n")
+            : context.ResourceOf(onBehalfOf) is { IsVerbatim: true } kind ? Encoding.ASCII.GetBytes($"Accept: {kind.Verbatim}\r\n")
+            : AcceptJson;
+        var method = options.HasFlag(ReadOptions.HeadOnly) ? "HEAD" : "GET";
+        var reading = ReadAs(onBehalfOf, [.. own, .. accept]);
+        return options.HasFlag(ReadOptions.ForAgent) && onBehalfOf.User.Length > 0 && Principal.HasOperators(profile)
+            ? OrAsAgentAsync()
+            : reading;
+
+        Task<ServiceReply> ReadAs(Operation reader, byte[] added) => client.SendAsync(
+            reader,
+            options.HasFlag(ReadOptions.WithFallback),
+            caller => Task.FromResult((
+                InstanceRequest.For(reader, caller, method, target, added) with { TakesOutline = takesOutline, Transfer = transfer },
+                (IAsyncDisposable?)null)),
+            cancellation,
+            receive);
+
+        async Task<ServiceReply> OrAsAgentAsync()
+        {
+            if (await reading is { Response: null or { Status: not 403 } } reply) return reply;
+            var agent = Principal.Operator(onBehalfOf.Replicant.Service, profile);
+            var reader = onBehalfOf with { User = agent.User, UserGroups = agent.Groups, Headers = agent.Headers };
+            reply = await ReadAs(reader with { Origin = context.Site, IsOriginProven = true }, accept);
+            return reply.Response is { } response ? reply with { Response = response with { IsAgents = true } } : reply;
+        }
+    }
+
+    // The address, the user and the acting headers come with every request.
+    private static bool IsOwn(string name) => !OperationHeaders.IsForAgents(name) && !ActingHeaders.Has(name)
+        && !OperationHeaders.Address.Contains(name, StringComparer.OrdinalIgnoreCase)
+        && !Array.Exists(["Accept", "Content-", "If-", "Range"], start => name.StartsWith(start, StringComparison.OrdinalIgnoreCase));
+
+    /// <summary>Pages through a list, at most <see cref="Bounds.LookupPagesMax"/> pages, for the resources with a natural key.</summary>
+    /// <param name="onBehalfOf">Supplies the service, the user and the client's address.</param>
+    /// <param name="search">The key, and the target of the first page.</param>
+    /// <param name="options">How to read.</param>
+    /// <param name="cancellation">Aborts the requests.</param>
+    /// <param name="isExcluded">Ids that do not count.</param>
+    /// <param name="stopsAtFirst">Whether one match is enough.</param>
+    public async Task<KeyMatches> FindByKeyAsync(
+        Operation onBehalfOf,
+        (NaturalKey Key, string Target) search,
+        ReadOptions options,
+        CancellationToken cancellation,
+        Predicate<string>? isExcluded = null,
+        bool stopsAtFirst = false)
+    {
+        var (ids, target, listed, isUnderstood) = (new List<string>(), search.Target, 0L, true);
+        ServiceReply reply = default;
+        for (var pages = 0; pages < Bounds.LookupPagesMax && !(stopsAtFirst && ids.Count > 0); pages++)
+        {
+            reply = await GetAsync(onBehalfOf, target, options | ReadOptions.Outline, cancellation);
+            if (reply.Response is not { Status: 200 } list) break;
+            var found = search.Key.Search(isExcluded);
+            if (!list.IsOutline) found.Feed(list.Body.Span);
+            else if ((reply = await StreamAsync(found)).Response is not { Status: 200 }) break;
+            ids.AddRange(found.Ids.Except(ids));
+            listed += found.Count;
+            isUnderstood &= found.IsWhole && found.Ids.Count < NaturalKeySearch.IdsMax;
+
+            var next = NextPage.Of(context.RulesOf(onBehalfOf).Fields, target, list.Header("Link"), list.Body);
+            if (next.Target is null || next.Target == target) return new(ids, true, isUnderstood && !(next.Total > listed), reply);
+            target = next.Target;
+        }
+
+        return new(ids, false, false, reply);
+
+        // The outline of a large page says how the list goes on. Its elements are searched in a second read.
+        Task<ServiceReply> StreamAsync(NaturalKeySearch found) => GetAsync(onBehalfOf, target, options, cancellation, piece =>
+        {
+            found.Feed(piece.Span);
+            return default;
+        });
+    }
+
+    /// <summary>A target whose parents have this site's ids.</summary>
+    /// <remarks>Only a unique id is certainly a meta-id. A name may be both one replicant's meta-id and another's local id.</remarks>
+    public string WithLocalParents(ReplicantKey key, string target)
+    {
+        var profile = context.ProfileOf(key);
+        if (!translation.IsNeeded(profile, key.Service)) return target;
+        var slash = target.Split('?')[0].TrimEnd('/').LastIndexOf('/');
+        return slash > 0 && target[..slash].Split('/').Any(static segment => IdShape.IsUnique(segment))
+            ? translation.Translate(target[..slash], profile, key.Service, Direction.ToLocal) + target[slash..]
+            : target;
+    }
+}

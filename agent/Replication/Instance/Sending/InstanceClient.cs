@@ -1,0 +1,278 @@
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
+using System.Text;
+using Cheops.Agent.Calls;
+using Cheops.Agent.Identity;
+using Cheops.Agent.Interception;
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Replication.Bodies;
+using Cheops.Agent.Replication.Instance.Credentials;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Traces;
+using Cheops.Agent.Support;
+using Cheops.Agent.Workflows;
+using Cheops.Proto.Http;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Instance.Sending;
+
+/// <summary>
+/// Sends requests on behalf of an operation's user: as the user that the agent has verified, or with the credential that came with the
+/// request. After a 401, <see cref="CredentialFallback"/> may choose another credential.
+/// </summary>
+/// <remarks>
+/// Replication has no other way to a service, so these hold for all its requests: the sites that the user's request has passed may write
+/// here, the request has the user's <see cref="ActingHeaders"/>, it keeps its scope (<see cref="OperationWorkflows"/>), and it waits for
+/// its replicant's <see cref="RequestsInFlight"/>. The site's own credential serves operators' commands, and the agent's own reads, such
+/// as of a terminating replica.
+/// </remarks>
+internal sealed class InstanceClient(
+    ReplicationContext context,
+    IReplicaService service,
+    CredentialSeal seal,
+    IServiceCredentials credentials,
+    ServiceLimiters limiters,
+    ForeignUsers foreignUsers,
+    OperationWorkflows? workflows)
+{
+    private const string SiteCredentialRefused = "it does not take this site's own credential";
+    private const string StillInFlight = "an earlier request for it has no response, and the service may still execute that";
+
+    private static readonly string[] SiteOperationHeaders = ["Host", "Accept", "Content-Type"];
+
+    private readonly CredentialFallback _fallback = new(context.Site, credentials, context.Profiles, context.Time);
+    private readonly ConcurrentDictionary<OperationId, FallbackOptions> _fallbackOptions = new();
+    private readonly ConcurrentDictionary<OperationId, ResponseSpools> _spools = new();
+    private readonly ConcurrentDictionary<OperationId, BufferedResponse> _responses = new();
+
+    /// <summary>Makes the spans of operations; null while tracing is off.</summary>
+    public OperationSpans? Spans { get; } = context.Tracer is { } tracer ? new(tracer) : null;
+
+    public RequestsInFlight InFlight { get; } = new(context);
+
+    /// <summary>Whether an operation is an operator's or the agent's own. A client's operation has the client's address.</summary>
+    public static bool IsSiteOperation(Operation operation) =>
+        operation.User.Length == 0 && operation.Credentials.IsEmpty
+        && HeaderLines.Names(operation.Headers.Span).All(name =>
+            OperationHeaders.IsForAgents(name) || SiteOperationHeaders.Contains(name, StringComparer.OrdinalIgnoreCase));
+
+    /// <summary>Sets the fallbacks for all requests of an operation's attempt, reads included, until they are cleared.</summary>
+    public void SetFallback(OperationId operation, FallbackOptions options) => _fallbackOptions[operation] = options;
+
+    public void ClearFallback(OperationId operation) => _fallbackOptions.TryRemove(operation, out _);
+
+    /// <summary>Notes that a client waits for an operation, until that is cleared.</summary>
+    /// <param name="operation">The operation.</param>
+    /// <param name="spools">Keeps a large response whole for the client; null for nowhere.</param>
+    /// <param name="response">The response, where the request was sent before it became an operation; else null.</param>
+    public void SetClient(OperationId operation, ResponseSpools? spools, BufferedResponse? response)
+    {
+        if (spools is not null) _spools[operation] = spools;
+        if (response is not null) _responses[operation] = response;
+    }
+
+    public void ClearClient(OperationId operation)
+    {
+        _spools.TryRemove(operation, out _);
+        _responses.TryRemove(operation, out _);
+    }
+
+    /// <summary>The response that <see cref="SetClient"/> was given; null for none.</summary>
+    public BufferedResponse? EarlierResponseTo(OperationId operation) => _responses.GetValueOrDefault(operation);
+
+    /// <summary>Why this site executes nothing for an operation, by <c>CHEOPS_ALLOW</c>; null when it does.</summary>
+    public string? WhyNotAllowed(Operation operation) => !context.Mesh.Policy.Narrows ? null : context.Mesh.WhyNot(
+        Access.Write, operation.Replicant.Service, Via.To(OperationHeaders.ViaOf(operation), operation.Origin), context.Site);
+
+    /// <summary>Sends a request. The reply's detail explains a 401 for which no fallback helped.</summary>
+    /// <param name="operation">Supplies the user.</param>
+    /// <param name="mayFallBack">Whether another credential may be tried after a 401.</param>
+    /// <param name="build">Builds the request for each credential. The body that it returns is disposed of here.</param>
+    /// <param name="cancellation">Aborts the requests.</param>
+    /// <param name="receive">Gets the body of a 200 piece by piece; with null, the body is buffered in the reply.</param>
+    public async Task<ServiceReply> SendAsync(
+        Operation operation,
+        bool mayFallBack,
+        Func<Caller, Task<(InstanceRequest Request, IAsyncDisposable? Body)>> build,
+        CancellationToken cancellation,
+        Func<ReadOnlyMemory<byte>, ValueTask>? receive = null)
+    {
+        if (WhyNotAllowed(operation) is { } notAllowed) return Refusal(notAllowed);
+        if (InFlight.OverAsync(operation, cancellation) is { IsCompletedSuccessfully: false } over)
+        {
+            await over.IgnoringErrors();
+            if (over.IsCanceled) return new(ReplyKind.Unreachable, null, StillInFlight);
+        }
+
+        var (user, name) = (CallerOf(operation), operation.Replicant.Service);
+        var ofCopy = operation.IsCopy() ? context.ResourceOf(operation)?.Copy.Headers : null;
+        var proxy = context.RulesOf(operation).FrontProxy;
+        var acting = HeaderLines.Where(operation.Headers.Span, header => ActingHeaders.Has(header) && proxy?.IsUserHeader(header) != true);
+        byte[] lines = [.. acting, .. Encoding.ASCII.GetBytes(ofCopy ?? "")];
+        if (lines.Length > 0) build = WithHeaders(build, lines);
+        var reply = await SendAsAsync(operation, user, build, receive, cancellation);
+
+        // A share or a repair is written on everybody's behalf, so it must not stand in anybody's way.
+        if (reply.Response is { Status: 409 } stop && context.RulesOf(operation).Writes.OverruleOwnWrites(stop.Body.Span) is { } word)
+            return await SendAsAsync(operation, user, WithParameter(build, word), receive, cancellation);
+
+        // Some services hide a resource from a stranger instead of asking for a credential.
+        if (reply.Response is { Status: 403 or 404 } && mayFallBack && HasSiteCredential(name) && IsSiteOperation(operation))
+            return await SendAsSiteAsync(operation, reply, build, receive, cancellation);
+        if (reply.Response is not { Status: 401 } || user.AsFrontProxy || !mayFallBack) return reply;
+        if (IsSiteOperation(operation)) return await SendAsSiteAsync(operation, reply, build, receive, cancellation);
+
+        var options = _fallbackOptions.GetValueOrDefault(operation.Id);
+        var (found, reason) = await _fallback.FindAsync(operation, user, options, CallerOf, cancellation);
+        if (found is not { } fallback) return reply with { Detail = reason };
+        reply = await SendAsAsync(operation, fallback, build, receive, cancellation);
+        return reply.Response is not { Status: 401 } ? reply : reply with
+        {
+            Detail = fallback.IsOwn ? SiteCredentialRefused : context.RulesOf(operation).Identity!.DelegationAdvice,
+        };
+    }
+
+    /// <summary>Whether the service gets two operations from one user, with the same rights.</summary>
+    public bool IsSameUser(Operation one, Operation other) =>
+        one.Origin == other.Origin && context.ProfileOf(one.Replicant) is var profile
+        && Principal.AssertedIn(one, profile).IsSameAs(Principal.AssertedIn(other, profile))
+        && (CallerOf(one), CallerOf(other)) is var (first, second) && first.Headers.Span.SequenceEqual(second.Headers.Span)
+        && first.Query.AsSpan().SequenceEqual(second.Query.AsSpan());
+
+    // Of two parameters with one name, the first counts.
+    private static Func<Caller, Task<(InstanceRequest, IAsyncDisposable?)>> WithParameter(
+        Func<Caller, Task<(InstanceRequest, IAsyncDisposable?)>> build, string parameter) => async caller =>
+    {
+        var (request, body) = await build(caller);
+        var parts = Encoding.ASCII.GetString(request.Target.Span).Split('?', 2);
+        return (request with { Target = Encoding.ASCII.GetBytes($"{parts[0]}?{string.Join('&', [parameter, .. parts[1..]])}") }, body);
+    };
+
+    public bool HasSiteCredential(string name) => credentials.Has(name);
+
+    private static Func<Caller, Task<(InstanceRequest Request, IAsyncDisposable? Body)>> WithHeaders(
+        Func<Caller, Task<(InstanceRequest Request, IAsyncDisposable? Body)>> build, byte[] lines) =>
+        caller => build(caller with { Headers = (byte[])[.. caller.Headers.Span, .. lines] });
+
+    // The rest of replication takes it like a refusal by the service.
+    private static ServiceReply Refusal(string reason) => new(
+        ReplyKind.Responded, new BufferedResponse(403, "Content-Type: text/plain\r\n"u8.ToArray(), Encoding.UTF8.GetBytes(reason)), reason);
+
+    // The site acts as a member of the resource's project, so that the resource keeps its owner.
+    private async Task<ServiceReply> SendAsSiteAsync(
+        Operation operation,
+        ServiceReply reply,
+        Func<Caller, Task<(InstanceRequest Request, IAsyncDisposable? Body)>> build,
+        Func<ReadOnlyMemory<byte>, ValueTask>? receive,
+        CancellationToken cancellation)
+    {
+        var name = operation.Replicant.Service;
+        if (!credentials.Has(name)) return reply with { Detail = credentials.WhyNone(name) };
+        var project = credentials.KnowsUsers(name) ? ProjectResolver.ProjectOf(context.Profiles.For(name), operation) : "";
+        ReadOnlyMemory<byte> credential = default;
+
+        // A cached credential may have been revoked, so it is renewed once. The refusal of a fresh one needs a person.
+        for (var attempt = 0; attempt < 2; attempt++)
+        {
+            try
+            {
+                credential = project.Length > 0
+                    ? await credentials.GetForAsync(name, project, cancellation)
+                    : await credentials.GetAsync(name, credential, cancellation);
+            }
+            catch (IOException e)
+            {
+                return reply with { Detail = e.Message };
+            }
+
+            reply = await SendAsAsync(operation, Caller.Site(credential), build, receive, cancellation);
+            if (reply.Response is not { Status: 401 }) return reply;
+        }
+
+        return reply with { Detail = SiteCredentialRefused };
+    }
+
+    private async Task<ServiceReply> SendAsAsync(
+        Operation operation,
+        Caller caller,
+        Func<Caller, Task<(InstanceRequest Request, IAsyncDisposable? Body)>> build,
+        Func<ReadOnlyMemory<byte>, ValueTask>? receive,
+        CancellationToken cancellation,
+        bool needsSlash = false)
+    {
+        ServiceReply reply;
+        var (request, body) = await build(caller);
+
+        // A change is executed whatever the size of its response, so that response must never count as lost.
+        if (request.Method != "GET")
+            request = request with { TakesOutline = true, Spools = request.Spools ?? _spools.GetValueOrDefault(operation.Id) };
+        await using (body)
+        {
+            if (caller.AsFrontProxy && !request.IsOneRequest) return Refusal("the operation is no valid HTTP request");
+            if (needsSlash || TrailingSlash.IsInProfile(context.Profiles.For(request.Service), request.Target.Span))
+                request = TrailingSlash.AddTo(request);
+            var trace = Spans is null ? OperationTrace.PassedOnFrom(operation) : OperationSpans.ContextOf(operation);
+            using var visit = workflows?.Enter(operation, trace?.Parent ?? default, ref request);
+            var call = trace is null ? null : Trace(operation, trace, visit?.Workflow, ref request);
+            reply = receive is null
+                ? await service.SendAsync(request, cancellation)
+                : await service.ReadAsync(request, receive, cancellation);
+            call?.End(reply.Response?.Status ?? 0, hasReached: reply.Kind != ReplyKind.Unreachable);
+            if (reply.Response is { } response) visit?.See(response);
+            limiters.Of(request.Service).Report(reply);
+            InFlight.Note(operation, request, reply);
+        }
+
+        return TrailingSlash.IsAskedFor(reply.Response, request.Target.Span)
+            ? await SendAsAsync(operation, caller, build, receive, cancellation, needsSlash: true)
+            : reply;
+    }
+
+    // The client's own workflow may have the same trace, so both headers say which workflow the request is of, if any.
+    private OperationSpans.CallSpan? Trace(Operation operation, OperationTrace trace, Workflow? workflow, ref InstanceRequest request)
+    {
+        var call = Spans?.BeginCall(operation, workflow);
+        if (call is null && Spans is not null) return null;
+        call?.Span.Tracer.Describe(call.Span, Encoding.ASCII.GetBytes(request.Method), request.Target.Span, request.Service);
+        var sent = call?.Sent ?? trace.Parent;
+        if (workflow is not null)
+        {
+            sent = WorkflowFields.ParentIn(workflow, sent);
+            workflow.NoteCall(request.Service, sent);
+        }
+
+        var state = WorkflowFields.StateWith(Encoding.ASCII.GetBytes(trace.State), workflow?.Id.ToString() ?? WorkflowFields.NoWorkflow);
+        var headers = HeaderLines.With(request.Headers.Span, WorkflowFields.TraceParentName, sent.ToString());
+        request = request with { Headers = HeaderLines.With(headers, WorkflowFields.TraceStateName, state) };
+        return call;
+    }
+
+    private Caller CallerOf(Operation operation)
+    {
+        if (operation.User.Length > 0 && context.Profiles.For(operation.Replicant.Service).Rules.FrontProxy is { } proxy)
+        {
+            var headers = new FieldLines();
+            var user = new UserIdentity(operation.User, operation.UserGroups);
+            proxy.AddUser(headers, foreignUsers.For(operation.Replicant.Service, proxy, user, OperationOrigins.ViaOf(operation)));
+
+            // The user's other attributes are among the operation's headers, where the first release sends them too.
+            headers.AddEncoded(HeaderLines.Where(operation.Headers.Span, proxy.IsAttributeHeader));
+            return new Caller(headers.Written.ToArray(), AsFrontProxy: true, IsOwn: false);
+        }
+
+        foreach (var (recipient, @sealed) in operation.Credentials)
+        {
+            if (recipient == context.Site) return Parse(SealedCredentials.WithoutUnsealed(seal.Open(@sealed, operation.Id)));
+        }
+
+        return default;
+    }
+
+    // Header lines come first. Each query parameter follows on a line after a question mark, with which no header's name begins.
+    private static Caller Parse(ReadOnlyMemory<byte> opened)
+    {
+        var end = opened.Span.StartsWith("?"u8) ? 0 : opened.Span.IndexOf("\r\n?"u8) is >= 0 and var found ? found + 2 : opened.Length;
+        var parameters = Encoding.Latin1.GetString(opened.Span[end..]).Split("\r\n", StringSplitOptions.RemoveEmptyEntries);
+        return new Caller(opened[..end], AsFrontProxy: false, IsOwn: false) { Query = [.. parameters.Select(line => line[1..])] };
+    }
+}

@@ -1,0 +1,63 @@
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Support;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Instance.Sending;
+
+/// <summary>
+/// The changes that have no response, and that this site's services may still execute (<see cref="Bounds.AbandonedTimeMaxMs"/>).
+/// <see cref="InstanceClient"/> holds back every request of the same operation or replicant until then. So no read is taken for the
+/// outcome too early, and no later change is overtaken.
+/// </summary>
+internal sealed class RequestsInFlight(ReplicationContext context)
+{
+    private static readonly TimeSpan Lifetime = TimeSpan.FromMilliseconds(Bounds.AbandonedTimeMaxMs);
+
+    // The values are the timestamps at which the requests were abandoned. An entry may not be evicted, so only time bounds their number.
+    private readonly ExpiringMap<OperationId, long> _operations = new(int.MaxValue, Lifetime, context.Time);
+    private readonly ExpiringMap<ReplicantKey, long> _replicants = new(int.MaxValue, Lifetime, context.Time);
+
+    // The earlier run of the agent has ended before this one could open the data directory.
+    private readonly long _startedAt = context.Time.GetTimestamp();
+    private volatile bool _isEarlierRunUnknown;
+
+    /// <summary>Notes how a request has ended. One that never reached the service is not in flight.</summary>
+    public void Note(Operation operation, InstanceRequest request, ServiceReply reply)
+    {
+        if (request.Method is "GET" or "HEAD" || request.IsDryRun || !reply.IsAbandoned()) return;
+
+        var now = context.Time.GetTimestamp();
+        _operations.Set(operation.Id, now);
+        if (operation.Replicant.MetaId.Length > 0) _replicants.Set(operation.Replicant, now);
+    }
+
+    /// <summary>Notes that the agent's earlier run may have sent a change of a replicant.</summary>
+    public void NoteEarlierRun(ReplicantKey key)
+    {
+        if (key.MetaId.Length > 0 && RemainingOf(_startedAt) > TimeSpan.Zero && !_replicants.TryGet(key, out _))
+            _replicants.Set(key, _startedAt);
+    }
+
+    /// <summary>Notes that the agent's earlier run may have sent a change of any replicant.</summary>
+    public void NoteEarlierRunOfAny() => _isEarlierRunUnknown = true;
+
+    /// <summary>Completes when no service can still execute a request of the agent's earlier run.</summary>
+    public Task EarlierRunOverAsync() => WaitAsync(_startedAt, context.Closing);
+
+    /// <summary>Completes when the requests are over that are in flight now, for an operation or its replicant.</summary>
+    public Task OverAsync(Operation operation, CancellationToken cancellation)
+    {
+        var latest = _isEarlierRunUnknown ? _startedAt : long.MinValue;
+        if (_operations.MayHaveAny && _operations.TryGet(operation.Id, out var own)) latest = Math.Max(latest, own);
+        if (_replicants.MayHaveAny && _replicants.TryGet(operation.Replicant, out var other)) latest = Math.Max(latest, other);
+        return latest == long.MinValue ? Task.CompletedTask : WaitAsync(latest, cancellation);
+    }
+
+    private TimeSpan RemainingOf(long abandonedAt) => Lifetime - context.Time.GetElapsedTime(abandonedAt);
+
+    private Task WaitAsync(long abandonedAt, CancellationToken cancellation) =>
+        Math.Ceiling(RemainingOf(abandonedAt).TotalMilliseconds) is > 0 and var remainingMs
+            ? Task.Delay(TimeSpan.FromMilliseconds(remainingMs), context.Time, cancellation)
+            : Task.CompletedTask;
+}
