@@ -7,7 +7,7 @@ using Cheops.Agent.Otherwise;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication;
-using Cheops.Agent.Replication.Writes;
+using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Requests;
 using Cheops.Agent.Settings;
 using Cheops.Agent.Spread;

@@ -6,6 +6,7 @@ using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Runs;
 using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Agent.Replication.Writes.Report;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 

@@ -11,7 +11,7 @@ using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Agent.Replication.Runs;
 using Cheops.Agent.Replication.Writes.Context;
-using Cheops.Agent.Replication.Writes.Steps;
+using Cheops.Agent.Replication.Writes.Place;
 using Cheops.Agent.Replication.Writes.Verbatim;
 using Cheops.Proto.Operations;
 

@@ -6,6 +6,7 @@ using Cheops.Agent.Replication.Execution.Senders;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Agent.Replication.Writes.Report;
 using Cheops.Agent.Requests;
 using Cheops.Agent.Translation.Changes;
 using Cheops.Proto.Http;

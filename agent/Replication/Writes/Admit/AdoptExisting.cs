@@ -1,0 +1,65 @@
+using Cheops.Agent.Calls;
+using Cheops.Agent.Replication.Execution.Senders;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Probing;
+using Cheops.Agent.Replication.Reconciliation;
+using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Agent.Translation.Ids;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Writes.Admit;
+
+/// <summary>
+/// Makes a replicant of this site's resource before a write that names several sites changes it. For a client that applies a manifest to
+/// a replicant, it first gives a copy to each site that has lost its replica. Nothing of that happens for a write that this site's
+/// service refuses (<see cref="WriteVerdict"/>).
+/// </summary>
+internal sealed class AdoptExisting(
+    ReplicationContext context, ScopedRepair repair, LocalInstance instance, DryRuns dryRuns, DirectSender sender) : IWriteStep
+{
+    /// <inheritdoc/>
+    public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
+    {
+        var (site, request, translation) = (context.Site, write.Request, instance.Translation);
+
+        // For other changes of a replicant an extra round trip is not worth it. RepairMissing follows them where a site reports a loss.
+        if (write.Plan.Replicant is not null && (!AppliesManifest(write) || write.Policy.IsLocalFirst)) return null;
+        if (!write.Group.Sites.Contains(site) || write.Operation.IsOptimistic()) return null;
+
+        RepairResult result;
+        var verdict = new WriteVerdict(context, instance, dryRuns, sender, write);
+        try
+        {
+            result = await repair.RunAsync(write, write.Group, verdict);
+        }
+        catch (IOException e) when (e is not GroupException)
+        {
+            return await verdict.FindRefusalAsync() ?? CallProblems.NotConnected(site, request.Service, e);
+        }
+
+        // A role may allow the write without the read. That is enough where nothing has to be copied.
+        if (verdict.Outcome is not null) return verdict.Outcome;
+        if (result.IsUnreadable && (write.Plan.Replicant is not null || await verdict.IsAbsentAsync())) return null;
+        if ((result.IsSiteLocal ? result.Problem!.Detail : result.Warning) is { Length: > 0 } warning) write.Warn(warning);
+        if (result.IsSiteLocal) return new WriteOutcome.RunLocally();
+        if (result.Problem is not null) return await verdict.FindRefusalAsync() ?? result.Problem;
+        write.CatchUp = result.CatchUp;
+
+        // The request was captured as a create, or with a local id. It changes the new replicant now.
+        if (write.Plan.Replicant is null && result.Record is { } record)
+        {
+            var operation = write.Operation;
+            var target = translation.Translate(operation.Target, request.Profile, request.Service, Direction.ToMeta);
+            operation = operation with { Kind = OperationKind.Update, Replicant = record.Key, Target = target };
+            write.Operation = operation.IsJson() && !operation.Body.IsEmpty
+                ? operation.WithBody(translation.Translate(operation.Body, target, request.Profile, request.Service, Direction.ToMeta))
+                : operation;
+        }
+
+        return null;
+    }
+
+    public static bool AppliesManifest(WriteContext write) =>
+        write.Operation.IsDeclarative() && write.Request.Profile.Apply?.IsBy(write.Request.Exchange.Request) == true;
+}

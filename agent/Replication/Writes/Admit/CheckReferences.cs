@@ -1,0 +1,57 @@
+using System.Text;
+using Cheops.Agent.Calls;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance.Reading;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Probing;
+using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Writes.Admit;
+
+/// <summary>
+/// Refuses a write that names a resource by a number under which another site has another one. A site that is not asked now compares
+/// before it executes the operation. A write without such numbers costs no request.
+/// </summary>
+internal sealed class CheckReferences(
+    string site, ResourceIndex index, GroupRegistry groups, NumberedReferences references, Preflight preflight) : IWriteStep
+{
+    /// <inheritdoc/>
+    public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
+    {
+        var sites = write.Group.Sites;
+        if (sites.Length == 1) return null;
+        Operation? recorded;
+        try
+        {
+            recorded = await references.RecordAsync(write.Operation, write.Lease, write.Replicant is null, IsShared, write.Cancellation);
+        }
+        catch (IOException e)
+        {
+            return CallProblems.NotConnected(site, write.Request.Service, e);
+        }
+
+        if (recorded is null)
+        {
+            return ReplicationProblems.NotReplicable(
+                $"it names more than {Bounds.NumberedReferencesMax} resources by numbers of {site}, which cannot all be compared at "
+                + "the other sites; replicate those resources first, or send fewer in one request");
+        }
+
+        write.Operation = recorded;
+        if (write.Policy.IsLocalFirst || recorded.IsOptimistic()) return null;
+
+        return await preflight.AskOfReferencesAsync(recorded, sites) is { } refusal ? ReplicationProblems.OtherReferent(refusal) : null;
+
+        bool IsShared(ReplicantKey key) =>
+            index.FindByMetaId(key.Service, Encoding.ASCII.GetBytes(key.ItemPath())) is { } record
+            && sites.All(one => record.LocalIds.ContainsKey(one) || IsLeftOut(one)
+                || groups.Find(record.Group)?.BacklogOf(record.Key).IsAwaitedAt(one) == true);
+
+        // Such a site executes nothing of the change.
+        bool IsLeftOut(string one) =>
+            (write.Replicant ?? index.FindParent(write.Request.Service, write.Request.Exchange.Path)?.Record) is { } changed
+            && !changed.LocalIds.ContainsKey(one) && !write.Group.BacklogOf(changed.Key).IsAwaitedAt(one);
+    }
+}

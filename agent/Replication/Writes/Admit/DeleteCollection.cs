@@ -1,0 +1,149 @@
+using Cheops.Agent.Replication.Execution.Ordering;
+using Cheops.Agent.Replication.Execution.Senders;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Copies;
+using Cheops.Agent.Replication.Instance.Reading;
+using Cheops.Agent.Replication.Instance.Sending;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Probing;
+using Cheops.Agent.Replication.Writes.Capture;
+using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Agent.Support;
+using Cheops.Agent.Translation.Ids;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+using Cheops.Proto.Scopes;
+
+namespace Cheops.Agent.Replication.Writes.Admit;
+
+/// <summary>
+/// Deletes a collection, or the part of it that a selector chooses. Each replicant is deleted by a write of its own. Where a dry run
+/// shows that the service takes the request, the listed replicants go first, and the request then deletes the rest at this site. Most
+/// services refuse such a request, so any other gets it first, and the other sites delete what it has deleted.
+/// </summary>
+/// <remarks><c>submit</c> runs the pipeline's steps after the capture for one replicant.</remarks>
+internal sealed class DeleteCollection(
+    ReplicationContext context,
+    GroupRegistry groups,
+    LocalInstance instance,
+    DirectSender sender,
+    DryRuns dryRuns,
+    OperatorPolicies policies,
+    OperationCapture capture,
+    IWriteStep replicas,
+    Func<WriteContext, Task<WriteOutcome>> submit) : IWriteStep
+{
+    /// <inheritdoc/>
+    public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
+    {
+        var (operation, site) = (write.Operation, context.Site);
+        write.Request.Exchange.WatchClient();
+        var listed = new ListedIds(write.Shape.Resource);
+        var target = instance.Ids.LocalTarget(operation);
+        var list = await instance.Reader.GetAsync(operation, target, ReadOptions.None, context.Closing, piece =>
+        {
+            listed.Feed(piece.Span);
+            return default;
+        });
+
+        var meant = write.Members.RemoveAll(member => member.Record!.AddressAt(site) is not { } address || !listed.Has(address.Id));
+        WriteOutcome result = new WriteOutcome.RunLocally();
+        var candidates = meant;
+        if (!listed.IsWhole || list.Response?.Status != 200 || await dryRuns.RunAsync(operation, asSent: true) is not { Status: 200 })
+        {
+            // A list may have further pages, or be none. A 404 afterwards proves a deletion only of what the user saw before.
+            foreach (var unlisted in write.Members.RemoveRange(meant))
+            {
+                if (await IsGoneAsync(operation, unlisted.Record!) == false) candidates = candidates.Add(unlisted);
+            }
+
+            // Nothing is deleted here while the other sites could not follow.
+            foreach (var group in write.Members.Select(member => groups.Find(member.Record!.Group)).OfType<ISiteGroup>().Distinct())
+            {
+                await group.RequireWritableAsync(context.Closing);
+                if (await FindOvertakenAsync(write, group) is { } earlier)
+                    return ReplicationProblems.NotExecuted(operation.Id, DeletionOrder.Refusal(earlier, site).Result);
+            }
+
+            var reply = await sender.SendAsync(operation, null, write.Spools);
+            write.MayBeExecuted |= reply.MayBeExecuted();
+            result = WriteOutcome.Of(reply, site, write.Request.Service);
+            if (result is WriteOutcome.Relay { Response.Status: >= 300 and < 500 }) return result;
+        }
+
+        var query = operation.Target[operation.Target.Split('?')[0].Length..];
+        var accepted = new List<WriteContext>();
+        foreach (var replicant in candidates)
+        {
+            var record = replicant.Record!;
+            var deletion = operation with { Replicant = record.Key, Target = record.Key.ItemPath() + query };
+            var isGone = result is WriteOutcome.RunLocally ? false : await IsGoneAsync(operation, record);
+            var isDue = result is WriteOutcome.RunLocally or WriteOutcome.Relay { Response.Status: 202 } && meant.Contains(replicant);
+            if (isGone == true)
+            {
+                deletion = deletion.DoneAt(site);
+            }
+            else if (!isDue)
+            {
+                if (isGone is null) write.Warn($"{record.Key.DisplayPath()} may be deleted at {site}, and stays at its other sites");
+                continue;
+            }
+
+            using var member = write.ForMember(replicant, policies.Of((ReplicationOperator)record.Operator), deletion);
+            await capture.ReissueAsync(member, member.Sites);
+            if (await submit(member) is var outcome && !IsSettled(member, outcome)) return outcome;
+            if (member.Progress.Decision != Decision.Accepted) continue;
+            accepted.Add(member);
+            write.MayBeExecuted = true;
+        }
+
+        await WarnOfRemainingAsync(write, accepted);
+        return result;
+    }
+
+    // The other sites will execute the group's open changes before these deletions. Null once this site has executed them too.
+    private async Task<OperationView?> FindOvertakenAsync(WriteContext write, ISiteGroup group)
+    {
+        var deleted = write.Members.Select(static member => member.Record!.Key).ToHashSet();
+        var orders = deleted.Select(key => new DeletionOrder(write.Request.Profile, write.Operation with { Replicant = key })).ToList();
+        using var patience = context.GroupDeadlineIn(group.Merges ? Timeouts.MergeDeletionMs : Bounds.DeletionWaitMaxMs, context.Closing);
+        foreach (var open in group.Open(IsLeft).Where(one => deleted.Contains(one.Key) || orders.Exists(order => order.Follows(one, null))))
+        {
+            if (IsLeft(await group.WaitAsync(open, now => !IsLeft(now), patience.Token))) return open;
+        }
+
+        return null;
+
+        bool IsLeft(OperationView operation) => operation.IsOpenAt(context.Site);
+    }
+
+    // One wait serves all deletions, and one warning stands for all that a site has not executed.
+    private async Task WarnOfRemainingAsync(WriteContext write, List<WriteContext> accepted)
+    {
+        await Task.WhenAll(accepted.ConvertAll(member => replicas.RunAsync(member).AsTask()));
+        var open = accepted.FindAll(static member => !member.Progress.IsFinished || member.Progress.IsDiverged);
+        if (open is not [var first, ..]) return;
+        var lacking = first.Progress.Sites.Where(site => first.Progress.StepAt(site) != SiteStep.Applied)
+            .Select(site => $"{site} ({OperationView.NameOf(first.Progress.StepAt(site))})");
+        write.Warn($"{first.Progress.Key.DisplayPath()} is not deleted at {string.Join(" and ", lacking)}"
+            + $"{(open.Count > 1 ? $", and {open.Count - 1} more replicants remain at other sites" : "")}; 'cheops operations' tells why");
+    }
+
+    // Null when the read shows neither.
+    private async Task<bool?> IsGoneAsync(Operation operation, ReplicantRecord record)
+    {
+        if (!record.LocalIds.TryGetValue(context.Site, out var localId)) return true;
+        var query = new ContentQuery(operation with { Replicant = record.Key }, localId, ReadOptions.ForAgent);
+        var read = await instance.Contents.ReadAsync(query, context.Closing);
+        if (read.Content is null) return read.IsGone ? true : null;
+        return read.IsOtherThan(record, context.Site) || context.IsTerminating(operation, read.Reply.Response!);
+    }
+
+    // Another client may have deleted the replicant since it was listed. A resource that proves to be this site's own goes with the rest.
+    private bool IsSettled(WriteContext member, WriteOutcome outcome) =>
+        outcome is WriteOutcome.Decided { Submission: var submission }
+        && (submission.Operation.Decision == Decision.Accepted
+            || submission.Response is { Status: 404 or 410 }
+            || member.FoundNoReplicaAt(context.Site));
+}

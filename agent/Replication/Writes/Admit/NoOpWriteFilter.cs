@@ -1,0 +1,83 @@
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Execution.Senders;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Reading;
+using Cheops.Agent.Replication.Instance.Sending;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Probing;
+using Cheops.Agent.Replication.Reconciliation;
+using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Agent.Translation.Resources;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Writes.Admit;
+
+/// <summary>
+/// Keeps a write out of the log when it changes nothing at any site, as with tools that apply the same manifest again and again. Only a
+/// write that repeats a recent one is checked, since the check costs a dry run and a call to the other sites. In any doubt, the write
+/// becomes an operation.
+/// </summary>
+internal sealed class NoOpWriteFilter(
+    ReplicationContext context,
+    RecentChanges recent,
+    LocalInstance instance,
+    RequestBuilder requests,
+    DirectSender sender,
+    DryRuns dryRuns,
+    ReplicaProbe probe) : IWriteStep
+{
+    /// <inheritdoc/>
+    public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
+    {
+        var (site, operation, key, record) = (context.Site, write.Operation, write.Operation.Replicant, write.Replicant!);
+        if (!record.LocalIds.TryGetValue(site, out var localId) || !operation.BodyHash.IsEmpty || !context.IsMerged(operation)) return null;
+        var (changes, fingerprint) = (recent.Of(key), recent.FingerprintOf(operation));
+        if (!changes.Any(change => change.Fingerprint == fingerprint)) return null;
+
+        // A site may lag only if it has this very change left: a site that is away gets it once.
+        var backlog = write.Group.BacklogOf(key);
+        var lagging = backlog.LaggingSites.ToHashSet();
+        var same = backlog.Queue.LastOrDefault(open => changes.Any(change => change.Id == open.Id && change.Fingerprint == fingerprint));
+        if (lagging.Contains(site) || lagging.Any(other => same?.StepAt(other) != SiteStep.Pending)) return null;
+
+        var (path, resource) = (key.ItemPath(localId), context.ResourceOf(operation));
+        if (await ReadAsync(operation, path) is not { } before) return null;
+        var (own, shown) = (instance.Contents.OwnFields, instance.Ids.ToMeta(key, path, before));
+        if ((own is null ? operation : own.FitUnchanging(operation, record, shown)) is not { } fitted) return null;
+        operation = fitted;
+        var isLastChange = changes[^1].Fingerprint == fingerprint;
+        write.RepeatsRevertedChange = !await ChangesNothingHereAsync(operation, before, isLastChange);
+        if (write.RepeatsRevertedChange) return null;
+        var identity = ResourceIdentity.Of(resource, before.Span);
+        if (ResourceIdentity.AreSame(record.Identities.GetValueOrDefault(site, ""), identity) == false) return null;
+        var described = operation.WithBody(own?.ToCommon(key, shown) ?? shown);
+        if (!await probe.AreAllEqualAsync(described, write.Group.Sites.Except(lagging))) return null;
+
+        // The service gets the real request, so that the client has the application's own response. If another client has changed the
+        // replicant meanwhile, that request may have reverted the change at this site alone, and must become an operation after all.
+        var reply = await sender.ChangeReplicaAsync(operation, record, write.Spools);
+        write.MayBeExecuted |= reply.MayBeExecuted();
+        if (reply.Response is not { Status: < 300 } response) return null;
+        if (!recent.Of(key).SequenceEqual(changes) || write.Group.BacklogOf(key).Queue.Length > backlog.Queue.Length) return null;
+        if (!HasDryRuns(key) && (await ReadAsync(operation, path) is not { } after || !AreEqual(resource, before, after))) return null;
+        return new WriteOutcome.Unchanged(response, lagging.Count > 0 ? same : null);
+    }
+
+    private bool HasDryRuns(ReplicantKey key) => context.ProfileOf(key).Trial is not null;
+
+    private async Task<ReadOnlyMemory<byte>?> ReadAsync(Operation operation, string path) =>
+        (await instance.Reader.GetAsync(operation, path, ReadOptions.None, context.Closing)).Response is { Status: 200 } item
+            ? item.Body
+            : Absent.Bytes;
+
+    // Without a dry run, the replica must have everything that the write says. A PUT may also remove what later changes have added.
+    private async Task<bool> ChangesNothingHereAsync(Operation operation, ReadOnlyMemory<byte> replica, bool isLastChange) =>
+        HasDryRuns(operation.Replicant)
+            ? await dryRuns.RunAsync(operation, asSent: true) is { Status: 200 } result && AreEqual(null, replica, result.Body)
+            : (isLastChange || operation.Method != "PUT") && context.Covers(operation, replica, requests.Desired(operation)) == true;
+
+    private static bool AreEqual(ResourceProfile? resource, ReadOnlyMemory<byte> first, ReadOnlyMemory<byte> second) =>
+        ResourceDiff.Differences(resource, first, second, isWhole: true) is { IsEmpty: true };
+}

@@ -1,0 +1,24 @@
+using Cheops.Agent.Replication.Instance.Credentials;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Reconciliation;
+using Cheops.Agent.Replication.Writes.Context;
+
+namespace Cheops.Agent.Replication.Writes.Admit;
+
+/// <summary>Runs the reconciler for the resource of a write, on behalf of the write's client.</summary>
+internal sealed class ScopedRepair(Reconciler reconciler, SealedCredentials credentials)
+{
+    /// <inheritdoc cref="Reconciler.ReconcileAsync"/>
+    public Task<RepairResult> RunAsync(WriteContext write, ISiteGroup group, IClientVerdict? verdict = null)
+    {
+        var operation = write.Operation;
+        var request = new RepairRequest(RepairTrigger.ScopedWrite, group, operation.Replicant, operation.Resource)
+        {
+            User = Principal.ClientOf(write.Request, group.Sites, credentials),
+            Verdict = verdict,
+            IsForwarded = write.Request.Exchange.Origin.Link is not null,
+            Operator = operation.Operator,
+        };
+        return reconciler.ReconcileAsync(request, write.Cancellation);
+    }
+}

@@ -1,0 +1,31 @@
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Planning;
+using Cheops.Agent.Replication.Writes.Context;
+
+namespace Cheops.Agent.Replication.Writes.Admit;
+
+/// <summary>Says at which of a write's sites the scope's bindings of other services do not hold.</summary>
+internal static class WarnOfBindings
+{
+    public static bool MayApply(WriteContext write) =>
+        write.Request.Workflow?.Scope is { } scope && OtherBindings.MayMatter(scope, write.Request.Service) && !write.WasObjected;
+
+    public static void Run(WriteContext write)
+    {
+        var (scope, service, kind) = (write.Request.Workflow!.Scope, write.Request.Service, write.Shape.Resource);
+        foreach (var site in write.Group.MembersLacking(PeerFeature.Loans))
+        {
+            if (write.Sites.Contains(site) && OtherBindings.At(scope, service, kind, site) is not null)
+                write.Warn($"the agent of {site} may be too old to pass the scope on, so that its {service} uses its own site's services");
+        }
+
+        foreach (var made in write.Operation.Kind == Proto.Operations.OperationKind.Create ? kind.Makes : [])
+        {
+            if (scope.LocationOf(made.Service, addressed: false) is { } there && !write.Sites.All(site => OtherBindings.Names(there, site)))
+            {
+                write.Warn($"the scope has {made.Service} at {there}, but each site's {service} uses its own, "
+                    + $"since {made.Resource} are of use at their own site only");
+            }
+        }
+    }
+}

@@ -1,0 +1,22 @@
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Agent.Translation.Json;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Writes.Capture;
+
+/// <summary>Refuses a change that would give a replicant another path. Later changes by that path would reach one site alone.</summary>
+internal sealed class RefuseRenaming : IWriteStep
+{
+    /// <inheritdoc/>
+    public ValueTask<WriteOutcome?> RunAsync(WriteContext write)
+    {
+        var (operation, key, field) = (write.Operation, write.Operation.Replicant, write.Shape.Resource.RenamedBy!);
+        if (operation.Kind == OperationKind.Delete || write.Request.Profile.Paths.Match(write.Request.Exchange.Path).Action.Length > 0)
+            return default;
+        if (JsonFields.Read(field, operation.Body.Span) is not { Length: > 0 } name || name == key.MetaId || name == "null") return default;
+        return new(ReplicationProblems.NotReplicable(
+            $"'{field}' would rename {key.MetaId}, and a replicant keeps its path. Take it from the other sites with "
+            + "'cheops replicants remove-site --keep-replica', and rename it at each site past the agent"));
+    }
+}

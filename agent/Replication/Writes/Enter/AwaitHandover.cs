@@ -1,0 +1,59 @@
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Writes.Capture;
+using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Agent.Support;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Writes.Enter;
+
+/// <summary>Holds a write while its replicant is handed over, and gives it the operator and sites that the replicant has then.</summary>
+internal sealed class AwaitHandover(ReplicationContext context, ResourceIndex index, OperatorPolicies policies, OperationCapture capture)
+    : IWriteStep
+{
+    /// <inheritdoc/>
+    public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
+    {
+        var planned = write.Replicant ?? write.Owner ?? Above(write);
+        var (gate, key) = (index.Handovers, planned?.Key ?? write.Operation.Replicant);
+        if (key.MetaId.Length == 0) return null;
+        while ((write.Pass = gate.TryEnter(key)) is null)
+        {
+            if (gate.Find(key) is not { } open) continue;
+            using var deadline = context.GroupDeadlineIn(Bounds.HandoverWriteWaitMaxMs, context.Closing);
+            await open.Ended.Task.OrCancelled(deadline.Token).IgnoringErrors();
+            if (open.Ended.Task.IsCompleted) continue;
+            throw new GroupException(
+                GroupError.NotFounded,
+                $"the operator or the sites of {key.MetaId} are being changed. Nothing was done: try again. "
+                + $"'cheops operations' shows what move {open.Handover.Id} waits for");
+        }
+
+        // The plan is older than the pass.
+        if (gate.Changes == 0 || planned is null) return null;
+        var isMergeable = planned.Operator == Operation.Mergeable;
+        if (index.Find(key) is not { } now)
+        {
+            return isMergeable && index.Kept.Find(key)?.CreatedBy == planned.CreatedBy
+                ? throw new ReplicantMovedException($"{context.Site} has just left {key.MetaId}. Nothing was done")
+                : null;
+        }
+
+        // Raft's groups pass a write on among themselves.
+        if (now.Operator == planned.Operator && (now.Group == planned.Group || !isMergeable)) return null;
+        var moved = index.ToReplicant(now);
+        if (write.Replicant is not null) write.Follow(moved, context.Site);
+        else if (write.Owner is null && !moved.Sites.SequenceEqual(write.Sites))
+            throw new ReplicantMovedException($"{key.MetaId} is at {string.Join(" & ", moved.Sites)} now. Nothing was done");
+        write.Place(write.Source, moved.Sites, policies.Of(moved.Operator), context.Site);
+        await capture.ReissueAsync(write, moved.Sites);
+        return null;
+    }
+
+    // A POST that no profile describes may be an action on the replicant above it.
+    private ReplicantRecord? Above(WriteContext write) =>
+        write is { Operation.Replicant.MetaId: "", Shape.Resource.Collection.IsConvention: true }
+            ? index.FindAbove(write.Request.Service, write.Request.Exchange.Path)?.Record
+            : null;
+}

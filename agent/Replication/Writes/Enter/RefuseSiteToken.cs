@@ -1,0 +1,28 @@
+using System.Text;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Agent.Translation.Changes;
+using Cheops.Proto.Http;
+
+namespace Cheops.Agent.Replication.Writes.Enter;
+
+/// <summary>Refuses a write whose credential holds at one site only. The other sites would wait for ever to execute it.</summary>
+internal sealed class RefuseSiteToken : IWriteStep
+{
+    /// <inheritdoc/>
+    public ValueTask<WriteOutcome?> RunAsync(WriteContext write)
+    {
+        var head = write.Request.Exchange.Request;
+        if (write.Request.Profile.SiteTokens is not { IsEmpty: false } schemes) return default;
+        var scheme = head.TryGet(KnownField.Authorization, out var line) ? Encoding.Latin1.GetString(head.Value(line)).Split(' ')[0] : "";
+
+        // A query names a token by its scheme, or as RFC 6750 has it.
+        var query = Encoding.Latin1.GetString(TargetParts.QueryOf(write.Request.Exchange.Target));
+        var sent = query.Split('&').Select(Forms.NameOf).Select(static name => name == "access_token" ? "Bearer" : name).Prepend(scheme);
+        if ((scheme = sent.FirstOrDefault(one => schemes.Contains(one, StringComparer.OrdinalIgnoreCase))) is null) return default;
+        var sites = write.Sites.Union(write.Members.SelectMany(member => member.Sites));
+        return new(ReplicationProblems.NotReplicable(
+            $"a credential of the scheme '{scheme}' holds only at the site that has issued it (the profile says siteTokens), "
+            + $"and this is a change at {string.Join(" & ", sites)}. Use a credential that all of them accept, such as a password"));
+    }
+}

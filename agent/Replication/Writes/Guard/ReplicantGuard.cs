@@ -1,0 +1,202 @@
+using System.Collections.Immutable;
+using System.Text;
+using Cheops.Agent.Calls;
+using Cheops.Agent.Interception;
+using Cheops.Agent.Planning;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Agent.Replication.Writes.Route;
+using Cheops.Agent.Requests;
+using Cheops.Agent.Support;
+using Cheops.Agent.Translation.Resources;
+using Cheops.Agent.Translation.Text;
+using Cheops.Proto;
+using Cheops.Proto.Http;
+using Cheops.Proto.Problems;
+using Cheops.Proto.Scopes;
+using HttpMethod = Cheops.Proto.Http.HttpMethod;
+
+namespace Cheops.Agent.Replication.Writes.Guard;
+
+/// <summary>
+/// Keeps a write from changing one replica alone in silence. Another spelling of a replicant's path becomes its own
+/// (<see cref="PathSpellings"/>). A write of a replica whose path is not known is refused (<see cref="UnknownPaths"/>). A write below a
+/// replicant, a batch, and a write of a whole collection that no profile describes get a warning.
+/// </summary>
+/// <remarks>
+/// A path below a replicant may be an action, a search, or a collection with the site's own resources. Only the first should reach all
+/// sites, and nothing but a profile or the scope tells them apart. Only <c>&amp;~</c> takes a POST right below its replicant for an action.
+/// </remarks>
+internal sealed class ReplicantGuard(WriteParts parts) : IWriteGuard
+{
+    private readonly string _site = parts.Context.Site;
+    private readonly PathSpellings _spellings = new(parts);
+    private readonly UnknownPaths _unknown = new(parts);
+
+    /// <inheritdoc/>
+    public bool MayApply(in PlannedRequest request, Plan plan)
+    {
+        // Another site's agent examines what is sent there.
+        if (!parts.Index.Any || plan is SitePlan { IsLocal: false } || RequestPlanner.IsRead(request.Exchange.Request)) return false;
+        return _unknown.MayApply(request) || parts.Index.MayBeNested(request.Service, request.Exchange.Path)
+            || MovesAndLocks.HasDestination(request.Exchange.Request) || (plan is not AllPlan && !CollectionOfBatch(request).IsEmpty)
+            || MayBeOtherPath(request, plan);
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask<(Plan Plan, Problem? Refusal)> CheckAsync(PlannedRequest request, Plan plan)
+    {
+        await Scheduling.Yield();
+        var exchange = request.Exchange;
+        if (MayBeOtherPath(request, plan))
+        {
+            parts.Index.Store.Hints.Complete(parts.Index.Store);
+            if (request.Profile.Paths.Match(exchange.Path).Kind == PathKind.None && _unknown.WhyNotUndescribed(request) is { } undescribed)
+                return (plan, undescribed);
+            if (await _spellings.RespellAsync(request) && parts.Index.Find(request.Service, exchange.ResourcePath) is { } respelled)
+            {
+                if (WhyNotRespelled(request, plan, respelled) is { } elsewhere) return (plan, elsewhere);
+                plan = AtSitesOf(respelled) with { Replicant = respelled };
+            }
+        }
+
+        if (plan is not AllPlan && new MovesAndLocks(parts.Index).WhyNotHereAlone(request) is { } refusal) return (plan, refusal);
+        if (plan is not AllPlan && !CollectionOfBatch(request).IsEmpty)
+        {
+            try
+            {
+                var isGuess = request.Profile.Paths.Match(exchange.Path).Kind == PathKind.Convention;
+                WarnOfBatch(request, isGuess ? await exchange.PeekBodyAsync(Bounds.BodyMemorySizeMax) : Absent.Bytes);
+            }
+            catch (IOException e)
+            {
+                if (e is not HttpRefusalException) exchange.NoteClientGone();
+                return (plan, e is HttpRefusalException refused ? ReplicationProblems.BadBody(refused) : CallProblems.Lost());
+            }
+        }
+
+        var named = (plan as AllPlan)?.Replicant;
+        if (RequestShape.Of(request, named).Shape is not { Kind: not null } shape) return (plan, null);
+
+        // Such a create is made at the parent's sites.
+        var isPart = shape is { Resource.IsOfParent: true, MetaId: "" };
+        if (isPart && plan is SpreadPlan && AtParent(request, plan) is { } atParent) return (atParent, null);
+        if (MergedAbove(request, shape) is { } merged) plan = AtSitesOf(merged);
+        if (named is null && !(isPart && (request.MayBeElsewhere || plan is SpreadPlan))) WarnOfOthers(request, plan, shape.Resource);
+        var (problem, isOwn) = await _unknown.CheckAsync(request, shape, named?.Record);
+        return (isOwn ? new SitePlan(_site, IsLocal: true) : plan, problem);
+    }
+
+    private bool MayBeOtherPath(in PlannedRequest request, Plan plan) =>
+        plan is not AllPlan { Replicant: not null }
+        && (parts.Index.Store.Hints.MayHaveAny || PathSpellings.MayBeUnusual(request.Exchange.ResourcePath))
+        && !AboutFinder.OnlyReads(request.Exchange, request.Profile);
+
+    // The request was planned, and its user established, for another resource. That holds only where all replicas are meant anyway.
+    private static Problem? WhyNotRespelled(in PlannedRequest request, Plan plan, Replicant replicant) =>
+        (request.MayBeElsewhere && request.Profile.Identity != IdentityRule.FrontProxy)
+        || (plan is AllPlan && Composition.Means(plan, replicant.Sites))
+            ? null
+            : ReplicationProblems.NotReplicable(
+                $"the path is another spelling of {Encoding.ASCII.GetString(request.Exchange.ResourcePath)}, which is replicated at "
+                + $"{string.Join(" & ", replicant.Sites)}. Nothing was changed: use that path, and name these sites or none");
+
+    // A front proxy's user is established with the plan, and that was for this site alone.
+    private Replicant? MergedAbove(in PlannedRequest request, RequestShape shape) =>
+        request is { MayBeElsewhere: true, Profile.Identity: not IdentityRule.FrontProxy }
+        && shape is { Resource.Collection.IsConvention: true, MetaId: "" }
+        && parts.Index.FindParent(request.Service, request.Exchange.Path) is { Operator: ReplicationOperator.Mergeable } parent
+            ? parent
+            : null;
+
+    private AllPlan AtSitesOf(Replicant replicant) =>
+        new(replicant.Operator, [.. replicant.Sites.Select(site => new SitePlan(site, site == _site))]);
+
+    // Null unless the parent is a replicant. A scope that lacks some of its sites gets the usual warning.
+    private AllPlan? AtParent(in PlannedRequest request, Plan plan)
+    {
+        if (parts.Index.FindParent(request.Service, request.Exchange.Path) is not { } parent) return null;
+        if (parent.Sites.All(Composition.SitesOf(plan).Contains)) return AtSitesOf(parent);
+        WarnOfOthers(request, plan, request.Profile.Paths.Match(request.Exchange.Path).Resource!);
+        return null;
+    }
+
+    // A request to a word in the place of an item may change any item of that collection: if the profile keeps it from replication, or
+    // if no profile describes it and it posts JSON. So may such a POST to the collection itself. Empty for others.
+    private ReadOnlySpan<byte> CollectionOfBatch(in PlannedRequest request)
+    {
+        var (head, paths) = (request.Exchange.Request, request.Profile.Paths);
+        var path = request.Exchange.Path.TrimEnd((byte)'/');
+        var above = path[..Math.Max(0, path.LastIndexOf((byte)'/'))];
+        var postsJson = head.Method == HttpMethod.Post
+            && head.TryGet(KnownField.ContentType, out var type) && head.Value(type).IndexOf("json"u8) >= 0;
+        if (postsJson && paths.Match(path).Kind == PathKind.Convention && parts.Index.Store.IsCollection(request.Service, path))
+            return path;
+        var isBatch = paths.Match(path) switch
+        {
+            { Kind: PathKind.Collection, Resource.Instead.Length: > 0 } => paths.Match(above).Kind == PathKind.Collection,
+            { Kind: PathKind.Convention } match => postsJson
+                && parts.Index.Store.IsCollection(request.Service, above) && IdShape.Of(Encoding.ASCII.GetString(match.Id)) == IdKind.Name,
+            _ => false,
+        };
+        return isBatch ? above : default;
+    }
+
+    // Without a profile the request may as well be a search or a create, so its body must name a replicant, or be too large to tell.
+    private void WarnOfBatch(in PlannedRequest request, ReadOnlyMemory<byte>? body)
+    {
+        var (service, collection) = (request.Service, Encoding.ASCII.GetString(CollectionOfBatch(request)));
+        var resource = request.Profile.Paths.Match(request.Exchange.Path).Resource!;
+        var mayChangeReplica = collection.Length == request.Exchange.Path.TrimEnd((byte)'/').Length
+            ? PathCandidates.IdInRequest(resource, body.GetValueOrDefault().Span) is { } id && IsReplica(id)
+            : body is { Length: <= Bounds.BodyMemorySizeMax } whole ? PathCandidates.ValuesIn(whole.Span).Any(IsReplica)
+            : parts.Index.ListCollection(service, CollectionOfBatch(request)).Any(member => member.Sites.Length > 1);
+        if (!mayChangeReplica) return;
+
+        var instead = resource.Instead;
+        var text = $"{collection} has replicants, and this request reaches {_site} alone: "
+            + (instead.Length > 0 ? instead : "if it changes any of them, send one request for each to its own path");
+        request.Exchange.ForAdmitted.Add("Warning"u8, WarningHeader.Of(_site, text));
+
+        bool IsReplica(string id) =>
+            parts.Index.Store.AtItem(service, IndexKeys.ItemPath(new(service, collection, id), id)) is { } record
+            && parts.IsSharedHere(record);
+    }
+
+    private void WarnOfOthers(PlannedRequest request, Plan plan, ResourceProfile resource)
+    {
+        var (exchange, service) = (request.Exchange, request.Service);
+        var reached = plan is AllPlan all ? ReplicaSites.Of(all, parts.Context.Mesh.Sites) : [_site];
+
+        // A described resource is below its direct parent alone. An existing part that is no replicant is this site's own.
+        var above = resource switch
+        {
+            { Collection.IsConvention: true } => parts.Index.FindAbove(service, exchange.Path),
+            { IsOfParent: true } when exchange.Request.Method != HttpMethod.Post => null,
+            { IsOfParent: false, IsItemBeside: true } => null,
+            _ => parts.Index.FindParent(service, exchange.Path),
+        };
+        if (above is not null && MissesSites([above]))
+        {
+            var advice = resource.Collection.IsConvention ? ", or describe that kind in a profile"
+                : resource.IsOfParent ? ""
+                : $", or give {resource.Name} \"belongsTo\": \"parent\" in a profile";
+            Warn("this request is below a replicant, and does not reach all of its sites. "
+                + $"Give it the scope {string.Join(" & ", above.Sites)}{advice}");
+        }
+        else if (resource.Collection.IsConvention && exchange.Request.Method != HttpMethod.Post
+            && parts.Index.MayBeCollection(service, exchange.Path)
+            && parts.Index.ListCollection(service, exchange.Path) is var members && MissesSites(members))
+        {
+            var sites = string.Join(", ", members.SelectMany(member => member.Sites).Distinct().Order(StringComparer.Ordinal));
+            Warn($"the collection has replicants at {sites}, and this request does not reach all of them. "
+                + $"Send one for each, or put \"collection\": \"{Encoding.ASCII.GetString(exchange.Path)}\" into a profile");
+        }
+
+        bool MissesSites(ImmutableArray<Replicant> replicants) => replicants.Any(replicant => replicant.Sites.Except(reached).Any());
+
+        void Warn(string text) => exchange.ForAdmitted.Add("Warning"u8, WarningHeader.Of(_site, text));
+    }
+}

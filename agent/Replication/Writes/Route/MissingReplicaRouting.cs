@@ -1,0 +1,26 @@
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance.Credentials;
+using Cheops.Agent.Replication.Instance.Reading;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Writes.Context;
+
+namespace Cheops.Agent.Replication.Writes.Route;
+
+/// <summary>
+/// Forwards a write to a site that has a replica when this site has none, as after somebody deleted it past the agent. If this site has a
+/// resource of its own under the name, the write stays, and <c>CheckReplica</c> refuses it.
+/// </summary>
+internal sealed class MissingReplicaRouting(
+    ReplicationContext context, ResourceIndex index, OperationFactory operations, SealedCredentials credentials, OwnResources own)
+    : IWriteStep
+{
+    /// <inheritdoc/>
+    public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
+    {
+        var request = write.Request;
+        if (index.FindMissingHere(request.Service, request.Exchange.ResourcePath, write.Sites) is not { } record) return null;
+        var reader = operations.Read(Principal.ClientOf(request, [context.Site], credentials), record);
+        return await own.ExistsAsync(reader) == false ? new WriteOutcome.Forward(context.Mesh.Sites.Nearest(record.LocalIds.Keys)) : null;
+    }
+}

@@ -1,0 +1,48 @@
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance.Reading;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Reconciliation;
+using Cheops.Proto.Operations;
+using Cheops.Proto.Problems;
+
+namespace Cheops.Agent.Replication.Writes.Route;
+
+/// <summary>Protects a resource of this site's own that has the name of a replicant of which the site has no replica.</summary>
+internal sealed class OwnResources(ReplicationContext context, ReplicaReader reader, Reconciler reconciler)
+{
+    /// <summary>Whether this site has a resource under an operation's name; null when its service does not say.</summary>
+    public async Task<bool?> ExistsAsync(Operation operation) =>
+        (await reader.GetAsync(operation, operation.Replicant.ItemPath(), ReadOptions.Outline, context.Closing)).Response?.Status switch
+        {
+            200 => true,
+            404 or 410 => false,
+            _ => null,
+        };
+
+    /// <summary>Why this site, which has no replica, does not decide an operation. Null for a create of an equal replica.</summary>
+    /// <param name="operation">The operation.</param>
+    /// <param name="record">The replicant; null when none has the name any more.</param>
+    public async Task<Problem?> WhyNotDecidedAsync(Operation operation, ReplicantRecord? record)
+    {
+        var (site, key) = (context.Site, operation.Replicant);
+        var holders = record is null ? "" : string.Join(" or ", record.LocalIds.Keys);
+        if (holders.Length > 0 && await ExistsAsync(operation) is not false and var exists)
+        {
+            var own = exists == true
+                ? $"what has that name at {site} is its own"
+                : $"whether {site} has something of its own of that name cannot be told now";
+            var advice = context.ResourceOf(operation)?.WhyNeverCopied is { Length: > 0 } reason
+                ? $"the replicant cannot be copied: {reason}"
+                : $"to have the replicant at {site} too, "
+                    + $"give that another name, then say {key.Advice("add-site", site)} at {holders}";
+            return ReplicationProblems.NoReplicaHere(
+                $"{site} has no replica of {key}, and {own}. Leave the scope out to change that; {advice}");
+        }
+
+        if (record is not null && operation is { Kind: OperationKind.Create, Method: "POST" })
+            return await reconciler.WhyNotEqualAsync(operation, record.LocalIds.Keys);
+        return ReplicationProblems.ReplicaLost(
+            $"the replica of {key} at {site} is gone, which nobody knew before. Nothing was done at any site: repeat the request"
+            + (holders.Length > 0 ? $", and {holders} will decide it" : ""));
+    }
+}
