@@ -1,5 +1,5 @@
 using Cheops.Agent.Api;
-using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Health;
 using Cheops.Agent.Logging;
 using Cheops.Agent.Membership;

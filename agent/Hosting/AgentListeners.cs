@@ -4,7 +4,7 @@ using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Api;
 using Cheops.Agent.Applications;
-using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Logging;
 using Cheops.Agent.Mesh;

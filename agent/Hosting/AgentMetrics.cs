@@ -1,5 +1,5 @@
 using Cheops.Agent.Api;
-using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Mesh.Nats;
 using Cheops.Agent.Workflows;
 using Cheops.Store.Bodies;

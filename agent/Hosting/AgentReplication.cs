@@ -2,7 +2,7 @@ using System.Collections.Frozen;
 using System.Collections.Immutable;
 using System.Security.Cryptography;
 using Cheops.Agent.Api;
-using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Health;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Logging;

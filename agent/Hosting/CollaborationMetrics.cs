@@ -1,5 +1,5 @@
 using Cheops.Agent.Api;
-using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Replication.Reads;
 using Cheops.Agent.Requests;

@@ -1,6 +1,8 @@
 using System.Collections.Frozen;
 using System.Collections.Immutable;
-using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Agents;
+using Cheops.Agent.Calls.Headers;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Otherwise;
@@ -66,50 +68,56 @@ internal static class RequestComposition
             replication.OfOneSite = service => once.All.Where(thing => thing.Service == service).Select(static thing => thing.Path);
         var users = new UserFinder(parts.Site, parts.Tokens);
         var lending = new Lending(parts.Loans);
-        var places = new Places(parts.Site, parts.Services, parts.Mesh, parts.Workflows, parts.Calls, parts.Replication?.Ids, lending)
+        var siteClient = new SiteClient(
+            parts.Site, parts.Services, parts.Mesh, parts.Workflows, parts.Calls, parts.Replication?.Ids, lending)
         {
             Strong = parts.Replication?.StrongCalls(users),
             Documents = parts.Replication?.Documents,
             Sees = parts.Known?.Looks,
             Users = parts.Replication?.ForeignUsers ?? new ForeignUsers(parts.Site, parts.Mesh, signer: null),
         };
-        var oneSite = new OneSite(places, parts.Tokens);
+        var oneSite = new OneSite(siteClient, parts.Tokens);
         IReplicants replicants = parts.Replication is { } known ? known.Replicants : new NoReplicants();
-        var replicated = parts.Replication?.ReplicatedRequests(oneSite, places, parts.Bodies);
-        var fastest = new FastestReads(places, parts.Workflows, static (target, lists) => new ListQuery(target, lists).Continues);
+        var replicated = parts.Replication?.ReplicatedRequests(oneSite, siteClient, parts.Bodies);
+        var fastest = new FastestReads(siteClient, parts.Workflows, static (target, lists) => new ListQuery(target, lists).Continues);
         var planner = new RequestPlanner(
-            new Planner(parts.Site, parts.Services.Keys.Concat(parts.Profiles.ServiceNames), replicants.Index) { Fastest = places.Fastest },
+            new Planner(parts.Site, parts.Services.Keys.Concat(parts.Profiles.ServiceNames), replicants.Index)
+            {
+                Fastest = siteClient.Fastest,
+            },
             parts.Mesh, mayReplicate: parts.Replication is not null, parts.Plans, fastest);
-        var defaults = new DefaultScopes(parts.Site, parts.DefaultScopes, places, parts.Tokens, parts.Owner, planner);
-        var deletions = parts.Replication?.CollectionRequests(oneSite, places, defaults, users, parts.Bodies, next: oneSite);
-        var atFirst = new MadeAtFirst(parts.Site, places, parts.Mesh, parts.Known);
+        var defaults = new DefaultScopes(parts.Site, parts.DefaultScopes, siteClient, parts.Tokens, parts.Owner, planner);
+        var deletions = parts.Replication?.CollectionRequests(oneSite, siteClient, defaults, users, parts.Bodies, next: oneSite);
+        var atFirst = new MadeAtFirst(parts.Site, siteClient, parts.Mesh, parts.Known);
         var spread = new SpreadRequests(
-            parts.Site, places, parts.Mesh, replicants, parts.Bodies, replicated, deletions, atFirst.RunAsync);
+            parts.Site, siteClient, parts.Mesh, replicants, parts.Bodies, replicated, deletions, atFirst.RunAsync);
         Collaborations collaborations = null!;
         collaborations = new Collaborations
         {
             OneSite = oneSite,
             Elsewhere = parts.Replication is { } from
                 ? new ShownHereRequests(
-                    parts.Site, places, parts.Mesh, from.Index, parts.Bodies, users, [new PlacesShown(parts.Site, places, from.Index), .. parts.Known is { } shown ? [shown.Shown] : (IShownHere[])[]], spread,
+                    parts.Site, siteClient, parts.Mesh, from.Index, parts.Bodies, users, [new PlacesShown(parts.Site, siteClient, from.Index), .. parts.Known is { } shown ? [shown.Shown] : (IShownHere[])[]], spread,
                     new DividedLists(
-                        parts.Site, places, parts.Mesh, from.Index, users,
+                        parts.Site, siteClient, parts.Mesh, from.Index, users,
                         from.CollectionRequests(
-                            oneSite, places, defaults, users, parts.Bodies,
-                            from.RemoteReplicantRequests(oneSite, places, users, parts.Bodies))))
+                            oneSite, siteClient, defaults, users, parts.Bodies,
+                            from.RemoteReplicantRequests(oneSite, siteClient, users, parts.Bodies))))
                 : null,
-            Lent = new LentReads(places, users, lending),
-            First = new FirstThatWorks(parts.Site, places, parts.Bodies, planner, () => collaborations),
-            Among = new ResourceOfReplicas(parts.Site, places, parts.Mesh, replicants, users, parts.Bodies, oneSite, replicated),
+            Lent = new LentReads(siteClient, users, lending),
+            First = new FirstThatWorks(parts.Site, siteClient, parts.Bodies, planner, () => collaborations),
+            Among = new ResourceOfReplicas(parts.Site, siteClient, parts.Mesh, replicants, users, parts.Bodies, oneSite, replicated),
             All = replicated,
             Spread = spread,
             Deletions = deletions,
-            Guard = parts.Replication?.GuardOver(places),
-            Refusals = parts.Replication?.GateOver(places) is { } gate ? (request, problem) => gate.RespondAsync(request, problem) : null,
+            Guard = parts.Replication?.GuardOver(siteClient),
+            Refusals = parts.Replication?.GateOver(siteClient) is { } gate
+                ? (request, problem) => gate.RespondAsync(request, problem)
+                : null,
         };
         var scopes = new ScopeCache();
         IAgentService[] receivers = parts.Known?.Things is { } things
-            ? [new KnownReceiver(parts.Site, things, parts.Mesh, parts.Services, places.Users)]
+            ? [new KnownReceiver(parts.Site, things, parts.Mesh, parts.Services, siteClient.Users)]
             : [];
         return new RequestHandler(new RequestSteps
         {

@@ -1,5 +1,6 @@
 using Cheops.Agent.Applications;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Settings;
 using Cheops.Agent.Transport;
 using Cheops.Proto;

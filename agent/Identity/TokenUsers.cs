@@ -2,7 +2,7 @@ using System.Buffers.Text;
 using System.Security.Cryptography;
 using System.Text;
 using Cheops.Agent.Applications;
-using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Headers;
 using Cheops.Agent.Support;
 using Cheops.Proto;
 using Cheops.Proto.Http;

@@ -1,4 +1,4 @@
-using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Agents;
 using Cheops.Agent.Membership.State;
 using Cheops.Proto;
 using Cheops.Proto.Operations;

@@ -1,6 +1,8 @@
 using System.Text;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Bodies;
+using Cheops.Agent.Calls.Headers;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Requests;
@@ -19,11 +21,10 @@ namespace Cheops.Agent.Otherwise;
 /// it costs no memory, and back-pressure holds it where it is.
 /// </remarks>
 /// <param name="site">This site.</param>
-/// <param name="places">Where requests are carried out.</param>
 /// <param name="bodies">Keeps bodies that may have to be sent again.</param>
 /// <param name="planner">Plans alternatives that have operators of their own.</param>
 /// <param name="collaborations">Carry these out.</param>
-internal sealed class FirstThatWorks(string site, Places places, IBodyStore bodies, RequestPlanner planner, Func<Collaborations> collaborations) : ICollaboration
+internal sealed class FirstThatWorks(string site, SiteClient siteClient, IBodyStore bodies, RequestPlanner planner, Func<Collaborations> collaborations) : ICollaboration
 {
     /// <inheritdoc/>
     public async ValueTask RunAsync(PlannedRequest request, Plan plan)
@@ -46,8 +47,8 @@ internal sealed class FirstThatWorks(string site, Places places, IBodyStore bodi
             // 1. Try the location. 2. Note what it did. 3. Decide. 4. Keep its answer if it is the first, else let it go.
             var alternative = alternatives[step.Index];
             last = isComposed
-                ? await Places.TryWithinAsync(request, new Alternative(request, alternative, planner, collaborations()))
-                : await places.TryAsync(request, ((SitePlan)alternative).Site);
+                ? await SiteClient.TryWithinAsync(request, new Alternative(request, alternative, planner, collaborations()))
+                : await siteClient.TryAsync(request, ((SitePlan)alternative).Site);
             if (last is { HasAnswer: false, Problem: null } || exchange.ClientGone)
             {
                 last.Release();

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Security.Cryptography;
-using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Agents;
 using Cheops.Agent.Mesh;
 using Cheops.Proto;
 

@@ -1,5 +1,5 @@
 using System.Security.Cryptography;
-using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Agents;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Transport;
 using Cheops.Proto;

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Api;
-using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Agents;
+using Cheops.Agent.Calls.Rewrites;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Replication.Admin;
 using Cheops.Agent.Replication.Differences;
 using Cheops.Agent.Replication.Execution;
@@ -275,30 +277,31 @@ internal sealed class SiteReplication : IAsyncDisposable
     public void BeginServing() => _collecting = _reports?.RunAsync() ?? Task.CompletedTask;
 
     /// <summary>The collaboration for plans that replicate.</summary>
-    public ICollaboration ReplicatedRequests(ICollaboration oneSite, Places places, IBodyStore bodies) => new ReplicatedRequests(
+    public ICollaboration ReplicatedRequests(ICollaboration oneSite, SiteClient siteClient, IBodyStore bodies) => new ReplicatedRequests(
         _writes,
-        PipelineOver(oneSite, places, bodies),
-        new ApplyReads(_context, Index, _writes.Instance, _writes.Credentials, _writes.Probe, oneSite, places),
-        new ContentProbes(VerbatimOver(places), _writes.SiteBound, oneSite));
+        PipelineOver(oneSite, siteClient, bodies),
+        new ApplyReads(_context, Index, _writes.Instance, _writes.Credentials, _writes.Probe, oneSite, siteClient),
+        new ContentProbes(VerbatimOver(siteClient), _writes.SiteBound, oneSite));
 
     /// <summary>The collaboration for requests that may concern replicants although their plans name none.</summary>
     public ICollaboration CollectionRequests(
-        ICollaboration oneSite, Places places, DefaultScopes defaults, UserFinder users, IBodyStore bodies, ICollaboration next) =>
-        new CollectionRequests(_writes, PipelineOver(oneSite, places, bodies), defaults, users, bodies, next);
+        ICollaboration oneSite, SiteClient siteClient, DefaultScopes defaults, UserFinder users, IBodyStore bodies, ICollaboration next) =>
+        new CollectionRequests(_writes, PipelineOver(oneSite, siteClient, bodies), defaults, users, bodies, next);
 
     /// <summary>The collaboration for requests that may name a replicant of other sites.</summary>
-    public ICollaboration RemoteReplicantRequests(ICollaboration oneSite, Places places, UserFinder users, IBodyStore bodies) =>
-        new RemoteReplicantRequests(places, oneSite, _locator, bodies, users);
+    public ICollaboration RemoteReplicantRequests(ICollaboration oneSite, SiteClient siteClient, UserFinder users, IBodyStore bodies) =>
+        new RemoteReplicantRequests(siteClient, oneSite, _locator, bodies, users);
 
     /// <summary>What stands before this site's services for replicants of <c>&amp;&amp;</c>.</summary>
     public IStrongCalls StrongCalls(UserFinder users) =>
         new StrongCalls(_context, _writes.Groups, Index, _current, _writes.Versions, users);
 
     /// <summary>What examines writes before any collaboration gets them.</summary>
-    public IWriteGuard GuardOver(Places places) => new RelianceGuard(_context, Index, _lent, places, new ReplicantGuard(_writes));
+    public IWriteGuard GuardOver(SiteClient siteClient) =>
+        new RelianceGuard(_context, Index, _lent, siteClient, new ReplicantGuard(_writes));
 
     /// <summary>What responds with the errors that tell of replicants.</summary>
-    public RefusalGate GateOver(Places places) => new(_context.Site, Index, _writes.Probe, places);
+    public RefusalGate GateOver(SiteClient siteClient) => new(_context.Site, Index, _writes.Probe, siteClient);
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
@@ -321,9 +324,10 @@ internal sealed class SiteReplication : IAsyncDisposable
         _closing.Dispose();
     }
 
-    private WritePipeline PipelineOver(ICollaboration oneSite, Places places, IBodyStore bodies) =>
-        new(_writes, VerbatimOver(places), new WriteResponder(_context, Ids, _writes.Sender, oneSite, GateOver(places)), _needs, bodies);
+    private WritePipeline PipelineOver(ICollaboration oneSite, SiteClient siteClient, IBodyStore bodies) =>
+        new(_writes, VerbatimOver(siteClient), new WriteResponder(_context, Ids, _writes.Sender, oneSite, GateOver(siteClient)),
+            _needs, bodies);
 
-    private VerbatimParts VerbatimOver(Places places) =>
-        new(_context, _writes.Groups, Index, _writes.Instance, _writes.Credentials, _writes.Blobs, places);
+    private VerbatimParts VerbatimOver(SiteClient siteClient) =>
+        new(_context, _writes.Groups, Index, _writes.Instance, _writes.Credentials, _writes.Blobs, siteClient);
 }

@@ -1,5 +1,6 @@
 using System.Text;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
@@ -14,10 +15,9 @@ namespace Cheops.Agent.Requests;
 /// What <c>fastest</c> needs of clients' reads. A <em>probe</em> is such a read that is also sent to a site further back, to measure it.
 /// The client gets the first site's response all the same: it never waits for a site that hangs, nor gets one page from another site.
 /// </summary>
-/// <param name="places">Sends probes, and measures them.</param>
 /// <param name="workflows">Keeps a probe's workflow while it is under way.</param>
 /// <param name="continues">Whether a target asks for a later page of a list, or for its changes.</param>
-internal sealed class FastestReads(Places places, WorkflowTable workflows, Func<string, ListProfile, bool> continues)
+internal sealed class FastestReads(SiteClient siteClient, WorkflowTable workflows, Func<string, ListProfile, bool> continues)
 {
     /// <summary>The list that a request goes on with; null for none.</summary>
     public string? ContinuedBy(Exchange exchange, ServiceProfile profile) =>
@@ -36,7 +36,7 @@ internal sealed class FastestReads(Places places, WorkflowTable workflows, Func<
         if (ContinuedBy(exchange, request.Profile) is not null) return;
         foreach (var location in request.Workflow!.Scope.LocationOf(request.Service)?.FastestParts() ?? [])
         {
-            if (places.Fastest.BeginProbe(request.Service, location) is { } site) _ = ProbeAsync(request, site);
+            if (siteClient.Fastest.BeginProbe(request.Service, location) is { } site) _ = ProbeAsync(request, site);
         }
     }
 
@@ -47,7 +47,7 @@ internal sealed class FastestReads(Places places, WorkflowTable workflows, Func<
         workflows.Join(request.Workflow!);
         try
         {
-            await using var channel = exchange.ConnectTo(new Sender(places, request, site));
+            await using var channel = exchange.ConnectTo(new Sender(siteClient, request, site));
             using var deadline = exchange.Deadlines.Register(channel.Abort);
             deadline.Arm(Bounds.FastestProbeTimeMaxMs);
             HeadWriter.WriteRequest(channel.Output, exchange.Request, exchange.Target, new HeadEdits());
@@ -61,15 +61,15 @@ internal sealed class FastestReads(Places places, WorkflowTable workflows, Func<
         finally
         {
             workflows.Finish(request.Workflow!);
-            places.Fastest.EndProbe(request.Service, site);
+            siteClient.Fastest.EndProbe(request.Service, site);
         }
     }
 
-    private sealed class Sender(Places places, PlannedRequest request, string site) : IExchangeHandler
+    private sealed class Sender(SiteClient siteClient, PlannedRequest request, string site) : IExchangeHandler
     {
         public async ValueTask HandleAsync(Exchange exchange)
         {
-            (await places.TryAsync(request with { Exchange = exchange, IsProbe = true }, site)).Release();
+            (await siteClient.TryAsync(request with { Exchange = exchange, IsProbe = true }, site)).Release();
             exchange.AbortClient();
         }
     }

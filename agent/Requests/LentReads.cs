@@ -1,4 +1,5 @@
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Planning;
 
 namespace Cheops.Agent.Requests;
@@ -8,10 +9,9 @@ namespace Cheops.Agent.Requests;
 /// 1. here; 2. where it is not found, at the site that gave it, as whoever asks. Whatever goes wrong there, the reader gets the answer of
 /// the instance here, with which it can go on.
 /// </summary>
-/// <param name="places">Where requests are carried out.</param>
 /// <param name="users">Tells for whom another site is to act.</param>
 /// <param name="lending">Knows the site.</param>
-internal sealed class LentReads(Places places, UserFinder users, Lending lending) : ICollaboration
+internal sealed class LentReads(SiteClient siteClient, UserFinder users, Lending lending) : ICollaboration
 {
     /// <summary>Whether a request is such a read.</summary>
     public bool Concern(in PlannedRequest request) => lending.LenderOf(request) is not null;
@@ -19,7 +19,7 @@ internal sealed class LentReads(Places places, UserFinder users, Lending lending
     /// <inheritdoc/>
     public async ValueTask RunAsync(PlannedRequest request, Plan plan)
     {
-        var call = await places.TryAsync(request, ((SitePlan)plan).Site);
+        var call = await siteClient.TryAsync(request, ((SitePlan)plan).Site);
         if (call is { HasAnswer: true, Outcome.Status: 404 } && await TryLenderAsync(request) is { } there)
         {
             call.Release();
@@ -34,7 +34,7 @@ internal sealed class LentReads(Places places, UserFinder users, Lending lending
         if (lending.LenderOf(request) is not { } site) return null;
         var (user, problem) = await users.FindAsync(request.Exchange, request.Profile, new SitePlan(site, IsLocal: false));
         if (problem is not null || request.Exchange.ClientGone) return null;
-        var call = await places.TryAsync(request with { User = user ?? request.User }, site);
+        var call = await siteClient.TryAsync(request with { User = user ?? request.User }, site);
         if (call is { HasAnswer: true, Outcome.Status: >= 200 and < 400 }) return call;
         call.Release();
         return null;

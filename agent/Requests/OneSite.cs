@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Planning;
@@ -9,13 +10,14 @@ using Cheops.Agent.Transport;
 namespace Cheops.Agent.Requests;
 
 /// <summary>Carries a request out at one site: by the instance here, or by another site's agent.</summary>
-internal sealed class OneSite(Places places, TokenUsers tokens) : ICollaboration
+internal sealed class OneSite(SiteClient siteClient, TokenUsers tokens) : ICollaboration
 {
     /// <inheritdoc/>
     public ValueTask RunAsync(PlannedRequest request, Plan plan)
     {
         var (at, isLocal) = (SitePlan)plan;
-        return AnswerAsync(places.TryAsync(request, at), isLocal ? null : request.Exchange, request.Profile, request.User is not null, at);
+        return AnswerAsync(
+            siteClient.TryAsync(request, at), isLocal ? null : request.Exchange, request.Profile, request.User is not null, at);
     }
 
     // Apart: while it waits it keeps nothing of the request, which the call has.

@@ -1,7 +1,8 @@
 using System.Collections.Frozen;
 using System.Net;
 using System.Text;
-using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Headers;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;

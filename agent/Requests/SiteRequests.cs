@@ -1,6 +1,9 @@
 using System.Collections.Frozen;
 using System.Text;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Agents;
+using Cheops.Agent.Calls.Headers;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
@@ -73,7 +76,7 @@ internal sealed class SiteRequests(
                 User = opening.User,
                 ForJoining = opening.Shared,
                 IsStrong = PlanOperators.StrongIn(workflow?.Scope.LocationOf(opening.Service), site) is not null
-                    || (exchange.Request.Has(KnownField.Cheops) && exchange.Request.TryGet(Places.ChosenField, out var chosen)
+                    || (exchange.Request.Has(KnownField.Cheops) && exchange.Request.TryGet(SiteClient.ChosenField, out var chosen)
                         && exchange.Request.Value(chosen).IndexOf("&&"u8) >= 0),
             };
 
@@ -116,7 +119,7 @@ internal sealed class SiteRequests(
     private Planned Plan(in PlannedRequest request)
     {
         var head = request.Exchange.Request;
-        if (!head.TryGet(Places.ChosenField, out var line)) return planner.PlanForSite(request.Exchange, request.Service, request.Profile, request.Workflow?.Scope);
+        if (!head.TryGet(SiteClient.ChosenField, out var line)) return planner.PlanForSite(request.Exchange, request.Service, request.Profile, request.Workflow?.Scope);
         if (!scopes.TryParse(Encoding.ASCII.GetString(head.Value(line)), out var chosen, out var error)) return new Planned(null, null, RequestProblems.InvalidScope(error));
         var scope = chosen.Resolve(request.Service, site);
         if (request.Mode != ScopeMode.Plain) scope = new Scope([scope.Bindings[0] with { Mode = request.Mode }]);

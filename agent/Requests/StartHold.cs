@@ -1,4 +1,4 @@
-using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Headers;
 using Cheops.Agent.Interception;
 
 namespace Cheops.Agent.Requests;

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Headers;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Workflows;

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Headers;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Spread.Fetching;
@@ -30,7 +32,6 @@ internal sealed class AskedSites(ImmutableArray<AskedSite> sites, ImmutableArray
     /// Asks all at once, and waits for the heads of their answers: for all, or for <see cref="Bounds.ListHeadsTimeMaxMs"/> and the first. When none has
     /// answered by then, it is a long list, and not a site that is missing.
     /// </summary>
-    /// <param name="places">Where sites are asked.</param>
     /// <param name="request">The client's request.</param>
     /// <param name="sites">The sites.</param>
     /// <param name="known">What is known of them.</param>
@@ -38,7 +39,7 @@ internal sealed class AskedSites(ImmutableArray<AskedSite> sites, ImmutableArray
     /// <param name="decisive">One without whose answer there is none, however long it takes; null when all are equal.</param>
     /// <param name="mayBeNone">Whether it goes on without any of them, so that the first is not awaited either: one service that hangs holds nobody up.</param>
     public static async ValueTask<AskedSites> AskAsync(
-        Places places, PlannedRequest request, IEnumerable<string> sites, ImmutableArray<SiteStatus> known, Func<string, Question> questionFor, string? decisive = null, bool mayBeNone = false)
+        SiteClient siteClient, PlannedRequest request, IEnumerable<string> sites, ImmutableArray<SiteStatus> known, Func<string, Question> questionFor, string? decisive = null, bool mayBeNone = false)
     {
         var names = sites.ToArray();
         var waits = names.Select(_ => new Patience()).ToArray();
@@ -54,7 +55,7 @@ internal sealed class AskedSites(ImmutableArray<AskedSite> sites, ImmutableArray
 
         async Task<AskedSite> AskOneAsync(string site, int index)
         {
-            var call = await places.AskAsync(request, site, questionFor(site) with { Patience = waits[index] });
+            var call = await siteClient.AskAsync(request, site, questionFor(site) with { Patience = waits[index] });
             var isLate = !waits[index].TryKeep();
             if (!isLate && call.HasAnswer)
             {

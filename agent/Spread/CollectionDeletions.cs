@@ -1,6 +1,7 @@
 using System.Text;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Bodies;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Spread.Fetching;
@@ -17,9 +18,8 @@ namespace Cheops.Agent.Spread;
 /// 2. each deletes its own, the nearest first. The client gets that one's response, and if it is a refusal, no other site is asked.
 /// </summary>
 /// <param name="site">This site.</param>
-/// <param name="places">Where requests are carried out.</param>
 /// <param name="bodies">Keeps the body, which each site gets.</param>
-internal sealed class CollectionDeletions(string site, Places places, IBodyStore bodies)
+internal sealed class CollectionDeletions(string site, SiteClient siteClient, IBodyStore bodies)
 {
     /// <summary>Answers the request, unless none of the sites has the collection and there are alternatives.</summary>
     /// <param name="request">The request.</param>
@@ -30,7 +30,8 @@ internal sealed class CollectionDeletions(string site, Places places, IBodyStore
         // 1.
         var exchange = request.Exchange;
         var question = new Question(Encoding.ASCII.GetBytes(new ListQuery(Encoding.UTF8.GetString(exchange.Path), request.Profile.Lists).TargetFor("", 1)));
-        var asked = await AskedSites.AskAsync(places, request, sites.Names, sites.Known, _ => question, mayBeNone: sites.Shown is not null);
+        var asked = await AskedSites.AskAsync(
+            siteClient, request, sites.Names, sites.Known, _ => question, mayBeNone: sites.Shown is not null);
         var having = asked.All.Where(one => one.Has).Select(one => one.Site).ToHashSet();
         var missing = asked.Missing.Any() ? asked.WhoIsMissing() : "";
         if (having.Count == 0 || missing.Length > 0) asked.AddTo(sites.Trail);
@@ -71,8 +72,8 @@ internal sealed class CollectionDeletions(string site, Places places, IBodyStore
         foreach (var name in order.Where(name => having.Count == 0 || having.Contains(name)))
         {
             var call = name == site && here is not null
-                ? await Places.TryWithinAsync(request, new Within(request, here))
-                : await places.TryAsync(request, name);
+                ? await SiteClient.TryWithinAsync(request, new Within(request, here))
+                : await siteClient.TryAsync(request, name);
             sites.Trail.Add(new SitePlan(name, IsLocal: false), call.Outcome);
             var one = new AskedSite(name, call);
             if (isDryRun && one.IsMissing)

@@ -1,5 +1,6 @@
 using System.Text;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
@@ -14,17 +15,16 @@ namespace Cheops.Agent.Spread;
 
 /// <summary>Shows in this site's own lists and watches the whole of what other sites have shares of, to people: who belongs to the site sees its share.</summary>
 /// <param name="site">This site.</param>
-/// <param name="places">Where the others are asked.</param>
 /// <param name="mesh">The others.</param>
 /// <param name="replicants">Knows what is divided.</param>
 /// <param name="users">Tells who asks.</param>
 /// <param name="next">Carries out everything else.</param>
-internal sealed class DividedLists(string site, Places places, IMesh mesh, IReplicantIndex replicants, UserFinder users, ICollaboration next) : ICollaboration
+internal sealed class DividedLists(string site, SiteClient siteClient, IMesh mesh, IReplicantIndex replicants, UserFinder users, ICollaboration next) : ICollaboration
 {
     // Others are asked, so it must be known for whom.
     private static readonly AllPlan Together = new(ReplicationOperator.Divided, []);
 
-    private readonly DividedWatches _watches = new(site, places, mesh, replicants);
+    private readonly DividedWatches _watches = new(site, siteClient, mesh, replicants);
 
     /// <inheritdoc/>
     public ValueTask RunAsync(PlannedRequest request, Plan plan) =>
@@ -56,7 +56,7 @@ internal sealed class DividedLists(string site, Places places, IMesh mesh, IRepl
         }
 
         var question = new Question(exchange.Target.ToArray()) { Accept = AcceptedTypes.JsonOf(AcceptedTypes.Of(exchange.Request)) };
-        var asked = new AskedSite(site, await places.AskAsync(request, site, question));
+        var asked = new AskedSite(site, await siteClient.AskAsync(request, site, question));
         try
         {
             if (!asked.Has)
@@ -66,7 +66,7 @@ internal sealed class DividedLists(string site, Places places, IMesh mesh, IRepl
             }
 
             var shared = new SharedElements(replicants, request, () => [site]);
-            await using var whole = WholeElements.For(places, request, mesh.Sites, replicants, shared);
+            await using var whole = WholeElements.For(siteClient, request, mesh.Sites, replicants, shared);
             var survey = await OneList.SurveyAsync(request, site, asked.Call);
             var list = OneList.Open(request, survey, null, whole);
             await list.Body.BeginAsync();

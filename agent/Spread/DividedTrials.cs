@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Collections.Immutable;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Bodies;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
@@ -18,10 +19,9 @@ namespace Cheops.Agent.Spread;
 /// have read: 1. the service here tries it; 2. what the other sites have is added; 3. a total that the change says stands as it was said.
 /// </summary>
 /// <param name="site">This site.</param>
-/// <param name="places">Where sites are asked.</param>
 /// <param name="bodies">Keeps the body, which may say totals.</param>
 /// <param name="replicants">Knows what is divided.</param>
-internal sealed class DividedTrials(string site, Places places, IBodyStore bodies, IReplicantIndex replicants)
+internal sealed class DividedTrials(string site, SiteClient siteClient, IBodyStore bodies, IReplicantIndex replicants)
 {
     private static readonly CallLimits Limits = new(Bounds.SummedAnswerSizeMax, Bounds.ResponseTimeMaxMs);
 
@@ -43,7 +43,7 @@ internal sealed class DividedTrials(string site, Places places, IBodyStore bodie
         }
 
         // 1.
-        var call = await places.TryAsync(request with { Kept = kept, Edit = OwnVersionsBody.EditFor(site, request.Profile) }, site);
+        var call = await siteClient.TryAsync(request with { Kept = kept, Edit = OwnVersionsBody.EditFor(site, request.Profile) }, site);
         if (call is not { HasAnswer: true, Outcome.Status: 200 })
         {
             await call.AnswerClientAsync();
@@ -69,12 +69,12 @@ internal sealed class DividedTrials(string site, Places places, IBodyStore bodie
             IsKnown = true,
             IsUnderWay = replicants.IsUnderWay(request.Service, path),
         };
-        var asked = await AskedSites.AskAsync(places, request, division.Sites.Remove(site), known, _ => question, mayBeNone: true);
+        var asked = await AskedSites.AskAsync(siteClient, request, division.Sites.Remove(site), known, _ => question, mayBeNone: true);
         ReadOnlyMemory<byte> whole;
         try
         {
             await WholeResources.ReadPartsAsync(look, asked, site);
-            whole = await look.CombineAsync(places.Documents, answer.Body, site, site);
+            whole = await look.CombineAsync(siteClient.Documents, answer.Body, site, site);
             foreach (var warning in asked.Warnings(site, "sum")) exchange.ResponseEdits.Added.Add("Warning"u8, warning);
         }
         finally

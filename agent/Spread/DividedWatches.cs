@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using Cheops.Agent.Applications;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Spread.Fetching;
@@ -17,10 +18,9 @@ namespace Cheops.Agent.Spread;
 /// in its lists.
 /// </summary>
 /// <param name="site">This site.</param>
-/// <param name="places">Where sites are asked.</param>
 /// <param name="mesh">The sites.</param>
 /// <param name="replicants">Knows what is divided.</param>
-internal sealed class DividedWatches(string site, Places places, IMesh mesh, IReplicantIndex replicants)
+internal sealed class DividedWatches(string site, SiteClient siteClient, IMesh mesh, IReplicantIndex replicants)
 {
     /// <summary>Answers the request, unless this site cannot be watched from there: it says why.</summary>
     public async Task<bool> TryAsync(PlannedRequest request)
@@ -34,7 +34,7 @@ internal sealed class DividedWatches(string site, Places places, IMesh mesh, IRe
             from = new SiteVersion(Shown.All, version);
         }
 
-        var questions = new WatchQuestions(places, request, query);
+        var questions = new WatchQuestions(siteClient, request, query);
         var own = new AskedSite(site, await questions.AskAsync(site, questions.For(from)));
         if (!own.Has)
         {
@@ -59,7 +59,7 @@ internal sealed class DividedWatches(string site, Places places, IMesh mesh, IRe
             },
             writer);
         var shared = new SharedElements(replicants, request, () => [site]);
-        var whole = new WholeEvents(places, request, mesh, replicants, shared, questions, writer, merger, () => [site]);
+        var whole = new WholeEvents(siteClient, request, mesh, replicants, shared, questions, writer, merger, () => [site]);
         using var stream = new WatchStream(merger, SeeAsync, exchange.Deadlines);
         await stream.AnswerAsync(exchange, query.Options.TimeMaxMs, () => [
             new SiteWatch(site, from, questions, stream).RunAsync(own.Call),

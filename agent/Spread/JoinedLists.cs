@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Text;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Spread.Fetching;
 using Cheops.Agent.Spread.Merging;
@@ -14,7 +15,7 @@ namespace Cheops.Agent.Spread;
 /// Makes one list of those of several sites: 1. all are asked at once, and the heads of their responses awaited; 2. who is missing is told,
 /// or all is refused; 3. <see cref="ListOfSites"/> looks at the responses and makes one page of them.
 /// </summary>
-internal sealed class JoinedLists(string site, Places places, IReplicantIndex replicants)
+internal sealed class JoinedLists(string site, SiteClient siteClient, IReplicantIndex replicants)
 {
     /// <summary>Answers the request, unless none of the sites has a list and there are alternatives.</summary>
     public ValueTask<bool> TryAsync(PlannedRequest request, SitesAsked sites) =>
@@ -47,11 +48,12 @@ internal sealed class JoinedLists(string site, Places places, IReplicantIndex re
             return true;
         }
 
-        var asking = new ListQuestions(places, request, query);
+        var asking = new ListQuestions(siteClient, request, query);
         var asked = await AskedSites.AskAsync(
-            places, request, page.Asked.Select(place => place.Site), sites.Known, one => asking.For(page.PlaceOf(one)),
+            siteClient, request, page.Asked.Select(place => place.Site), sites.Known, one => asking.For(page.PlaceOf(one)),
             sites.Shown is null ? null : site);
-        var list = new ListOfSites(site, places, replicants, request, sites) { Query = query, Page = page, Asked = asked, Asking = asking };
+        var list =
+            new ListOfSites(site, siteClient, replicants, request, sites) { Query = query, Page = page, Asked = asked, Asking = asking };
         ListQuery? corrected;
         try
         {

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Applications;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Spread.Fetching;
@@ -17,21 +18,20 @@ namespace Cheops.Agent.Spread;
 /// all refused; 3. <see cref="SiteWatch"/> follows each site, and <see cref="WatchMerger"/> makes one of what they tell.
 /// </summary>
 /// <param name="site">This site.</param>
-/// <param name="places">Where sites are asked.</param>
 /// <param name="mesh">The sites.</param>
 /// <param name="replicants">What is the same resource at several sites.</param>
-internal sealed class JoinedWatches(string site, Places places, IMesh mesh, IReplicantIndex replicants)
+internal sealed class JoinedWatches(string site, SiteClient siteClient, IMesh mesh, IReplicantIndex replicants)
 {
     /// <summary>Answers the request, unless none of the sites can be watched and there are alternatives.</summary>
     public async Task<bool> TryAsync(PlannedRequest request, SitesAsked sites)
     {
         var exchange = request.Exchange;
         var query = new WatchQuery(Encoding.UTF8.GetString(exchange.Target), request.Profile.Lists);
-        var questions = new WatchQuestions(places, request, query);
+        var questions = new WatchQuestions(siteClient, request, query);
         var from = sites.Names.ToDictionary(name => name, name => query.From is { } version ? version.Of(name) : default(SiteVersion));
 
         // 1.
-        var asked = await AskedSites.AskAsync(places, request, sites.Names, sites.Known, name => questions.For(from[name]), sites.Shown is null ? null : site);
+        var asked = await AskedSites.AskAsync(siteClient, request, sites.Names, sites.Known, name => questions.For(from[name]), sites.Shown is null ? null : site);
         asked.AddTo(sites.Trail);
         var have = asked.All.Where(one => one.Has).ToArray();
         if (exchange.ClientGone || (have.Length == 0 && !sites.IsLast))
@@ -97,7 +97,7 @@ internal sealed class JoinedWatches(string site, Places places, IMesh mesh, IRep
 
         // What is shared is told with the own site's version: it decides when that is put back.
         var shared = new SharedElements(replicants, request, Shown, others: sites.Shown) { Reads = sites.Wholes };
-        var whole = new WholeEvents(places, request, mesh, replicants, shared, questions, writer, merger, Shown)
+        var whole = new WholeEvents(siteClient, request, mesh, replicants, shared, questions, writer, merger, Shown)
         {
             AsksMembers = true,
             Reads = sites.Wholes,

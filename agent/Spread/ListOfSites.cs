@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Headers;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
@@ -17,11 +19,10 @@ namespace Cheops.Agent.Spread;
 /// error response. A later failure breaks the response off.
 /// </summary>
 /// <param name="site">This site.</param>
-/// <param name="places">Where sites are asked.</param>
 /// <param name="replicants">What is the same resource at several sites.</param>
 /// <param name="request">The request.</param>
 /// <param name="sites">The sites of its scope.</param>
-internal sealed class ListOfSites(string site, Places places, IReplicantIndex replicants, PlannedRequest request, SitesAsked sites)
+internal sealed class ListOfSites(string site, SiteClient siteClient, IReplicantIndex replicants, PlannedRequest request, SitesAsked sites)
 {
     private readonly List<AheadBody> _ahead = [];
     private AskedSite[] _have = [];
@@ -131,7 +132,8 @@ internal sealed class ListOfSites(string site, Places places, IReplicantIndex re
     {
         var exchange = request.Exchange;
         string[] telling =
-            [.. _have.Where(one => one.Site != site && one.Call.Answer.TryGet(Places.SharedField, out _)).Select(static one => one.Site)];
+            [.. _have.Where(one => one.Site != site && one.Call.Answer.TryGet(SiteClient.SharedField, out _))
+                .Select(static one => one.Site)];
         var mayShare = replicants.Any || telling.Length > 0;
         var page = Lists.Next is null ? await new PagePlanner(Query, Lists, _joined, Asking.ProbeAsync).PlanAsync(mayShare) : null;
 
@@ -144,7 +146,8 @@ internal sealed class ListOfSites(string site, Places places, IReplicantIndex re
                 || (name == site && Page.Others.Any(place => place.Site == name))),
         ];
         var shared = new SharedElements(replicants, request, () => ranked, [.. telling], sites.Shown) { Reads = sites.Wholes };
-        await using var whole = !mayShare ? null : WholeElements.For(places, request, sites.Known, replicants, shared, Asked, sites.Wholes);
+        await using var whole =
+            !mayShare ? null : WholeElements.For(siteClient, request, sites.Known, replicants, shared, Asked, sites.Wholes);
         var held = new HeldLists(shared.PathOf);
         if (sites.Wholes is { WasQuiet: true } && replicants.Any) whole?.Held = held;
         foreach (var survey in mayShare && _joined.Length > 1 ? _joined : [])
@@ -235,13 +238,13 @@ internal sealed class ListOfSites(string site, Places places, IReplicantIndex re
     private async Task AnswerAsItIsAsync(string at)
     {
         await ReleaseAsync();
-        await (await places.TryAsync(request, at)).AnswerClientAsync();
+        await (await siteClient.TryAsync(request, at)).AnswerClientAsync();
     }
 
     // Some services refuse a page past the last one, and their clients count pages until then.
     private async Task<bool> TryAnswerPastEndAsync(string at)
     {
-        var call = await places.AskAsync(request, at, new Question(request.Exchange.Target.ToArray()));
+        var call = await siteClient.AskAsync(request, at, new Question(request.Exchange.Target.ToArray()));
         var isRefused = new AskedSite(at, call).Status is 400 or 404 or 416 or 422;
         if (isRefused) await call.AnswerClientAsync();
         else call.Release();

@@ -4,6 +4,7 @@ using System.Text;
 using Cheops.Agent.Applications;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Bodies;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Support;
@@ -20,9 +21,8 @@ namespace Cheops.Agent.Spread;
 /// hear each other stay as they are; 2. where its owner is, since other sites would collect it at once; 3. else here.
 /// </summary>
 /// <param name="site">This site.</param>
-/// <param name="places">Where sites are asked.</param>
 /// <param name="bodies">Keeps the body, in which all of that stands.</param>
-internal sealed class NewInPlace(string site, Places places, IBodyStore bodies)
+internal sealed class NewInPlace(string site, SiteClient siteClient, IBodyStore bodies)
 {
     private static readonly CallLimits Limits = new(Bounds.SummedAnswerSizeMax, Timeouts.NameAskedMs);
 
@@ -57,7 +57,7 @@ internal sealed class NewInPlace(string site, Places places, IBodyStore bodies)
         {
             if (await FindOwnerAsync(request, others, references, owner) is not { } at || at == site) continue;
             exchange.ResponseEdits.Added.Add("Cheops-Plan"u8, at);
-            await (await places.TryAsync(request, at)).AnswerClientAsync();
+            await (await siteClient.TryAsync(request, at)).AnswerClientAsync();
             return true;
         }
 
@@ -103,7 +103,7 @@ internal sealed class NewInPlace(string site, Places places, IBodyStore bodies)
     private async Task<string?> FindAsync(PlannedRequest request, ImmutableArray<string> sites, SitesAsked known, string path, string word)
     {
         var question = new Question(Encoding.ASCII.GetBytes(path)) { TimeMaxMs = Timeouts.NameAskedMs };
-        var asked = await AskedSites.AskAsync(places, request, sites, known.Known, _ => question);
+        var asked = await AskedSites.AskAsync(siteClient, request, sites, known.Known, _ => question);
         try
         {
             foreach (var one in asked.All.Where(static one => one.Has))

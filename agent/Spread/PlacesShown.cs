@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Spread.Fetching;
@@ -16,9 +17,8 @@ namespace Cheops.Agent.Spread;
 /// (<c>%</c>): people see all of it at each of them.
 /// </summary>
 /// <param name="site">This site.</param>
-/// <param name="places">Where sites are asked.</param>
 /// <param name="replicants">Knows such places.</param>
-internal sealed class PlacesShown(string site, Places places, IReplicantIndex replicants) : IShownHere
+internal sealed class PlacesShown(string site, SiteClient siteClient, IReplicantIndex replicants) : IShownHere
 {
     // Lists of what is in no such place, as far as their elements have told.
     private readonly ConcurrentDictionary<(string Service, string Path), bool> _outside = new();
@@ -66,7 +66,7 @@ internal sealed class PlacesShown(string site, Places places, IReplicantIndex re
     {
         var key = (request.Service, Encoding.ASCII.GetString(path));
         if (_outside.TryGetValue(key, out var isOutside)) return !isOutside;
-        var asked = new AskedSite(site, await places.AskAsync(request, site, new Question(Encoding.ASCII.GetBytes(new ListQuery(key.Item2, request.Profile.Lists).TargetFor("", 1)))));
+        var asked = new AskedSite(site, await siteClient.AskAsync(request, site, new Question(Encoding.ASCII.GetBytes(new ListQuery(key.Item2, request.Profile.Lists).TargetFor("", 1)))));
         try
         {
             bool? isInside = null;

@@ -2,6 +2,8 @@ using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Bodies;
+using Cheops.Agent.Calls.Headers;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
@@ -23,7 +25,6 @@ namespace Cheops.Agent.Spread;
 /// at all sites. Otherwise the 404 stands, so that a client that looks before it creates goes on to create it.
 /// </summary>
 /// <param name="site">This site.</param>
-/// <param name="places">Where sites are asked.</param>
 /// <param name="mesh">The sites.</param>
 /// <param name="replicants">What is the same resource at several sites.</param>
 /// <param name="users">Tells who asks.</param>
@@ -31,10 +32,10 @@ namespace Cheops.Agent.Spread;
 /// <param name="oneSite">Carries out a read as it is planned.</param>
 /// <param name="replicated">Carries out a change as it is planned; null at an agent that does not replicate.</param>
 internal sealed class ResourceOfReplicas(
-    string site, Places places, IMesh mesh, IReplicants replicants, UserFinder users, IBodyStore bodies, ICollaboration oneSite,
+    string site, SiteClient siteClient, IMesh mesh, IReplicants replicants, UserFinder users, IBodyStore bodies, ICollaboration oneSite,
     ICollaboration? replicated) : ICollaboration
 {
-    private readonly CollectionDeletions _deletions = new(site, places, bodies);
+    private readonly CollectionDeletions _deletions = new(site, siteClient, bodies);
 
     /// <inheritdoc/>
     public async ValueTask RunAsync(PlannedRequest request, Plan plan)
@@ -65,9 +66,9 @@ internal sealed class ResourceOfReplicas(
         var asJson = new Question(exchange.Target.ToArray()) { Accept = AcceptedTypes.JsonOf(AcceptedTypes.Of(exchange.Request)) };
         var isConditional = exchange.Request.TryGet("if-match"u8, out _) || exchange.Request.TryGet("if-none-match"u8, out _);
         var first = new AskedSite(at, await (
-            !isConditional && (whole is not null || (hasRules && at != site)) ? places.AskAsync(request, at, asJson)
-            : isItem ? places.TryAsync(request, at)
-            : places.AskAsync(request, at, new Question(item) { Accept = "*/*" })));
+            !isConditional && (whole is not null || (hasRules && at != site)) ? siteClient.AskAsync(request, at, asJson)
+            : isItem ? siteClient.TryAsync(request, at)
+            : siteClient.AskAsync(request, at, new Question(item) { Accept = "*/*" })));
         if (hasRules && first.Has && at != site) whole ??= WholeOf(first);
         if (first.Has && isItem && at == site && exchange.About is null && kind is not null)
         {
@@ -77,7 +78,7 @@ internal sealed class ResourceOfReplicas(
 
         if (first.Has && whole is not null)
         {
-            await WholeResources.AnswerAsync(request, places, whole, first, () => AskOthersAsync(whole.Sites.Remove(at), asJson));
+            await WholeResources.AnswerAsync(request, siteClient, whole, first, () => AskOthersAsync(whole.Sites.Remove(at), asJson));
             return;
         }
 
@@ -133,13 +134,13 @@ internal sealed class ResourceOfReplicas(
         else found?.Call.Release();
         if (found is not null && !isMeant && (isRead || !isReplicant))
             Warn($"{at} has no {id}, but {found.Site} has one of its own: the scope {found.Site} reaches it");
-        if (isMeant && whole is not null && new AskedSite(found!.Site, await places.AskAsync(request, found.Site, asJson)) is var other)
+        if (isMeant && whole is not null && new AskedSite(found!.Site, await siteClient.AskAsync(request, found.Site, asJson)) is var other)
         {
             if (other.Has)
             {
                 first.Call.Release();
                 await WholeResources.AnswerAsync(
-                    request, places, whole, other, () => AskOthersAsync(whole.Sites.Remove(other.Site), asJson));
+                    request, siteClient, whole, other, () => AskOthersAsync(whole.Sites.Remove(other.Site), asJson));
                 return;
             }
 
@@ -162,7 +163,7 @@ internal sealed class ResourceOfReplicas(
         {
             var (user, problem) = request.User is null ? await users.FindAsync(exchange, request.Profile, request.ReadAmong!) : default;
             request = request with { User = user ?? request.User };
-            return await AskedSites.AskAsync(places, request, problem is null ? others : [], known, _ => what, mayBeNone: true);
+            return await AskedSites.AskAsync(siteClient, request, problem is null ? others : [], known, _ => what, mayBeNone: true);
         }
 
         // What can never be a replicant is deleted at its site alone. Where controllers give the same names, the name means each of them.

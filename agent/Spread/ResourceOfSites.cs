@@ -2,6 +2,8 @@ using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Bodies;
+using Cheops.Agent.Calls.Headers;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Requests;
@@ -18,7 +20,7 @@ namespace Cheops.Agent.Spread;
 /// Finds one resource at several sites: the own site's, else the nearest that has it. A read is told who else has one of that name; a
 /// change is refused then, since nobody knows which is meant.
 /// </summary>
-internal sealed class ResourceOfSites(string site, Places places, IReplicantIndex replicants, ICollaboration? replicated = null)
+internal sealed class ResourceOfSites(string site, SiteClient siteClient, IReplicantIndex replicants, ICollaboration? replicated = null)
 {
     /// <summary>Answers the request, unless none of the sites has the resource and there are alternatives.</summary>
     /// <param name="request">The request.</param>
@@ -62,7 +64,8 @@ internal sealed class ResourceOfSites(string site, Places places, IReplicantInde
             question = question with { Accept = $"{question.Accept}, {Encoding.ASCII.GetString(exchange.Request.Value(type))}" };
 
         // Without a scope this site has said that it has none, and that will do.
-        var asked = await AskedSites.AskAsync(places, request, sites.Names, sites.Known, _ => question, mayBeNone: sites.Shown is not null);
+        var asked = await AskedSites.AskAsync(
+            siteClient, request, sites.Names, sites.Known, _ => question, mayBeNone: sites.Shown is not null);
         var chosen = asked.Nearest(one => one.Has);
 
         // Of other sites' replicas, lists and watches show the first.
@@ -133,7 +136,7 @@ internal sealed class ResourceOfSites(string site, Places places, IReplicantInde
         if (chosen is null && !isUnique && asked.Missing.Any(one => parent is null || one.Status is not (405 or 501)))
         {
             // It may be at a site that is away. But what 'deep' has placed is a replicant, or known at all sites of its scope.
-            var isNew = request.IsPlacing && parent is null && places.Sees?.Knows(request.Service, target) != true
+            var isNew = request.IsPlacing && parent is null && siteClient.Sees?.Knows(request.Service, target) != true
                 && asked.All.Any(static one => one.HasNone);
             if (!(isRead || isNew) || PartialLists.AreRefused(exchange.Request))
             {
@@ -158,7 +161,7 @@ internal sealed class ResourceOfSites(string site, Places places, IReplicantInde
         if (whole is not null && chosen.Has && whole.Sites.Contains(chosen.Site)
             && (whole.IsKnown ? division is not null || !whole.Says(chosen.Site, "missing") : WholeResources.StatesIn(chosen).Length > 0))
         {
-            await WholeResources.AnswerAsync(request, places, whole, chosen, () => new(asked));
+            await WholeResources.AnswerAsync(request, siteClient, whole, chosen, () => new(asked));
             asked.Release(but: chosen);
             return true;
         }
@@ -176,7 +179,7 @@ internal sealed class ResourceOfSites(string site, Places places, IReplicantInde
             return true;
         }
 
-        var call = isWhole ? chosen.Call : await places.TryAsync(request with { Replicate = isMembers }, chosen.Site);
+        var call = isWhole ? chosen.Call : await siteClient.TryAsync(request with { Replicate = isMembers }, chosen.Site);
         await call.AnswerClientAsync();
         return true;
     }

@@ -1,4 +1,5 @@
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Spread.Fetching;
 using Cheops.Agent.Spread.Merging;
@@ -10,13 +11,13 @@ namespace Cheops.Agent.Spread;
 /// A search by name at one of several alternatives (<c>;</c>): one that finds nothing goes on to the next, as a request for an id does, since clients
 /// try both.
 /// </summary>
-internal sealed class Searches(Places places)
+internal sealed class Searches(SiteClient siteClient)
 {
     /// <summary>Answers the request, unless nothing is found at the site and there are alternatives.</summary>
     public async Task<bool> TryAsync(PlannedRequest request, SitesAsked sites)
     {
         var exchange = request.Exchange;
-        var asked = new AskedSites([new AskedSite(sites.Names[0], await places.TryAsync(request, sites.Names[0]))], sites.Known);
+        var asked = new AskedSites([new AskedSite(sites.Names[0], await siteClient.TryAsync(request, sites.Names[0]))], sites.Known);
         var site = asked.All[0];
         asked.AddTo(sites.Trail);
         try

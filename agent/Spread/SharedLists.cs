@@ -1,4 +1,5 @@
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Spread.Fetching;
@@ -11,13 +12,13 @@ namespace Cheops.Agent.Spread;
 /// Answers another site's agent, which joins lists, with the one of this site: each element tells at which sites it is
 /// (<see cref="ReplicaMarks"/>). Only members of a group know that. Agents of earlier releases get it in the profile's <c>siteField</c>.
 /// </summary>
-internal sealed class SharedLists(string site, Places places, IMesh mesh, IReplicantIndex replicants)
+internal sealed class SharedLists(string site, SiteClient siteClient, IMesh mesh, IReplicantIndex replicants)
 {
     /// <summary>Answers the request.</summary>
     public async ValueTask RunAsync(PlannedRequest request)
     {
         var exchange = request.Exchange;
-        var asked = new AskedSite(site, await places.TryAsync(request, site));
+        var asked = new AskedSite(site, await siteClient.TryAsync(request, site));
         if (!asked.Has || !replicants.Any || asked.Status != 200)
         {
             await asked.Call.AnswerClientAsync();
@@ -35,17 +36,17 @@ internal sealed class SharedLists(string site, Places places, IMesh mesh, IRepli
             }
 
             var shared = new SharedElements(replicants, request, () => [site]);
-            await using var whole = WholeElements.For(places, request, mesh.Sites, replicants, shared);
+            await using var whole = WholeElements.For(siteClient, request, mesh.Sites, replicants, shared);
             var isMarked = ReplicaMarks.AreIn(exchange.Request);
             var list = OneList.Open(request, survey, isMarked ? shared.MarkOfAsync : shared.SitesOfAsync, whole, isMarked);
             await list.Body.BeginAsync();
-            await exchange.RespondAsync(200, fields.Add(Places.SharedField, isMarked ? Places.SharedAsMarks : "?1"u8), list.Body);
+            await exchange.RespondAsync(200, fields.Add(SiteClient.SharedField, isMarked ? SiteClient.SharedAsMarks : "?1"u8), list.Body);
         }
         catch (IOException) when (!exchange.AnswerStarted)
         {
             // The agent that asks finds the same fault, and says what it is.
             asked.Call.Release();
-            var plain = await places.TryAsync(request, site);
+            var plain = await siteClient.TryAsync(request, site);
             await plain.AnswerClientAsync();
         }
         finally

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Bodies;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
@@ -21,7 +22,6 @@ namespace Cheops.Agent.Spread;
 /// at all sites, and a collection is deleted at all.
 /// </summary>
 /// <param name="site">This site.</param>
-/// <param name="places">Where sites are asked.</param>
 /// <param name="mesh">The sites.</param>
 /// <param name="replicants">What is the same resource at several sites.</param>
 /// <param name="bodies">Keeps bodies that are read here first.</param>
@@ -30,17 +30,17 @@ namespace Cheops.Agent.Spread;
 /// <param name="spread">Answers who goes on with versions of several sites, where nothing of others is shown any more.</param>
 /// <param name="next">Carries out everything else.</param>
 internal sealed class ShownHereRequests(
-    string site, Places places, IMesh mesh, IReplicantIndex replicants, IBodyStore bodies, UserFinder users, ImmutableArray<IShownHere> shown, ICollaboration spread, ICollaboration next) : ICollaboration
+    string site, SiteClient siteClient, IMesh mesh, IReplicantIndex replicants, IBodyStore bodies, UserFinder users, ImmutableArray<IShownHere> shown, ICollaboration spread, ICollaboration next) : ICollaboration
 {
     // Others are asked, so it must be known for whom.
     private static readonly AllPlan Together = new(ReplicationOperator.Divided, []);
 
-    private readonly JoinedLists _lists = new(site, places, replicants);
-    private readonly JoinedWatches _watches = new(site, places, mesh, replicants);
-    private readonly ResourceOfSites _resources = new(site, places, replicants);
-    private readonly CollectionDeletions _deletions = new(site, places, bodies);
-    private readonly NewInPlace _new = new(site, places, bodies);
-    private readonly UnreadResources _unread = new(site, places, bodies);
+    private readonly JoinedLists _lists = new(site, siteClient, replicants);
+    private readonly JoinedWatches _watches = new(site, siteClient, mesh, replicants);
+    private readonly ResourceOfSites _resources = new(site, siteClient, replicants);
+    private readonly CollectionDeletions _deletions = new(site, siteClient, bodies);
+    private readonly NewInPlace _new = new(site, siteClient, bodies);
+    private readonly UnreadResources _unread = new(site, siteClient, bodies);
 
     /// <inheritdoc/>
     public ValueTask RunAsync(PlannedRequest request, Plan plan)
@@ -80,7 +80,7 @@ internal sealed class ShownHereRequests(
             // A 404 of something below it says nothing of the resource.
             var item = ItemOf(request);
             var isWhole = request.Exchange.Request is { Method: HttpMethod.Get, IsUpgrade: false } && item.Length == request.Exchange.Path.Length;
-            var own = new AskedSite(site, isWhole ? await places.TryAsync(request, site) : await places.AskAsync(request, site, new Question(item)));
+            var own = new AskedSite(site, isWhole ? await siteClient.TryAsync(request, site) : await siteClient.AskAsync(request, site, new Question(item)));
             var isElsewhere = own.HasNone;
             if (isWhole && !isElsewhere)
             {

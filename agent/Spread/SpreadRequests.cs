@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
@@ -19,7 +20,6 @@ namespace Cheops.Agent.Spread;
 /// and what every site has by nature is the own one's.
 /// </summary>
 /// <param name="site">This site.</param>
-/// <param name="places">Where sites are asked.</param>
 /// <param name="mesh">The sites.</param>
 /// <param name="replicants">What is the same resource at several sites.</param>
 /// <param name="bodies">Keeps bodies that several sites get.</param>
@@ -27,19 +27,19 @@ namespace Cheops.Agent.Spread;
 /// <param name="collections">Deletes a collection here, with the replicants in it; null at an agent that does not replicate.</param>
 /// <param name="makeAtFirst">Creates a resource at the first of several sites.</param>
 internal sealed class SpreadRequests(
-    string site, Places places, IMesh mesh, IReplicants replicants, IBodyStore bodies, ICollaboration? replicated,
+    string site, SiteClient siteClient, IMesh mesh, IReplicants replicants, IBodyStore bodies, ICollaboration? replicated,
     ICollaboration? collections, MakeAtFirst makeAtFirst) : ICollaboration
 {
-    private readonly JoinedLists _lists = new(site, places, replicants.Index);
-    private readonly JoinedWatches _watches = new(site, places, mesh, replicants.Index);
-    private readonly Searches _searches = new(places);
-    private readonly UnjoinedReads _unjoined = new(site, places, bodies, new JoinedLists(site, places, replicants.Index));
-    private readonly VersionsOfSites _versions = new(places);
-    private readonly SharedLists _shared = new(site, places, mesh, replicants.Index);
-    private readonly CollectionDeletions _deletions = new(site, places, bodies);
+    private readonly JoinedLists _lists = new(site, siteClient, replicants.Index);
+    private readonly JoinedWatches _watches = new(site, siteClient, mesh, replicants.Index);
+    private readonly Searches _searches = new(siteClient);
+    private readonly UnjoinedReads _unjoined = new(site, siteClient, bodies, new JoinedLists(site, siteClient, replicants.Index));
+    private readonly VersionsOfSites _versions = new(siteClient);
+    private readonly SharedLists _shared = new(site, siteClient, mesh, replicants.Index);
+    private readonly CollectionDeletions _deletions = new(site, siteClient, bodies);
     private readonly NewResources _new = new(site, replicated, makeAtFirst);
-    private readonly ResourceOfSites _resources = new(site, places, replicants.Index, replicated);
-    private readonly DividedTrials _trials = new(site, places, bodies, replicants.Index);
+    private readonly ResourceOfSites _resources = new(site, siteClient, replicants.Index, replicated);
+    private readonly DividedTrials _trials = new(site, siteClient, bodies, replicants.Index);
     private ExpiringMap<string, HashSet<string>>? _held;
 
     /// <inheritdoc/>
@@ -56,7 +56,7 @@ internal sealed class SpreadRequests(
         var exchange = request.Exchange;
         if (request.Workflow is null && request.Profile.IsOfSite(request.User?.Name))
         {
-            await (await places.TryAsync(request, site)).AnswerClientAsync();
+            await (await siteClient.TryAsync(request, site)).AnswerClientAsync();
             return;
         }
 
@@ -155,7 +155,7 @@ internal sealed class SpreadRequests(
     private async Task<bool> TryOneCopyAsync(PlannedRequest request, SitesAsked sites)
     {
         if (request.Exchange.Request.Framing != BodyFraming.None || request.Exchange.Path.LastIndexOf((byte)'/') == 0) return false;
-        var call = await places.TryAsync(request, sites.NearestFirst().First());
+        var call = await siteClient.TryAsync(request, sites.NearestFirst().First());
         var isOneCopy = call.ShowsVersion;
         if (isOneCopy) await call.AnswerClientAsync();
         else call.Release();
@@ -171,7 +171,7 @@ internal sealed class SpreadRequests(
 
     private async Task<bool> TryOwnAsync(PlannedRequest request, SitesAsked sites)
     {
-        var call = await places.TryAsync(request, sites.NearestFirst().First());
+        var call = await siteClient.TryAsync(request, sites.NearestFirst().First());
         if (!sites.IsLast && !call.HasAnswer)
         {
             call.Release();

@@ -1,6 +1,7 @@
 using System.Text;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Bodies;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Requests;
@@ -19,10 +20,9 @@ namespace Cheops.Agent.Spread;
 /// all that the sites have: one site's part is never shown as the whole.
 /// </summary>
 /// <param name="site">This site.</param>
-/// <param name="places">Where sites are asked.</param>
 /// <param name="bodies">Keeps a request's body for several sites.</param>
 /// <param name="lists">Joins what turns out to be a list.</param>
-internal sealed class UnjoinedReads(string site, Places places, IBodyStore bodies, JoinedLists lists)
+internal sealed class UnjoinedReads(string site, SiteClient siteClient, IBodyStore bodies, JoinedLists lists)
 {
     /// <summary>A request's body, kept for several sites; null when it has none.</summary>
     public ReplayableBody? KeptBodyOf(Exchange exchange) =>
@@ -66,7 +66,7 @@ internal sealed class UnjoinedReads(string site, Places places, IBodyStore bodie
         var tried = new List<AskedSite>();
         foreach (var name in sites.NearestFirst())
         {
-            tried.Add(new AskedSite(name, await places.TryAsync(request with { Kept = body }, name)));
+            tried.Add(new AskedSite(name, await siteClient.TryAsync(request with { Kept = body }, name)));
             if (exchange.ClientGone || body?.NotKept is not null || (tried[^1].Has && !mayList)) break;
         }
 
@@ -130,7 +130,7 @@ internal sealed class UnjoinedReads(string site, Places places, IBodyStore bodie
             foreach (var name in sites.NearestFirst())
             {
                 if (body?.NotKept is { } lost) throw new IOException(lost.Message);
-                var one = new AskedSite(name, await places.TryAsync(request with { Kept = body }, name));
+                var one = new AskedSite(name, await siteClient.TryAsync(request with { Kept = body }, name));
                 tried.Add(one);
                 if (one.HasNone || (one.IsMissing && tried.Count > 1)) continue;
                 if (given is null && (one.Status != 200 || !MayBeJson(one.Call.Answer))) plain = one;

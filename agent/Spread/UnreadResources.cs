@@ -1,6 +1,7 @@
 using System.Text;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Bodies;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Requests;
@@ -14,7 +15,7 @@ namespace Cheops.Agent.Spread;
 /// Finds a resource that is shown here for a user who may use it and not read it, as with a role for <c>patch</c> or <c>pods/log</c>
 /// alone. The request itself goes to this site, and after each 404 to the next. So no site tells more than it tells that user.
 /// </summary>
-internal sealed class UnreadResources(string site, Places places, IBodyStore bodies)
+internal sealed class UnreadResources(string site, SiteClient siteClient, IBodyStore bodies)
 {
     private static readonly CallLimits Limits = new(Bounds.SummedAnswerSizeMax, Bounds.ResponseTimeMaxMs);
 
@@ -24,7 +25,7 @@ internal sealed class UnreadResources(string site, Places places, IBodyStore bod
         var exchange = request.Exchange;
         await using var kept = exchange.Request.Framing == BodyFraming.None ? null : new ReplayableBody(exchange.Body, bodies);
         request = request with { Kept = kept };
-        var own = await places.TryAsync(request, site);
+        var own = await siteClient.TryAsync(request, site);
         if (own is { HasAnswer: true, Outcome.Status: 404 } && await TryOthersAsync(request, others, item)) own.Release();
         else await own.AnswerClientAsync();
     }
@@ -32,7 +33,7 @@ internal sealed class UnreadResources(string site, Places places, IBodyStore bod
     // The read comes first, so that a site that hangs or is away holds the request up no longer than any other user's.
     private async Task<bool> TryOthersAsync(PlannedRequest request, SitesAsked others, byte[] item)
     {
-        var asked = await AskedSites.AskAsync(places, request, others.NearestFirst(), others.Known, _ => new(item), mayBeNone: true);
+        var asked = await AskedSites.AskAsync(siteClient, request, others.NearestFirst(), others.Known, _ => new(item), mayBeNone: true);
         var candidates = asked.All.RemoveAll(static one => !one.Has && one.Status != 403);
         string[] warnings = [.. asked.Warnings(site, "search")];
         var isUnsure = asked.Missing.Any(static one => one.Status != 403);
@@ -79,12 +80,12 @@ internal sealed class UnreadResources(string site, Places places, IBodyStore bod
     private async Task<Call> SendAsync(PlannedRequest request, string other)
     {
         if (RequestPlanner.IsRead(request.Exchange.Request) || request.Exchange.Request.IsUpgrade)
-            return await places.TryAsync(request, other);
+            return await siteClient.TryAsync(request, other);
         request = request with { Edit = OwnVersionsBody.EditFor(other, request.Profile) };
-        var call = await places.TryAsync(request with { Replicate = true }, other);
+        var call = await siteClient.TryAsync(request with { Replicate = true }, other);
         if (call is not { HasAnswer: true, Outcome.Kind: AttemptKind.NotReached, Answer.Status: 404 }) return call;
         call.Release();
-        return await places.TryAsync(request, other);
+        return await siteClient.TryAsync(request, other);
     }
 
     private static async Task<BufferedResponse?> KeepUnlessDeniedAsync(PlannedRequest request, Call call)

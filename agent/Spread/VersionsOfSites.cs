@@ -1,5 +1,6 @@
 using System.Text;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Spread.Fetching;
 using Cheops.Agent.Spread.Merging;
@@ -13,7 +14,7 @@ namespace Cheops.Agent.Spread;
 /// Version discovery for several sites: the nearest site's document, without the versions that another site lacks. A client would else
 /// choose a version at which that site has nothing.
 /// </summary>
-internal sealed class VersionsOfSites(Places places)
+internal sealed class VersionsOfSites(SiteClient siteClient)
 {
     private static readonly CallLimits Limits = new(Bounds.SummedAnswerSizeMax, Timeouts.ListHeadsMs);
 
@@ -23,11 +24,12 @@ internal sealed class VersionsOfSites(Places places)
         var (exchange, nearest) = (request.Exchange, sites.NearestFirst().First());
         var versions = new CommonVersions(request.Profile.Discovery!);
         var question = new Question(exchange.Target.ToArray()) { Accept = AcceptedTypes.JsonOf(AcceptedTypes.Of(exchange.Request)) };
-        if (await ReadAsync(new AskedSite(nearest, await places.AskAsync(request, nearest, question))) is not { } own
+        if (await ReadAsync(new AskedSite(nearest, await siteClient.AskAsync(request, nearest, question))) is not { } own
             || JsonTree.TryParse(own.Body.Span) is not { } document || !versions.IsIn(document)) return false;
 
         // A site that is away is missing from the lists that follow, too, and they say so.
-        var asked = await AskedSites.AskAsync(places, request, sites.Names.Remove(nearest), sites.Known, _ => question, mayBeNone: true);
+        var asked = await AskedSites.AskAsync(
+            siteClient, request, sites.Names.Remove(nearest), sites.Known, _ => question, mayBeNone: true);
         var isChanged = false;
         foreach (var other in asked.All)
         {

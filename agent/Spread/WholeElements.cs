@@ -2,6 +2,8 @@ using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Applications;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Headers;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Spread.Fetching;
@@ -20,7 +22,7 @@ internal sealed class WholeElements : IAsyncDisposable
 {
     private const int WarningsMax = 8;
 
-    private readonly Places _places;
+    private readonly SiteClient _siteClient;
     private readonly PlannedRequest _request;
     private readonly IReplicantIndex _replicants;
     private readonly SharedElements _shared;
@@ -32,8 +34,9 @@ internal sealed class WholeElements : IAsyncDisposable
     // The rules, for a client that judges something divided by what one share has made.
     private IStatusRules? _judge;
 
-    private WholeElements(Places places, PlannedRequest request, IReplicantIndex replicants, SharedElements shared, WholeReads? reads) =>
-        (_places, _request, _replicants, _shared, _reads) = (places, request, replicants, shared, reads);
+    private WholeElements(
+        SiteClient siteClient, PlannedRequest request, IReplicantIndex replicants, SharedElements shared, WholeReads? reads) =>
+        (_siteClient, _request, _replicants, _shared, _reads) = (siteClient, request, replicants, shared, reads);
 
     /// <summary>What is known of the sites.</summary>
     public ImmutableArray<SiteStatus> Known { get; set; }
@@ -44,7 +47,6 @@ internal sealed class WholeElements : IAsyncDisposable
     private long NowMs => _request.Exchange.Deadlines.NowMs;
 
     /// <summary>For a request; null where nothing of what it lists is a whole.</summary>
-    /// <param name="places">Where the sites are asked.</param>
     /// <param name="request">The request for the list or watch.</param>
     /// <param name="known">What is known of the sites.</param>
     /// <param name="replicants">Knows what is divided.</param>
@@ -52,12 +54,12 @@ internal sealed class WholeElements : IAsyncDisposable
     /// <param name="asked">Sites that were asked for the list: who is missing from it is not asked again at once, nor named again.</param>
     /// <param name="reads">Null where replicas are shown as they are.</param>
     public static WholeElements? For(
-        Places places, PlannedRequest request, ImmutableArray<SiteStatus> known, IReplicantIndex replicants, SharedElements shared,
+        SiteClient siteClient, PlannedRequest request, ImmutableArray<SiteStatus> known, IReplicantIndex replicants, SharedElements shared,
         AskedSites? asked = null, WholeReads? reads = null)
     {
         if (RestStatus.RulesOf(request.Profile, request.Profile.Paths.Match(request.Exchange.Path).Resource) is null) reads = null;
         if (reads is null && (!replicants.HasDivided(request.Service) || !MayBeDivided(request))) return null;
-        var whole = new WholeElements(places, request, replicants, shared, reads) { Known = known };
+        var whole = new WholeElements(siteClient, request, replicants, shared, reads) { Known = known };
         var head = request.Exchange.Request;
         if (reads is not null && request.Profile.Rules.Status is { } rules && replicants.HasDivided(request.Service)
             && head.TryGet("user-agent"u8, out var line) && rules.JudgesByOwned(head.Value(line)))
@@ -91,7 +93,7 @@ internal sealed class WholeElements : IAsyncDisposable
     {
         var (known, told) = (await _shared.FindAsync(of), _shared.ToldOf(of));
         var path = known is null && told is null ? null : _shared.PathOf(of, known?.MetaId ?? told!.MetaId);
-        var owner = path is null && of.Site == _places.Site && _judge is not null ? _judge.OwnerJudgedBy(element.Span) : null;
+        var owner = path is null && of.Site == _siteClient.Site && _judge is not null ? _judge.OwnerJudgedBy(element.Span) : null;
         if (owner is not null) known = await _shared.FindAsync(path = Encoding.ASCII.GetBytes(owner));
 
         // A site that tells of its replicants has summed what is divided.
@@ -103,7 +105,7 @@ internal sealed class WholeElements : IAsyncDisposable
         }
 
         whole.IsOfOwned = owner is not null;
-        var (columns, needsParts) = ((of as SiteList)?.Columns, await whole.NeedsPartsAsync(_places.Documents, element));
+        var (columns, needsParts) = ((of as SiteList)?.Columns, await whole.NeedsPartsAsync(_siteClient.Documents, element));
         foreach (var other in needsParts && Held is not null && whole is { IsKnown: true, Division: null } ? whole.Sites : [])
         {
             if (other != of.Site && !whole.Says(other, "missing") && await Held!.ReadAsync(other) is { } list
@@ -142,7 +144,7 @@ internal sealed class WholeElements : IAsyncDisposable
         if (names.Count > 0)
         {
             var question = new Question(whole.Path) { Accept = AcceptedTypes.JsonOf(AcceptedTypes.Of(_request.Exchange.Request)) };
-            var asked = await AskedSites.AskAsync(_places, _request, names, Known, _ => question, mayBeNone: true);
+            var asked = await AskedSites.AskAsync(_siteClient, _request, names, Known, _ => question, mayBeNone: true);
             try
             {
                 foreach (var missing in asked.Missing)
@@ -160,7 +162,7 @@ internal sealed class WholeElements : IAsyncDisposable
             }
         }
 
-        var shown = await whole.CombineAsync(_places.Documents, element, site, _places.Site, columns);
+        var shown = await whole.CombineAsync(_siteClient.Documents, element, site, _siteClient.Site, columns);
         foreach (var warning in whole.Warnings) Warn(warning, warning);
         if (whole.IsHeld && _request.Profile.Lists.Events is not null) _reads?.NoteHeld(SelectionOf(_request), whole.Path);
         return shown;

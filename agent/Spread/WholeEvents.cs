@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Applications;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
@@ -21,7 +22,6 @@ namespace Cheops.Agent.Spread;
 /// the same object, and it is deleted when none has it. What is held is looked at again when its sites have come further, or have gone
 /// away, since no event may follow.
 /// </summary>
-/// <param name="places">Where sites are asked.</param>
 /// <param name="request">The request for the watch.</param>
 /// <param name="mesh">The sites.</param>
 /// <param name="replicants">Knows what is divided.</param>
@@ -31,7 +31,7 @@ namespace Cheops.Agent.Spread;
 /// <param name="merger">Knows what the client has seen.</param>
 /// <param name="showing">Gives the sites that may show a whole, in the order in which they do.</param>
 internal sealed class WholeEvents(
-    Places places, PlannedRequest request, IMesh mesh, IReplicantIndex replicants, SharedElements shared, WatchQuestions questions,
+    SiteClient siteClient, PlannedRequest request, IMesh mesh, IReplicantIndex replicants, SharedElements shared, WatchQuestions questions,
     IEventWriter writer, WatchMerger merger, Func<IEnumerable<string>> showing)
 {
     private readonly Dictionary<string, Told> _told = [];
@@ -58,7 +58,7 @@ internal sealed class WholeEvents(
         if (news.Again is null && change is not { Kind: not WatchEventKind.Bookmark }) return null;
 
         // The first one may be made while the watch lasts.
-        _whole ??= WholeElements.For(places, request, mesh.Sites, replicants, shared, reads: Reads);
+        _whole ??= WholeElements.For(siteClient, request, mesh.Sites, replicants, shared, reads: Reads);
         _whole?.Known = mesh.Sites;
         if (change is not null) _whole?.Hears(news.Site);
         var listed = change is null ? null : Listed(news.Site, change);
@@ -71,7 +71,7 @@ internal sealed class WholeEvents(
 
         // After its deletion here, and at a site that has no replica, the name may be that of the site's own resource.
         var isOwn = change is not null && !isDeletion && whole is { Division: null }
-            && (whole.Says(news.Site, "missing") || (whole.IsDeletedHere && news.Site == places.Site));
+            && (whole.Says(news.Site, "missing") || (whole.IsDeletedHere && news.Site == siteClient.Site));
         if (whole is null || isOwn || (change is not null && !whole.Sites.Contains(news.Site))) return Forget(key, news);
         var told = new Told(StampOf(path, known, [.. whole.Sites]), [.. whole.Sites]);
         string[] candidates =
@@ -84,7 +84,7 @@ internal sealed class WholeEvents(
         foreach (var site in candidates)
         {
             var isTelling = site == news.Site && change is not null && !isDeletion && !whole.IsDeletedHere;
-            if (whole.IsDeletedHere && site == places.Site) continue;
+            if (whole.IsDeletedHere && site == siteClient.Site) continue;
             shown = isTelling && !isForMember ? change : await AskAsync(request with { Replicate = isForMember }, site, whole);
             if (shown is null && isTelling) shown = change;
             told.By = site;
@@ -110,7 +110,7 @@ internal sealed class WholeEvents(
             (told.IsGone, told.By) = (true, change is null ? last!.By : news.Site);
             Note(key, told);
             if (change is null) return After(news, told.By, questions.Format.OfDeleted(last!.Event!.Resource), names);
-            var deletion = change with { Resource = whole.Identified(change.Resource, news.Site, places.Site) };
+            var deletion = change with { Resource = whole.Identified(change.Resource, news.Site, siteClient.Site) };
             return new SeenNews(news with { Event = deletion }, names);
         }
 
@@ -176,7 +176,7 @@ internal sealed class WholeEvents(
         }
 
         ValueTask AgainAsync(string path) =>
-            stream.TellAsync(new SiteNews(places.Site, NewsKind.Share) { Again = Encoding.ASCII.GetBytes(path) });
+            stream.TellAsync(new SiteNews(siteClient.Site, NewsKind.Share) { Again = Encoding.ASCII.GetBytes(path) });
     }
 
     // What is new at one site, shown by another.
@@ -246,7 +246,7 @@ internal sealed class WholeEvents(
         {
             if (mesh.Sites.Named(site) is not { IsSelf: false, HoldsReplicants: true }) continue;
             var question = new Question(path) { TimeMaxMs = Timeouts.ListHeadsMs };
-            var asked = new AskedSite(site, await places.AskAsync(request, site, question));
+            var asked = new AskedSite(site, await siteClient.AskAsync(request, site, question));
             var (states, members) = (WholeResources.StatesIn(asked), asked.Has ? ResourceOfSites.MembersIn(asked.Call.Answer) : []);
             asked.Call.Release();
             if (members.Length < 2) continue;
@@ -271,7 +271,7 @@ internal sealed class WholeEvents(
     {
         var accept = AcceptedTypes.JsonOf(AcceptedTypes.Of(request.Exchange.Request));
         var question = new Question(whole.Path) { Accept = accept, TimeMaxMs = Timeouts.ListHeadsMs };
-        var asked = new AskedSite(at, await places.AskAsync(asking, at, question));
+        var asked = new AskedSite(at, await siteClient.AskAsync(asking, at, question));
         if (!asked.Has || (whole.IsDeletedHere && WholeResources.StatesIn(asked).Length == 0))
         {
             asked.Call.Release();

@@ -1,6 +1,8 @@
 using System.Text;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Bodies;
+using Cheops.Agent.Calls.Headers;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Spread.Fetching;
@@ -22,14 +24,13 @@ internal static class WholeResources
 
     /// <summary>Responds with the whole. The sites' responses are released.</summary>
     /// <param name="request">The request for the resource.</param>
-    /// <param name="places">This site.</param>
     /// <param name="whole">The look at it.</param>
     /// <param name="chosen">The site whose representation the client gets.</param>
     /// <param name="ask">Asks the other sites, where that is needed.</param>
     public static async Task AnswerAsync(
-        PlannedRequest request, Places places, Whole whole, AskedSite chosen, Func<ValueTask<AskedSites>> ask)
+        PlannedRequest request, SiteClient siteClient, Whole whole, AskedSite chosen, Func<ValueTask<AskedSites>> ask)
     {
-        var (exchange, version, here) = (request.Exchange, chosen.Call.Version, places.Site);
+        var (exchange, version, here) = (request.Exchange, chosen.Call.Version, siteClient.Site);
         AskedSites? asked = null;
         try
         {
@@ -37,7 +38,7 @@ internal static class WholeResources
             if (!whole.IsKnown) whole.Note(StatesIn(chosen));
             var answer = await KeepAsync(chosen.Call);
             var warnings = new List<string>();
-            if (await whole.NeedsPartsAsync(places.Documents, answer.Body))
+            if (await whole.NeedsPartsAsync(siteClient.Documents, answer.Body))
             {
                 await ReadPartsAsync(whole, asked = await ask(), chosen.Site);
                 warnings.AddRange(asked.Warnings(here, whole.Division is null ? "status" : "sum"));
@@ -48,7 +49,7 @@ internal static class WholeResources
                     warnings.Add(WarningHeader.Of(here, $"{away} is missing from this status: it is away"));
             }
 
-            var body = await whole.CombineAsync(places.Documents, answer.Body, chosen.Site, here);
+            var body = await whole.CombineAsync(siteClient.Documents, answer.Body, chosen.Site, here);
             warnings.AddRange(whole.Warnings.Select(text => WarningHeader.Of(here, text)));
             foreach (var warning in warnings) exchange.ResponseEdits.Added.Add("Warning"u8, warning);
             version?.AddTo(exchange.ResponseEdits);

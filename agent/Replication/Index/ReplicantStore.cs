@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Collections.Concurrent;
 using System.Text;
-using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Rewrites;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Translation.Text;
 using Cheops.Proto;

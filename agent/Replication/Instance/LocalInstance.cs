@@ -1,4 +1,5 @@
-using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Rewrites;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance.Copies;

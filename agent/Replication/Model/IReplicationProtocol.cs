@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Agents;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Model;

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Headers;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
@@ -23,9 +25,9 @@ namespace Cheops.Agent.Replication.Needs;
 /// <param name="context">The site.</param>
 /// <param name="index">Has what the replicants rely on.</param>
 /// <param name="lent">What other sites have borrowed.</param>
-/// <param name="places">Reads as the client.</param>
 /// <param name="before">Examines each write first.</param>
-internal sealed class RelianceGuard(ReplicationContext context, ResourceIndex index, LoanBook lent, Places places, IWriteGuard before)
+internal sealed class RelianceGuard(
+    ReplicationContext context, ResourceIndex index, LoanBook lent, SiteClient siteClient, IWriteGuard before)
     : IWriteGuard
 {
     private static readonly CallLimits Limits = new(Bounds.OperationResponseSizeMax, Timeouts.ReliantReadMs);
@@ -111,13 +113,13 @@ internal sealed class RelianceGuard(ReplicationContext context, ResourceIndex in
         if (kind is null || context.Mesh.GrantTo(reliant.ReadAt).Of(request.Service) < Access.Write) return unnamed;
 
         var reader = new PlannedRequest { Exchange = request.Exchange, Service = reliant.Service, Profile = profile, User = request.User };
-        var call = await places.AskAsync(reader, reliant.ReadAt, new Question(path) { TimeMaxMs = Limits.TimeMaxMs });
+        var call = await siteClient.AskAsync(reader, reliant.ReadAt, new Question(path) { TimeMaxMs = Limits.TimeMaxMs });
         if (call is { HasAnswer: true, Outcome.Status: 301 or 307 or 308 })
         {
             // Some services have a slash at the end of each path.
             var withSlash = new Question((byte[])[.. path, (byte)'/']) { TimeMaxMs = Limits.TimeMaxMs };
             call.Release();
-            call = await places.AskAsync(reader, reliant.ReadAt, withSlash);
+            call = await siteClient.AskAsync(reader, reliant.ReadAt, withSlash);
         }
 
         if (call is not { HasAnswer: true, Outcome.Status: 200 })

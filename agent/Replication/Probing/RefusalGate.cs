@@ -1,5 +1,6 @@
 using System.Text;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance.Credentials;
@@ -14,7 +15,7 @@ namespace Cheops.Agent.Replication.Probing;
 /// resource as that user. If it refuses, its refusal is the response.
 /// </summary>
 /// <remarks>A service that cannot be read, or fails, gives no verdict that a user could have caused. The error then stands.</remarks>
-internal sealed class RefusalGate(string site, ResourceIndex index, ReplicaProbe probe, Places places)
+internal sealed class RefusalGate(string site, ResourceIndex index, ReplicaProbe probe, SiteClient siteClient)
 {
     /// <summary>The replicant that has the name of a new resource; null for none.</summary>
     public ReplicantRecord? Find(ReplicantKey key) => key.MetaId.Length > 0 ? index.Find(key) : null;
@@ -35,7 +36,7 @@ internal sealed class RefusalGate(string site, ResourceIndex index, ReplicaProbe
         }
 
         var question = QuestionOf(request, record, out var hasReplica);
-        var call = await places.AskAsync(request with { IsStrong = false }, site, question);
+        var call = await siteClient.AskAsync(request with { IsStrong = false }, site, question);
         var status = call.HasAnswer ? call.Outcome.Status : 0;
 
         // A 404 below a replicant may hide that one. A service whose users are asserted refuses them openly.

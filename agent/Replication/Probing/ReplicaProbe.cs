@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Agents;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Instance.Copies;
 using Cheops.Agent.Replication.Instance.Sending;

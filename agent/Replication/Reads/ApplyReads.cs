@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
@@ -30,7 +31,7 @@ internal sealed class ApplyReads(
     SealedCredentials credentials,
     ReplicaProbe probe,
     ICollaboration oneSite,
-    Places places)
+    SiteClient siteClient)
 {
     public async Task RespondAsync(PlannedRequest request, ImmutableArray<string> sites)
     {
@@ -87,7 +88,7 @@ internal sealed class ApplyReads(
 
     private async Task<BufferedResponse?> ReadCurrentAsync(PlannedRequest request)
     {
-        var call = await places.AskAsync(request, context.Site, new Question(request.Exchange.Target.ToArray()));
+        var call = await siteClient.AskAsync(request, context.Site, new Question(request.Exchange.Target.ToArray()));
         try
         {
             if (call.Outcome.Status == 200)

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Bodies;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Requests;
@@ -28,7 +29,7 @@ namespace Cheops.Agent.Replication.Reads;
 /// </para>
 /// </remarks>
 internal sealed class RemoteReplicantRequests(
-    Places places, ICollaboration oneSite, RemoteReplicantLocator locator, IBodyStore bodies, UserFinder users) : ICollaboration
+    SiteClient siteClient, ICollaboration oneSite, RemoteReplicantLocator locator, IBodyStore bodies, UserFinder users) : ICollaboration
 {
     /// <inheritdoc/>
     public ValueTask RunAsync(PlannedRequest request, Plan plan) =>
@@ -52,7 +53,7 @@ internal sealed class RemoteReplicantRequests(
             ? null
             : new ReplayableBody(exchange.Body, bodies, Bounds.BodyMemorySizeMax);
         request = request with { Kept = kept };
-        var call = await places.TryAsync(request, here);
+        var call = await siteClient.TryAsync(request, here);
 
         // A client may repeat a DELETE whose response it lost. The repetition must not delete another site's replicant.
         if (exchange.Request.Method == HttpMethod.Delete && call.Outcome.Status != 404 && NamesOneResource(request))
@@ -79,7 +80,7 @@ internal sealed class RemoteReplicantRequests(
 
         // The site has not taken the request if it was unreachable, or has no such replicant any more.
         request = request with { User = user ?? request.User, Replicate = true };
-        var call = await places.TryAsync(request, site);
+        var call = await siteClient.TryAsync(request, site);
         var stands = call.Outcome.Kind != AttemptKind.NotReached || call is { HasAnswer: true, Answer.Status: not 404 };
 
         // That site's refusal would show that it has the resource, which only a user who may read it there is to know.
@@ -87,7 +88,7 @@ internal sealed class RemoteReplicantRequests(
         {
             var item = exchange.Path[..^request.Profile.Paths.Match(exchange.Path).Action.Length].ToArray();
             var question = new Question(item) { TimeMaxMs = Timeouts.NameAskedMs };
-            var read = isRead && item.Length == exchange.Path.Length ? null : await places.AskAsync(request, site, question);
+            var read = isRead && item.Length == exchange.Path.Length ? null : await siteClient.AskAsync(request, site, question);
             stands = read?.Outcome.Status == 200;
             read?.Release();
         }

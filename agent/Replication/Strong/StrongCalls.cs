@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
@@ -31,16 +32,16 @@ internal sealed class StrongCalls(
 
     private readonly string _site = context.Site;
 
-    public async Task<Call> TryAsync(Places places, PlannedRequest request)
+    public async Task<Call> TryAsync(SiteClient siteClient, PlannedRequest request)
     {
         await Scheduling.Yield();
         var exchange = request.Exchange;
-        var (record, named) = (replicas.Find(request), NamedSites(request, places.Fastest));
+        var (record, named) = (replicas.Find(request), NamedSites(request, siteClient.Fastest));
         var isRead = request.Question is not null || RequestPlanner.IsRead(exchange, request.Profile) || IsDryRun(request);
         if ((record?.Key ?? KeyOf(request)) is not { } key || (record?.Operator != Operation.Strong && (named.IsEmpty || !isRead))
             || IsOutsidePromise(request) || (!isRead && RequestShape.Of(request, null).Shape is { Kind: null }))
         {
-            return await places.TryAsync(request, _site);
+            return await siteClient.TryAsync(request, _site);
         }
 
         // The service itself looks at a token, so nobody has asked yet whose it is.
@@ -48,17 +49,17 @@ internal sealed class StrongCalls(
             ? await users.FindAsync(exchange, request.Profile, Anywhere)
             : (request.User, null);
         if (request.Workflow is null && exchange.Origin.Link is null && request.Profile.IsOfSite(user?.Name))
-            return await places.TryAsync(request, _site);
+            return await siteClient.TryAsync(request, _site);
 
         // Where the replica is lost, what has its name is the site's own.
         var isMissing = IsMissingHere(request);
-        var isOwn = isMissing && named.IsEmpty && await StatusHereAsync(places, request) is not (0 or 404 or 410 or >= 500);
-        if (isOwn && IsMissingHere(request)) return await places.TryAsync(request, _site);
+        var isOwn = isMissing && named.IsEmpty && await StatusHereAsync(siteClient, request) is not (0 or 404 or 410 or >= 500);
+        if (isOwn && IsMissingHere(request)) return await siteClient.TryAsync(request, _site);
 
         var sites = record is null ? named : groups.SitesOf(record.Group);
-        if (record is { Operator: Operation.Mergeable }) return await RefuseAsync(places, request, Weaker(record));
+        if (record is { Operator: Operation.Mergeable }) return await RefuseAsync(siteClient, request, Weaker(record));
         if (record is not null && GroupId.Of(sites.AsSpan()) != record.Group)
-            return await RefuseAsync(places, request, ReplicationProblems.NotCurrent($"{_site} does not know its group yet"));
+            return await RefuseAsync(siteClient, request, ReplicationProblems.NotCurrent($"{_site} does not know its group yet"));
         var reason = $"{_site} has no replica of it";
         if (isRead)
         {
@@ -66,39 +67,40 @@ internal sealed class StrongCalls(
             {
                 using var hold = await replicas.HoldAsync(key, sites);
                 if (hold.Record is { Operator: not Operation.Strong } weaker && !named.IsEmpty)
-                    return await RefuseAsync(places, request, Weaker(weaker));
-                if (hold.WhyUnfit is null) return await ReadAsync(places, request, hold);
+                    return await RefuseAsync(siteClient, request, Weaker(weaker));
+                if (hold.WhyUnfit is null) return await ReadAsync(siteClient, request, hold);
                 (reason, sites) = (hold.WhyUnfit, hold.MovedTo.IsEmpty ? sites : hold.MovedTo);
             }
             catch (GroupException e)
             {
                 // The group's own words go on to say what holds for the other operators.
-                return await RefuseAsync(places, request, ReplicationProblems.NotCurrent(e.Message.Split("; without a majority")[0]));
+                return await RefuseAsync(siteClient, request, ReplicationProblems.NotCurrent(e.Message.Split("; without a majority")[0]));
             }
         }
         else if (!isMissing || request.Workflow?.Scope.LocationOf(request.Service) is not null)
         {
             var detail = $"{key.MetaId} is replicated at {string.Join(" && ", sites)}, and this change is for {_site} alone; "
                 + "name all of them in the scope, or leave it out";
-            return await RefuseAsync(places, request, Refused(new PlanRefusal(PlanRefusalKind.OtherSites, detail, 409)));
+            return await RefuseAsync(siteClient, request, Refused(new PlanRefusal(PlanRefusalKind.OtherSites, detail, 409)));
         }
 
-        var relayed = unknown is null ? await RelayAsync(places, request with { User = user, Replicate = !isRead }, key, sites) : null;
-        return relayed ?? await RefuseAsync(places, request, ReplicationProblems.NotCurrent($"{reason}, and no other site has responded"));
+        var relayed = unknown is null ? await RelayAsync(siteClient, request with { User = user, Replicate = !isRead }, key, sites) : null;
+        return relayed
+            ?? await RefuseAsync(siteClient, request, ReplicationProblems.NotCurrent($"{reason}, and no other site has responded"));
     }
 
-    private async Task<Call> ReadAsync(Places places, PlannedRequest request, ReplicaHold hold)
+    private async Task<Call> ReadAsync(SiteClient siteClient, PlannedRequest request, ReplicaHold hold)
     {
         var head = request.Exchange.Request;
         var version = hold.Record is { Operator: Operation.Strong } record ? ExpectedVersion.VersionOf(record) : null;
         var expected = request.Question is null ? EntityTags.VersionIn(ValueIn(head, "if-match"u8)) : null;
-        if (expected is not null && expected != version) return await RefuseAsync(places, request, ReplicationProblems.Outdated(412));
-        var call = await places.TryAsync(request with { IsTagChecked = expected is not null }, _site);
+        if (expected is not null && expected != version) return await RefuseAsync(siteClient, request, ReplicationProblems.Outdated(412));
+        var call = await siteClient.TryAsync(request with { IsTagChecked = expected is not null }, _site);
         if (!call.HasAnswer) return call;
         if (!hold.IsIntact)
         {
             call.Release();
-            return await RefuseAsync(places, request, ReplicationProblems.NotCurrent("it was changed or moved while it was read"));
+            return await RefuseAsync(siteClient, request, ReplicationProblems.NotCurrent("it was changed or moved while it was read"));
         }
 
         var isGet = request.Question is not null || head.Method is HttpMethod.Get or HttpMethod.Head;
@@ -108,10 +110,10 @@ internal sealed class StrongCalls(
     }
 
     // The other site learns the sites, since it may not have heard of the replicant. It hands such a request no further.
-    private async Task<Call?> RelayAsync(Places places, PlannedRequest request, ReplicantKey key, ImmutableArray<string> sites)
+    private async Task<Call?> RelayAsync(SiteClient siteClient, PlannedRequest request, ReplicantKey key, ImmutableArray<string> sites)
     {
         var exchange = request.Exchange;
-        if (exchange.Origin.Link is not null && exchange.Request.TryGet(Places.ChosenField, out _)) return null;
+        if (exchange.Origin.Link is not null && exchange.Request.TryGet(SiteClient.ChosenField, out _)) return null;
         var action = request.Question is { } asked ? exchange.Path.Length - TargetParts.PathOf(asked.Target.Span).Length : 0;
         replicas.PrepareForOthers(request);
         if (request.Question is { Target: var target } question)
@@ -123,7 +125,7 @@ internal sealed class StrongCalls(
         var plan = new AllPlan(ReplicationOperator.Strong, ImmutableArray.CreateRange(sites, Plan (site) => new SitePlan(site, false)));
         foreach (var site in replicas.Others(key, sites))
         {
-            var call = await places.TryAsync(request with { Chosen = plan, ForJoining = false }, site);
+            var call = await siteClient.TryAsync(request with { Chosen = plan, ForJoining = false }, site);
             var canRepeat = request.Question is not null || exchange.Request.Framing == BodyFraming.None;
             if (call.Outcome.Kind != AttemptKind.NotReached || call is { HasAnswer: true, Answer.Status: < 500 } || !canRepeat) return call;
             call.Release();
@@ -133,9 +135,9 @@ internal sealed class StrongCalls(
     }
 
     // What the index knows is told only to a user whom the service lets read the resource.
-    private async Task<Call> RefuseAsync(Places places, PlannedRequest request, Problem problem)
+    private async Task<Call> RefuseAsync(SiteClient siteClient, PlannedRequest request, Problem problem)
     {
-        var call = await AskHereAsync(places, request);
+        var call = await AskHereAsync(siteClient, request);
         var status = call.HasAnswer ? call.Outcome.Status : 0;
         if (status is 401 or 403 || (status is 302 or 303 or 307 or 404 && problem.Status < 500)) return call;
         call.Release();
@@ -143,16 +145,16 @@ internal sealed class StrongCalls(
         return new Call(request.Exchange, problem);
     }
 
-    private async Task<int> StatusHereAsync(Places places, PlannedRequest request)
+    private async Task<int> StatusHereAsync(SiteClient siteClient, PlannedRequest request)
     {
-        var call = await AskHereAsync(places, request);
+        var call = await AskHereAsync(siteClient, request);
         var status = call.HasAnswer ? call.Outcome.Status : 0;
         call.Release();
         return status;
     }
 
-    private ValueTask<Call> AskHereAsync(Places places, in PlannedRequest request) =>
-        places.AskAsync(request, _site, StrongConditions.QuestionOf(request, ItemOf(request)));
+    private ValueTask<Call> AskHereAsync(SiteClient siteClient, in PlannedRequest request) =>
+        siteClient.AskAsync(request, _site, StrongConditions.QuestionOf(request, ItemOf(request)));
 
     private bool IsMissingHere(in PlannedRequest request) =>
         index.FindMissingHere(request.Service, request.Exchange.ResourcePath) is not null;
@@ -167,7 +169,7 @@ internal sealed class StrongCalls(
     {
         var (exchange, service) = (request.Exchange, request.Service);
         var scope = exchange.Origin.Link is not null
-            && ScopeParser.TryParse(ValueIn(exchange.Request, Places.ChosenField), out var chosen, out _)
+            && ScopeParser.TryParse(ValueIn(exchange.Request, SiteClient.ChosenField), out var chosen, out _)
             ? chosen
             : request.Workflow?.Scope;
         if (PlanOperators.StrongIn(scope?.LocationOf(service), _site) is not { } all) return [];

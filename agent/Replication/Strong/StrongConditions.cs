@@ -1,5 +1,6 @@
 using System.Text;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Index;
@@ -45,9 +46,9 @@ internal sealed class StrongConditions(ReplicationContext context, CurrentReplic
         {
             version = named;
         }
-        else if (isReplicant && EntityTags.AreIn(condition) && write.Places is { } places)
+        else if (isReplicant && EntityTags.AreIn(condition) && write.SiteClient is { } siteClient)
         {
-            if (await VersionOfTagAsync(write, places, condition) is not { } found) return ReplicationProblems.Outdated(412);
+            if (await VersionOfTagAsync(write, siteClient, condition) is not { } found) return ReplicationProblems.Outdated(412);
             version = found;
         }
 
@@ -73,7 +74,7 @@ internal sealed class StrongConditions(ReplicationContext context, CurrentReplic
     private static bool IsIfMatch(string name) => name.Equals(OwnRevision.IfMatch, StringComparison.OrdinalIgnoreCase);
 
     // Null when the tag is outdated, and empty when the user may not read the replica. Only a hash is looked for at other sites.
-    private async Task<string?> VersionOfTagAsync(WriteContext write, Places places, string condition)
+    private async Task<string?> VersionOfTagAsync(WriteContext write, SiteClient siteClient, string condition)
     {
         var (request, key) = (write.Request with { IsStrong = true, Chosen = write.Plan }, write.Operation.Replicant);
         replicas.PrepareForOthers(request);
@@ -84,7 +85,7 @@ internal sealed class StrongConditions(ReplicationContext context, CurrentReplic
             // A part below the item may have a tag of its own.
             foreach (var asked in path == item || write.Operation.Method == "POST" ? [item] : (string[])[path, item])
             {
-                var call = await places.AskAsync(request, site, QuestionOf(request, asked));
+                var call = await siteClient.AskAsync(request, site, QuestionOf(request, asked));
                 var (status, problem) = (call.HasAnswer ? call.Answer.Status : 0, call.Problem);
                 var version = status != 200 ? "" : call.Version?.Version ?? StrongCalls.ValueIn(call.Answer, ShownVersion.Field);
                 var matches = version.Length > 0 && EntityTags.Match(condition, StrongCalls.ValueIn(call.Answer, "etag"u8), version);

@@ -1,4 +1,4 @@
-using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Index;
@@ -31,7 +31,7 @@ internal sealed class WritePipeline
     private readonly ReplicationContext _context;
     private readonly WriteResponder _responder;
     private readonly IBodyStore _bodies;
-    private readonly Places _places;
+    private readonly SiteClient _siteClient;
     private readonly OperationCapture _operations;
 
     // Makes one operation of a request, and finds its sites.
@@ -57,7 +57,7 @@ internal sealed class WritePipeline
         var awaitReplicas = new AwaitReplicas(context);
         var (openGroup, siteBound) = (new OpenGroup(context, parts.Groups), parts.SiteBound);
         var (runs, containers) = (new RunSteps(parts), new ContainerSteps(context, parts.Index));
-        (_context, _responder, _bodies, _places) = (context, responder, bodies, verbatim.Places);
+        (_context, _responder, _bodies, _siteClient) = (context, responder, bodies, verbatim.SiteClient);
 
         _capture =
         [
@@ -207,7 +207,7 @@ internal sealed class WritePipeline
     /// <summary>Runs a write and responds to its client.</summary>
     public async Task HandleAsync(WriteContext write)
     {
-        write.Places = _places;
+        write.SiteClient = _siteClient;
         await using var spools = write.Spools = new ResponseSpools(_bodies);
         try
         {

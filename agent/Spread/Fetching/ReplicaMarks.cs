@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Collections.Immutable;
 using System.Text;
-using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Proto.Http;
 
 namespace Cheops.Agent.Spread.Fetching;
@@ -20,7 +20,7 @@ internal static class ReplicaMarks
 {
     /// <summary>Whether a request asks for marks, or a response has them.</summary>
     public static bool AreIn(MessageHead head) =>
-        head.TryGet(Places.SharedField, out var line) && head.Value(line).SequenceEqual(Places.SharedAsMarks);
+        head.TryGet(SiteClient.SharedField, out var line) && head.Value(line).SequenceEqual(SiteClient.SharedAsMarks);
 
     /// <summary>The mark of an element; <paramref name="replicas"/> is null for a site's own.</summary>
     public static string Write(Replicas? replicas) => replicas is null ? "" : string.Join(' ', [

@@ -1,5 +1,6 @@
 using System.Text;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Requests;
@@ -41,7 +42,7 @@ internal sealed class KnownLooks(string site, KnownThings things, KnownReaders r
     public bool Knows(string service, ReadOnlySpan<byte> path) => !things.At(service, path).IsEmpty;
 
     /// <inheritdoc/>
-    public async ValueTask SeeAsync(Places places, PlannedRequest request, int status)
+    public async ValueTask SeeAsync(SiteClient siteClient, PlannedRequest request, int status)
     {
         // What is known is on the disk: not on a thread that serves sockets.
         await Scheduling.Yield();
@@ -49,23 +50,22 @@ internal sealed class KnownLooks(string site, KnownThings things, KnownReaders r
         var isDeletion = isChange && request.Exchange.Request.Method == HttpMethod.Delete
             && request.Profile.Paths.Match(request.Exchange.Path).Kind != PathKind.Action;
         if (things.OwnAt(request.Service, request.Exchange.Path) is { } thing)
-            await LookAsync(places, request, thing with { IsEnding = thing.IsEnding || isDeletion }, isChange);
+            await LookAsync(siteClient, request, thing with { IsEnding = thing.IsEnding || isDeletion }, isChange);
         if (!isDeletion) return;
 
         // With a namespace goes what is in it, in a while; of a collection, perhaps not all was meant.
         var path = Encoding.ASCII.GetString(request.Exchange.Path.TrimEnd((byte)'/')) + "/";
         var isOfOne = request.Profile.Paths.Match(request.Exchange.Path).Kind == PathKind.Item;
         foreach (var below in things.Own.Where(one => one.Service == request.Service && one.Path.StartsWith(path, StringComparison.Ordinal)).Take(Bounds.KnownLooksMax).ToArray())
-            await LookAsync(places, request, below with { IsEnding = below.IsEnding || isOfOne });
+            await LookAsync(siteClient, request, below with { IsEnding = below.IsEnding || isOfOne });
     }
 
     /// <summary>Looks at something of this site, as whoever has sent a request, and notes what it is.</summary>
-    /// <param name="places">Where it is asked for.</param>
     /// <param name="request">The request.</param>
     /// <param name="thing">What is known of it.</param>
     /// <param name="isChange">Whether the service has executed a change, so that the state that is kept is out of date.</param>
     /// <returns>Whether it is there, and noted.</returns>
-    public async Task<bool> LookAsync(Places places, PlannedRequest request, KnownThing thing, bool isChange = true)
+    public async Task<bool> LookAsync(SiteClient siteClient, PlannedRequest request, KnownThing thing, bool isChange = true)
     {
         var (client, before) = (await readers.OfAsync(request), thing.Readers);
         var question = new Question(Encoding.ASCII.GetBytes(thing.Path));
@@ -76,7 +76,7 @@ internal sealed class KnownLooks(string site, KnownThings things, KnownReaders r
         if (request.Profile.Identity == IdentityRule.PassCredential && request.Exchange.SignedIn is null
             && (client == KnownReaders.Anybody || before == KnownReaders.Anybody))
         {
-            asked = new AskedSite(site, await places.AskAsync(request, site, question with { IsAnonymous = true }));
+            asked = new AskedSite(site, await siteClient.AskAsync(request, site, question with { IsAnonymous = true }));
             client = asked.Has ? KnownReaders.Anybody : KnownReaders.Nobody;
             wouldFind |= asked.HasNone && before == KnownReaders.Anybody;
             if (asked.Status is >= 300 and < 500 and not 429) before = KnownReaders.Nobody;
@@ -90,7 +90,7 @@ internal sealed class KnownLooks(string site, KnownThings things, KnownReaders r
         wouldFind |= KnownReaders.WouldFind(client, before);
         var isNoted = isChange || KnownReaders.Replaces(client, before);
         if (!isNoted && !wouldFind) return false;
-        asked ??= new AskedSite(site, await places.AskAsync(request, site, question));
+        asked ??= new AskedSite(site, await siteClient.AskAsync(request, site, question));
         if (!asked.Has || !isNoted)
         {
             var isGone = asked.HasNone && wouldFind;

@@ -1,6 +1,7 @@
 using System.Collections.Frozen;
 using System.Text;
-using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Agents;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Support;

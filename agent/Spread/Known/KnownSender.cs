@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Agents;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Support;
 using Cheops.Agent.Transport;

@@ -2,6 +2,8 @@ using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Bodies;
+using Cheops.Agent.Calls.Headers;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Profiles;
@@ -19,10 +21,9 @@ namespace Cheops.Agent.Spread.Known;
 /// 3. the client gets the service's answer, with who does not know of it.
 /// </summary>
 /// <param name="site">This site.</param>
-/// <param name="places">Where it is made.</param>
 /// <param name="mesh">The sites.</param>
 /// <param name="known">What sites know of each other; null at an agent that does not keep it.</param>
-internal sealed class MadeAtFirst(string site, Places places, IMesh mesh, KnownParts? known)
+internal sealed class MadeAtFirst(string site, SiteClient siteClient, IMesh mesh, KnownParts? known)
 {
     private static readonly CallLimits Limits = new(Bounds.SummedAnswerSizeMax, Bounds.ResponseTimeMaxMs);
 
@@ -38,7 +39,7 @@ internal sealed class MadeAtFirst(string site, Places places, IMesh mesh, KnownP
         var first = isOfOther ? site : sites[0];
         var others = sites.Remove(first);
         var isTold = first == site ? known is not null : mesh.Sites.Any(one => one.Name == first && one.Has(PeerFeature.KnownResources));
-        var call = await places.TryAsync(request with { Replicate = first != site && isTold, Edit = OwnVersionsBody.EditFor(first, request.Profile) }, first);
+        var call = await siteClient.TryAsync(request with { Replicate = first != site && isTold, Edit = OwnVersionsBody.EditFor(first, request.Profile) }, first);
         var isMade = call is { HasAnswer: true, Outcome: { Kind: Planning.AttemptKind.Answered, Status: >= 200 and < 300 } };
         var mayBeSearch = exchange.Request.Method == HttpMethod.Post && call is { HasAnswer: true, Outcome.Status: 200 or 404 }
             && request.Profile.Paths.Match(exchange.Path).Kind != PathKind.Collection;
@@ -95,7 +96,7 @@ internal sealed class MadeAtFirst(string site, Places places, IMesh mesh, KnownP
         var there = others.RemoveAll(other => !mesh.Sites.Any(one => one.Name == other && one.State == SiteState.Up));
         var refusing = maker.IsEmpty ? await FindRefusingAsync(request, there, path) : [];
         var thing = new KnownThing(site, request.Service, path) { Others = others.RemoveRange(refusing), Maker = maker };
-        if (!await known!.Looks.LookAsync(places, request, thing)) return others;
+        if (!await known!.Looks.LookAsync(siteClient, request, thing)) return others;
         var isKnown = await Task.WhenAll(there.Select(known.Sender.SendNowAsync));
         refusing = refusing.AddRange(there.Where(other => known.Sender.IsRefused(thing, other)));
         if (!refusing.IsEmpty)
@@ -111,7 +112,7 @@ internal sealed class MadeAtFirst(string site, Places places, IMesh mesh, KnownP
     private async Task<ImmutableArray<string>> FindRefusingAsync(PlannedRequest request, ImmutableArray<string> sites, string path)
     {
         var question = new Question(Encoding.ASCII.GetBytes(path)) { TimeMaxMs = Timeouts.NameAskedMs };
-        var asked = await AskedSites.AskAsync(places, request, sites, mesh.Sites, _ => question, mayBeNone: true);
+        var asked = await AskedSites.AskAsync(siteClient, request, sites, mesh.Sites, _ => question, mayBeNone: true);
         asked.Release();
         return sites.RemoveAll(name => !asked.All.Any(one => one.Site == name && one.Status is 401 or 403));
     }

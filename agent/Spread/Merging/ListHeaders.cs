@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Headers;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Spread.Fetching;
 using Cheops.Proto.Http;

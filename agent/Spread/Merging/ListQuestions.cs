@@ -1,5 +1,6 @@
 using System.Text;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Spread.Fetching;
@@ -8,10 +9,9 @@ using Cheops.Proto;
 namespace Cheops.Agent.Spread.Merging;
 
 /// <summary>What sites are asked for one page of a joined list, and for the pages of theirs that it needs besides.</summary>
-/// <param name="places">Where they are asked.</param>
 /// <param name="request">The client's request.</param>
 /// <param name="query">What it asks for.</param>
-internal sealed class ListQuestions(Places places, PlannedRequest request, ListQuery query)
+internal sealed class ListQuestions(SiteClient siteClient, PlannedRequest request, ListQuery query)
 {
     private readonly string _accept = AcceptedTypes.JsonOf(AcceptedTypes.Of(request.Exchange.Request));
     private readonly ListSigns _signs = new(request.Profile, request.Exchange.Path);
@@ -40,7 +40,7 @@ internal sealed class ListQuestions(Places places, PlannedRequest request, ListQ
     /// <exception cref="IOException">The site did not respond.</exception>
     public async ValueTask<ListSurvey?> ProbeAsync(string site, string queryText)
     {
-        var asked = new AskedSite(site, await places.AskAsync(request, site, For(query.TargetWith(queryText)) with { Shared = false }));
+        var asked = new AskedSite(site, await siteClient.AskAsync(request, site, For(query.TargetWith(queryText)) with { Shared = false }));
         try
         {
             if (!asked.Has)
@@ -98,7 +98,7 @@ internal sealed class ListQuestions(Places places, PlannedRequest request, ListQ
                 $"this page needs more than {Bounds.ListFollowsMax} pages of {site}; ask for larger pages, or follow the list's links");
         }
 
-        var asked = new AskedSite(site, await places.AskAsync(request, site, question));
+        var asked = new AskedSite(site, await siteClient.AskAsync(request, site, question));
         _followed[site] = asked.Call;
         return asked.Has ? HeldBody.Of(asked.Call) : throw Refused(asked);
     }

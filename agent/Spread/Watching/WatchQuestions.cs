@@ -1,6 +1,7 @@
 using System.Text;
 using Cheops.Agent.Applications;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Spread.Fetching;
 using Cheops.Agent.Spread.Merging;
@@ -10,10 +11,9 @@ using Cheops.Proto;
 namespace Cheops.Agent.Spread.Watching;
 
 /// <summary>What sites are asked for a watch.</summary>
-/// <param name="places">Where they are asked.</param>
 /// <param name="request">The client's request.</param>
 /// <param name="query">What it asks for.</param>
-internal sealed class WatchQuestions(Places places, PlannedRequest request, WatchQuery query)
+internal sealed class WatchQuestions(SiteClient siteClient, PlannedRequest request, WatchQuery query)
 {
     private readonly string _types = AcceptedTypes.JsonOf(AcceptedTypes.Of(request.Exchange.Request));
 
@@ -43,7 +43,7 @@ internal sealed class WatchQuestions(Places places, PlannedRequest request, Watc
     public Question After(string from) => State(from, Bounds.WatchPageSize);
 
     /// <summary>Asks a site.</summary>
-    public ValueTask<Call> AskAsync(string site, Question question) => places.AskAsync(request, site, question);
+    public ValueTask<Call> AskAsync(string site, Question question) => siteClient.AskAsync(request, site, question);
 
     /// <summary>Opens an answer with what is there.</summary>
     public SiteList Open(string site, Call call) =>

@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Api;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Interception;

@@ -23,7 +23,8 @@ public sealed class ArchitectureTests
         "Translation/Resources", "Translation/Shares", "Workflows", "Tracing", "Planning",
 
         // One request at one site.
-        "Interception", "Logging", "Calls/Bodies", "Calls", "Identity", "Requests/Links", "Requests", "Api",
+        "Interception", "Logging", "Calls/Bodies", "Calls", "Calls/Headers", "Calls/Rewrites", "Calls/Agents", "Calls/Sites",
+        "Identity", "Requests/Links", "Requests", "Api",
         "Health", "Dashboard", "Membership", "Pinging",
         "Tracing/Export",
 
@@ -129,7 +130,8 @@ public sealed class ArchitectureTests
     [Theory]
     [InlineData(
         "Calls.UpstreamPool.AcquireAsync",
-        "Calls/LocalServiceClient Calls/Places Replication/Instance/Sending/PooledReplicaService Tracing/Export/Collector")]
+        "Calls/Sites/LocalServiceClient Calls/Sites/SiteClient "
+        + "Replication/Instance/Sending/PooledReplicaService Tracing/Export/Collector")]
     [InlineData("Replication.Instance.Sending.IReplicaService.SendAsync", "Replication/Instance/Sending/InstanceClient")]
     [InlineData("Replication.Instance.Sending.IReplicaService.ReadAsync", "Replication/Instance/Sending/InstanceClient")]
     public void No_service_is_called_without_a_principal(string method, string callers) =>

@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.Json;
-using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Headers;
 using Cheops.Agent.Cli;
 using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Cli.Running;

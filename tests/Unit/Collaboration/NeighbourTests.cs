@@ -1,4 +1,4 @@
-using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Headers;
 using Cheops.Proto.Http;
 using Cheops.Tests.Fuzz.Http;
 using Cheops.Tests.Unit.Http;

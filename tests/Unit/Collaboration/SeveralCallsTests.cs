@@ -1,5 +1,6 @@
 using System.Text;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Planning;
@@ -39,7 +40,7 @@ public sealed class SeveralCallsTests : IAsyncLifetime
             };
         }
 
-        _sites["Site1"].HandleBy(places => new AskingAll(places, new Question("/v1/orders?limit=10"u8.ToArray())));
+        _sites["Site1"].HandleBy(siteClient => new AskingAll(siteClient, new Question("/v1/orders?limit=10"u8.ToArray())));
         var answer = await _sites["Site1"].AskAsync("shop", "POST", "/v1/orders", "X-Auth-Token: secret\r\nIf-Match: \"1\"\r\nContent-Type: text/plain\r\nAccept: text/plain\r\n", "the client's body");
 
         Assert.Equal("[Site1][Site2][Site3] the client's body", answer.Body);
@@ -60,7 +61,7 @@ public sealed class SeveralCallsTests : IAsyncLifetime
             await Task.Delay(Timeout.Infinite);
             return null;
         };
-        _sites["Site1"].HandleBy(places => new AskingAll(places, new Question("/v1/orders"u8.ToArray()) { TimeMaxMs = 5_000 }));
+        _sites["Site1"].HandleBy(siteClient => new AskingAll(siteClient, new Question("/v1/orders"u8.ToArray()) { TimeMaxMs = 5_000 }));
         var answer = await _sites.WithTimeAsync(_sites["Site1"].AskAsync("shop", "GET", "/v1/orders"));
         Assert.Equal("[Site1][Site3] ", answer.Body);
     }
@@ -80,9 +81,9 @@ public sealed class SeveralCallsTests : IAsyncLifetime
         }
 
         var asking = new TaskCompletionSource<AskingAll>();
-        _sites["Site1"].HandleBy(places =>
+        _sites["Site1"].HandleBy(siteClient =>
         {
-            var handler = new AskingAll(places, new Question("/v1/orders"u8.ToArray()));
+            var handler = new AskingAll(siteClient, new Question("/v1/orders"u8.ToArray()));
             asking.SetResult(handler);
             return handler;
         });
@@ -97,7 +98,7 @@ public sealed class SeveralCallsTests : IAsyncLifetime
     public async Task An_answer_that_is_left_unread_does_not_keep_another_from_being_relayed()
     {
         foreach (var name in Names) _sites[name].Services["shop"] = one => Task.FromResult<string?>(Answer(200, $"{name}: {one.FirstLine} {one.Content}"));
-        _sites["Site1"].HandleBy(places => new Relaying(places));
+        _sites["Site1"].HandleBy(siteClient => new Relaying(siteClient));
         var answer = await _sites["Site1"].AskAsync("shop", "POST", "/v1/orders", body: "order");
         Assert.Equal("Site2: POST /v1/orders HTTP/1.1 order", answer.Body);
         Assert.Equal("Site2", answer.Field("Cheops-Site"));
@@ -111,13 +112,13 @@ public sealed class SeveralCallsTests : IAsyncLifetime
             Profile = ProfileLoader.Combine([], out _).For(exchange.Origin.Service)
         };
 
-    private sealed class AskingAll(Places places, Question question) : IExchangeHandler
+    private sealed class AskingAll(SiteClient siteClient, Question question) : IExchangeHandler
     {
         public TaskCompletionSource<Call[]> Ended { get; } = new();
 
         public async ValueTask HandleAsync(Exchange exchange)
         {
-            var calls = await Task.WhenAll(Names.Select(name => places.AskAsync(RequestOf(exchange), name, question).AsTask()));
+            var calls = await Task.WhenAll(Names.Select(name => siteClient.AskAsync(RequestOf(exchange), name, question).AsTask()));
             Ended.SetResult(calls);
             if (exchange.ClientGone) return;
             var answer = new StringBuilder();
@@ -132,13 +133,13 @@ public sealed class SeveralCallsTests : IAsyncLifetime
         }
     }
 
-    private sealed class Relaying(Places places) : IExchangeHandler
+    private sealed class Relaying(SiteClient siteClient) : IExchangeHandler
     {
         public async ValueTask HandleAsync(Exchange exchange)
         {
             var request = RequestOf(exchange);
-            var unread = await places.AskAsync(request, "Site1", new Question("/v1/orders/1"u8.ToArray()));
-            var call = await places.TryAsync(request, "Site2");
+            var unread = await siteClient.AskAsync(request, "Site1", new Question("/v1/orders/1"u8.ToArray()));
+            var call = await siteClient.TryAsync(request, "Site2");
             Assert.Equal(AttemptOutcome.Answered(200), unread.Outcome);
             await call.AnswerClientAsync();
             unread.Release();

@@ -4,6 +4,7 @@ using System.Globalization;
 using System.Text;
 using Cheops.Agent.Applications;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Health;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Identity;
@@ -212,8 +213,9 @@ internal sealed class SimulatedSites : IAsyncDisposable
         }
 
         /// <summary>From now on its clients' requests are carried out by something else, which makes calls as the handler does.</summary>
-        public void HandleBy(Func<Places, IExchangeHandler> make) =>
-            _handler = make(new Places(Name, _parts.Services, this, _parts.Workflows, _parts.Calls, ids: null, new Lending(_parts.Loans)));
+        public void HandleBy(Func<SiteClient, IExchangeHandler> make) =>
+            _handler = make(
+                new SiteClient(Name, _parts.Services, this, _parts.Workflows, _parts.Calls, ids: null, new Lending(_parts.Loans)));
 
         /// <summary>What is kept of resources that sites know of each other.</summary>
         public SmallFiles KnownFiles { get; } = new(null);

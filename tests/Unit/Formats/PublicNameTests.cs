@@ -4,7 +4,7 @@ using System.Reflection.Metadata.Ecma335;
 using System.Reflection.PortableExecutable;
 using System.Text;
 using Cheops.Agent.Api;
-using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Health;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Mesh;

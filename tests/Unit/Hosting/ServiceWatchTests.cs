@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Applications;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Transport;
 using Cheops.Proto;

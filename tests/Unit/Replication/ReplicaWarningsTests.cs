@@ -1,5 +1,5 @@
 using System.Text;
-using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Headers;
 using Cheops.Agent.Translation.Json;
 using Cheops.Proto;
 

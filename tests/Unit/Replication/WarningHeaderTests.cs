@@ -1,4 +1,4 @@
-using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Headers;
 
 namespace Cheops.Tests.Unit.Replication;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
-using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Agents;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Consensus.Groups;

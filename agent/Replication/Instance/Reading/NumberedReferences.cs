@@ -1,5 +1,5 @@
 using System.Text;
-using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Rewrites;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Bodies;

@@ -1,5 +1,7 @@
 using System.Collections.Frozen;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Headers;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Support;
 using Cheops.Proto;

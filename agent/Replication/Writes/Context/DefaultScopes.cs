@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Headers;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
@@ -20,7 +22,7 @@ namespace Cheops.Agent.Replication.Writes.Context;
 internal sealed class DefaultScopes(
     string site,
     Func<string, ImmutableArray<DefaultScope>> scopesOf,
-    Places places,
+    SiteClient siteClient,
     TokenUsers tokens,
     SocketOwner socketOwner,
     RequestPlanner planner)
@@ -80,7 +82,7 @@ internal sealed class DefaultScopes(
     {
         if (request.Exchange.Request.Method == HttpMethod.Post) return false;
         var asClient = request with { User = UserFinder.OfCertificate(request.Exchange, request.Profile) };
-        var call = await places.AskAsync(asClient, site, new Question(request.Exchange.Path.ToArray()));
+        var call = await siteClient.AskAsync(asClient, site, new Question(request.Exchange.Path.ToArray()));
         var isMissing = call is { HasAnswer: true, Outcome.Status: 404 };
         call.Release();
         return !isMissing;

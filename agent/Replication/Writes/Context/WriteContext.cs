@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Headers;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Replication.Bodies;
@@ -53,7 +55,7 @@ internal sealed class WriteContext(PlannedRequest request, AllPlan plan, Operato
     public ResponseSpools? Spools { get; set; }
 
     /// <summary>Asks sites on the client's behalf; null for a write that is only a part of the client's request.</summary>
-    public Places? Places { get; set; }
+    public SiteClient? SiteClient { get; set; }
 
     public AllPlan Plan { get; private set; } = plan;
 

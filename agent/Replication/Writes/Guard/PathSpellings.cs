@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Text;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Headers;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Translation.Resources;

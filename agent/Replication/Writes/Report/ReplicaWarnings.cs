@@ -1,5 +1,5 @@
 using System.Globalization;
-using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Headers;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Json;

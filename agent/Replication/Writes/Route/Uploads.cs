@@ -23,7 +23,7 @@ internal sealed class Uploads(VerbatimParts parts, IWriteStep openGroup) : IWrit
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
         var (request, site, kind) = (write.Request, parts.Context.Site, write.Shape.Resource.Upload!.Of);
-        var call = await parts.Places.TryAsync(request, site);
+        var call = await parts.SiteClient.TryAsync(request, site);
         if (!call.HasAnswer) return call.Problem ?? throw new IOException("the client is gone");
         BufferedResponse response;
         try

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
@@ -22,7 +23,7 @@ internal sealed record SiteContent(string Site, int Status, string Hash = "")
 /// <summary>
 /// Asks sites what they have at a path, as the client of a request. The index is no substitute: services collect garbage past the agent.
 /// </summary>
-internal sealed class SiteContents(ReplicationContext context, Places places)
+internal sealed class SiteContents(ReplicationContext context, SiteClient siteClient)
 {
     private static readonly CallLimits Limits = new(Bounds.VerbatimSizeMax, Timeouts.ProbeMs);
 
@@ -40,7 +41,7 @@ internal sealed class SiteContents(ReplicationContext context, Places places)
             IsHead = !withHash,
             TimeMaxMs = isOwn ? Bounds.ResponseTimeMaxMs : Timeouts.ProbeMs,
         };
-        var call = await places.AskAsync(request with { Replicate = false }, site, question);
+        var call = await siteClient.AskAsync(request with { Replicate = false }, site, question);
         var status = call.Outcome.Status;
         if (!withHash || status != 200)
         {

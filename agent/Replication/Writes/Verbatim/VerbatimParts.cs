@@ -1,5 +1,6 @@
 using System.Text;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Index;
@@ -20,9 +21,9 @@ internal sealed record VerbatimParts(
     LocalInstance Instance,
     SealedCredentials Credentials,
     BlobStore Blobs,
-    Places Places)
+    SiteClient SiteClient)
 {
-    public SiteContents Contents { get; } = new(Context, Places);
+    public SiteContents Contents { get; } = new(Context, SiteClient);
 
     /// <summary>The verbatim resource that a URL or a path names; null when it names none of that kind.</summary>
     public static ReplicantKey? KeyAt(in PlannedRequest request, string url, string kind)

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Text;
 using Cheops.Agent.Calls.Bodies;
+using Cheops.Agent.Calls.Headers;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Translation.Ids;
@@ -8,7 +9,7 @@ using Cheops.Proto;
 using Cheops.Proto.Http;
 using Cheops.Proto.Operations;
 
-namespace Cheops.Agent.Calls;
+namespace Cheops.Agent.Calls.Rewrites;
 
 /// <summary>The ids of this site's replicas, and what of their paths only replication knows.</summary>
 internal interface IReplicaIds : IIdMap
@@ -41,7 +42,10 @@ internal sealed class IdTranslation(IReplicaIds ids)
     /// <summary>Whether anything that a service gets or answers may have to be translated; false is certain.</summary>
     public bool IsNeeded(ServiceProfile profile, string name) => ids.HasAnyFor(profile, name);
 
-    /// <summary>The meta-id of what has an id here, beside a replicant of the same collection; null when it is none's that differs.</summary>
+    /// <summary>
+    /// The meta-id of what has an id here, beside a replicant of the same collection;
+    /// null when it is none's that differs.
+    /// </summary>
     public string? MetaIdOf(ReplicantKey beside, string resource, string localId) =>
         ids.TryToMeta(beside.Service, ids.ResourceOf(beside, resource, localId), Encoding.UTF8.GetBytes(localId), out var metaId)
             ? metaId
@@ -67,9 +71,11 @@ internal sealed class IdTranslation(IReplicaIds ids)
         var (local, isPost) = (ToLocal(target, service), head.MethodBytes.SequenceEqual("POST"u8));
 
         // A service here was given local ids, and goes on with them: whoever asks by these is answered in the same.
-        var isOfService = exchange.Origin.Link is null && ReferenceEquals(local, target) && new HeadFields(head).HasAny(service.Correlation.Match);
+        var isOfService = exchange.Origin.Link is null && ReferenceEquals(local, target)
+            && new HeadFields(head).HasAny(service.Correlation.Match);
         var rewriting = new Rewriting(local, request.OpenBody, head.ContentLength, isOfService ? static (_, _, _) => null : ToMeta);
-        if (request.Question is not null || !IsJson(head) || head.Framing == BodyFraming.None || !New(Direction.ToLocal).IsNeeded) return rewriting;
+        if (request.Question is not null || !IsJson(head) || head.Framing == BodyFraming.None || !New(Direction.ToLocal).IsNeeded)
+            return rewriting;
 
         // A small one keeps a length, which not every service can do without.
         if (head.Framing != BodyFraming.Length || head.ContentLength > Bounds.BodyMemorySizeMax)
@@ -133,7 +139,8 @@ internal sealed class IdTranslation(IReplicaIds ids)
     }
 
     /// <summary>Translates a body that is in memory.</summary>
-    public ReadOnlyMemory<byte> Translate(ReadOnlyMemory<byte> body, string target, ServiceProfile profile, string name, Direction direction) =>
+    public ReadOnlyMemory<byte> Translate(
+        ReadOnlyMemory<byte> body, string target, ServiceProfile profile, string name, Direction direction) =>
         !body.IsEmpty && TranslatorFor(target, profile, name, direction) is { } translator ? Translate(body, translator) : body;
 
     /// <summary>Translates a target.</summary>
@@ -208,7 +215,8 @@ internal sealed class IdTranslation(IReplicaIds ids)
         {
             if (!lines[i].StartsWith(Name, StringComparison.OrdinalIgnoreCase)) continue;
             var output = new ArrayBufferWriter<byte>(256);
-            if (new TargetTranslator(service, Direction.ToMeta, ids).TryTranslate(Encoding.Latin1.GetBytes(lines[i][Name.Length..]), output))
+            if (new TargetTranslator(service, Direction.ToMeta, ids)
+                .TryTranslate(Encoding.Latin1.GetBytes(lines[i][Name.Length..]), output))
                 lines[i] = Name + Encoding.Latin1.GetString(output.WrittenSpan);
         }
 
@@ -216,5 +224,6 @@ internal sealed class IdTranslation(IReplicaIds ids)
     }
 
     private static bool IsJson(MessageHead head) =>
-        head.TryGet(KnownField.ContentType, out var type) && head.Value(type).IndexOf("json"u8) >= 0 && !head.TryGet("content-encoding"u8, out _);
+        head.TryGet(KnownField.ContentType, out var type) && head.Value(type).IndexOf("json"u8) >= 0
+        && !head.TryGet("content-encoding"u8, out _);
 }

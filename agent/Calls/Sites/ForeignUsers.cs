@@ -4,7 +4,7 @@ using Cheops.Agent.Support;
 using Cheops.Proto.Operations;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
-namespace Cheops.Agent.Calls;
+namespace Cheops.Agent.Calls.Sites;
 
 /// <summary>
 /// Names the users of other sites for a service with <c>CHEOPS_FOREIGN_USERS=prefixed</c>. The prefix has the site where the request

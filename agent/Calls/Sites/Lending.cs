@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
+using Cheops.Agent.Calls.Headers;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Workflows;
@@ -7,7 +8,7 @@ using Cheops.Proto;
 using Cheops.Proto.Http;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
-namespace Cheops.Agent.Calls;
+namespace Cheops.Agent.Calls.Sites;
 
 /// <summary>
 /// Sees at the calls that are made which things come to be here with something of another site: 1. a service that answers a scoped

@@ -3,7 +3,7 @@ using Cheops.Agent.Applications;
 using Cheops.Proto;
 using Cheops.Proto.Http;
 
-namespace Cheops.Agent.Calls;
+namespace Cheops.Agent.Calls.Sites;
 
 /// <summary>The agent's own small requests to service instances of this site, over their pools.</summary>
 internal sealed class LocalServiceClient(string site, FrozenDictionary<string, LocalService> services) : IServiceClient

@@ -1,4 +1,4 @@
-namespace Cheops.Agent.Calls;
+namespace Cheops.Agent.Calls.Sites;
 
 /// <summary>Sees what an instance here answers to a request, before its client does.</summary>
 internal interface ISeesAnswers
@@ -7,10 +7,9 @@ internal interface ISeesAnswers
     bool Concerns(in PlannedRequest request, int status);
 
     /// <summary>Sees one. The client waits.</summary>
-    /// <param name="places">Where more can be asked, as the same user.</param>
     /// <param name="request">The request.</param>
     /// <param name="status">The status of the answer.</param>
-    ValueTask SeeAsync(Places places, PlannedRequest request, int status);
+    ValueTask SeeAsync(SiteClient siteClient, PlannedRequest request, int status);
 
     /// <summary>Sees the status with which another site's service has responded to a request or question. Never blocks.</summary>
     void SeeOf(string there, in PlannedRequest request, int status);

@@ -6,7 +6,7 @@ using Cheops.Agent.Tracing;
 using Cheops.Agent.Workflows;
 using Cheops.Proto.Http;
 
-namespace Cheops.Agent.Calls;
+namespace Cheops.Agent.Calls.Headers;
 
 /// <summary>Prepares the head that goes to a service instance or to another site's agent.</summary>
 /// <param name="passages">Notes where requests went.</param>
@@ -16,8 +16,9 @@ internal sealed class HeadPreparation(Passages passages)
 
     private static readonly byte[][] OfTheBody =
     [
-        AcceptEncoding, [.. "Accept"u8], [.. "Content-Encoding"u8], [.. "Content-MD5"u8], [.. "Content-Range"u8], [.. "Digest"u8], [.. "Content-Digest"u8],
-        [.. "If-Match"u8], [.. "If-None-Match"u8], [.. "If-Modified-Since"u8], [.. "If-Unmodified-Since"u8], [.. "If-Range"u8], [.. "Range"u8],
+        AcceptEncoding, [.. "Accept"u8], [.. "Content-Encoding"u8], [.. "Content-MD5"u8], [.. "Content-Range"u8], [.. "Digest"u8],
+        [.. "Content-Digest"u8], [.. "If-Match"u8], [.. "If-None-Match"u8], [.. "If-Modified-Since"u8], [.. "If-Unmodified-Since"u8],
+        [.. "If-Range"u8], [.. "Range"u8],
     ];
 
     /// <summary>Sets the edits of one call.</summary>

@@ -1,6 +1,8 @@
 using System.Collections.Frozen;
 using System.Runtime.CompilerServices;
 using System.Text;
+using Cheops.Agent.Calls.Headers;
+using Cheops.Agent.Calls.Rewrites;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
@@ -15,9 +17,9 @@ using Cheops.Proto.Problems;
 using Cheops.Proto.Scopes;
 using Cheops.Store;
 
-namespace Cheops.Agent.Calls;
+namespace Cheops.Agent.Calls.Sites;
 
-/// <summary>Makes calls to the two kinds of places where a request can be carried out: the instance here, and other sites.</summary>
+/// <summary>Sends a client's request to a site: to the service's instance here, or to another site's agent.</summary>
 /// <param name="site">This site.</param>
 /// <param name="services">Its service instances.</param>
 /// <param name="mesh">The links.</param>
@@ -25,8 +27,9 @@ namespace Cheops.Agent.Calls;
 /// <param name="counters">Counts what is sent.</param>
 /// <param name="ids">Translates ids for the instances here; null at an agent that does not replicate.</param>
 /// <param name="lending">Remembers what is made here with something of another site.</param>
-internal sealed class Places(
-    string site, FrozenDictionary<string, LocalService> services, IMesh mesh, WorkflowTable workflows, CallCounters counters, IdTranslation? ids, Lending lending)
+internal sealed class SiteClient(
+    string site, FrozenDictionary<string, LocalService> services, IMesh mesh, WorkflowTable workflows, CallCounters counters,
+    IdTranslation? ids, Lending lending)
 {
     private readonly HeadPreparation _preparation = new(new Passages(site, services.Keys));
 
@@ -57,7 +60,7 @@ internal sealed class Places(
     /// <summary>Names the users of other sites.</summary>
     public ForeignUsers Users { get; init; } = new(site, mesh, signer: null);
 
-    /// <summary>Sends a request to one place and reads its answer up to the head. Whoever calls releases the call.</summary>
+    /// <summary>Sends a request to one site and reads its answer up to the head. Whoever calls releases the call.</summary>
     /// <param name="request">The request.</param>
     /// <param name="at">The site.</param>
     public ValueTask<Call> TryAsync(in PlannedRequest request, string at) =>
@@ -131,17 +134,19 @@ internal sealed class Places(
 
     private ValueTask<Call> TryStrongAsync(in PlannedRequest request) => new(Strong!.TryAsync(this, request with { IsStrong = false }));
 
-    /// <summary>Asks one place something on behalf of the client: any number at once, beside each other.</summary>
+    /// <summary>Asks one site something on behalf of the client: any number at once, beside each other.</summary>
     /// <param name="request">The client's request.</param>
     /// <param name="at">The site.</param>
     /// <param name="question">What is asked.</param>
-    public ValueTask<Call> AskAsync(in PlannedRequest request, string at, Question question) => TryAsync(request with { Question = question }, at);
+    public ValueTask<Call> AskAsync(in PlannedRequest request, string at, Question question) =>
+        TryAsync(request with { Question = question }, at);
 
     [AsyncMethodBuilder(typeof(ReusedMethodBuilder<>))]
     private async ValueTask<Call> TryHereAsync(PlannedRequest request)
     {
         var exchange = request.Exchange;
-        if (!services.TryGetValue(request.Service, out var service)) return new Call(exchange, CallProblems.UnknownService(site, request.Service));
+        if (!services.TryGetValue(request.Service, out var service))
+            return new Call(exchange, CallProblems.UnknownService(site, request.Service));
         using var visit = request.Workflow is null ? default : workflows.Visit(request.Workflow, service.Name);
         if (request.Workflow is not null) Lending.Borrow(request.Workflow, lending.OfChanged(exchange, service.Name, request.Profile));
         var asFrontProxy = request.User is not null && request.Profile.Identity == IdentityRule.FrontProxy;
@@ -197,7 +202,8 @@ internal sealed class Places(
                 }
 
                 call.Answered(AttemptOutcome.Answered(connection.Answer.Status));
-                if (Sees is not null && request.Question is null && Sees.Concerns(request, call.Outcome.Status)) await Sees.SeeAsync(this, request, call.Outcome.Status);
+                if (Sees is not null && request.Question is null && Sees.Concerns(request, call.Outcome.Status))
+                    await Sees.SeeAsync(this, request, call.Outcome.Status);
                 return call;
             }
 
@@ -294,7 +300,8 @@ internal sealed class Places(
         return connection.Call;
     }
 
-    private static Call Conclude(Call call, CallFailure failure, string service) => failure == CallFailure.None ? call.Answered(OutcomeOf(call.Answer)) : call.Failed(failure, service);
+    private static Call Conclude(Call call, CallFailure failure, string service) =>
+        failure == CallFailure.None ? call.Answered(OutcomeOf(call.Answer)) : call.Failed(failure, service);
 
     private StreamOpening OpeningOf(in PlannedRequest request, string there, SiteStatus? known) => new()
     {

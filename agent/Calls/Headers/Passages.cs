@@ -2,7 +2,7 @@ using System.Collections.Frozen;
 using System.Text;
 using Cheops.Proto.Http;
 
-namespace Cheops.Agent.Calls;
+namespace Cheops.Agent.Calls.Headers;
 
 /// <summary>
 /// Notes in <c>Via</c> to which of this site's services a request went, and tells one that comes back to the same. That it passes
@@ -13,7 +13,8 @@ namespace Cheops.Agent.Calls;
 internal sealed class Passages(string site, IEnumerable<string> services)
 {
     private readonly byte[] _site = Encoding.ASCII.GetBytes($"1.1 {site}");
-    private readonly FrozenDictionary<string, byte[]> _entries = services.ToFrozenDictionary(service => service, service => Encoding.ASCII.GetBytes($"1.1 {site} ({service})"));
+    private readonly FrozenDictionary<string, byte[]> _entries =
+        services.ToFrozenDictionary(service => service, service => Encoding.ASCII.GetBytes($"1.1 {site} ({service})"));
 
     /// <summary>The element of <c>Via</c> that tells of a request for a service. Of an only service the site's name tells enough.</summary>
     public byte[] EntryOf(string service) => _entries.Count > 1 && _entries.TryGetValue(service, out var entry) ? entry : _site;
@@ -42,5 +43,6 @@ internal sealed class Passages(string site, IEnumerable<string> services)
     }
 
     private static bool IsOf(ReadOnlySpan<byte> rest, string service) =>
-        rest.Length >= service.Length + 2 && rest[0] == '(' && rest[service.Length + 1] == ')' && Ascii.Equals(rest.Slice(1, service.Length), service);
+        rest.Length >= service.Length + 2 && rest[0] == '(' && rest[service.Length + 1] == ')'
+        && Ascii.Equals(rest.Slice(1, service.Length), service);
 }

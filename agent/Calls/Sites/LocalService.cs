@@ -1,7 +1,7 @@
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
 
-namespace Cheops.Agent.Calls;
+namespace Cheops.Agent.Calls.Sites;
 
 /// <summary>A service's instance at this site.</summary>
 /// <param name="Name">The service's name.</param>

@@ -1,7 +1,7 @@
 using System.Text;
 using Cheops.Proto;
 
-namespace Cheops.Agent.Calls;
+namespace Cheops.Agent.Calls.Headers;
 
 /// <summary>Writes the value of a <c>Warning</c> header with code 299 (RFC 7234 5.5). kubectl and others show its text.</summary>
 internal static class WarningHeader

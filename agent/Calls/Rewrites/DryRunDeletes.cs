@@ -7,7 +7,7 @@ using Cheops.Proto;
 using Cheops.Proto.Http;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
-namespace Cheops.Agent.Calls;
+namespace Cheops.Agent.Calls.Rewrites;
 
 /// <summary>
 /// Protects a DELETE whose query asks for a dry run and which has a body. Some services, such as Kubernetes, ignore the query then, and

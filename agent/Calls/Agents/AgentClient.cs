@@ -5,7 +5,7 @@ using Cheops.Agent.Transport;
 using Cheops.Proto;
 using Cheops.Proto.Http;
 
-namespace Cheops.Agent.Calls;
+namespace Cheops.Agent.Calls.Agents;
 
 /// <summary>Calls one <see cref="IAgentService"/> at other sites. Each call is one HTTP exchange on a stream of the site's link.</summary>
 /// <remarks>

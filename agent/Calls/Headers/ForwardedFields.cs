@@ -4,7 +4,7 @@ using Cheops.Agent.Interception;
 using Cheops.Agent.Settings;
 using Cheops.Proto.Http;
 
-namespace Cheops.Agent.Calls;
+namespace Cheops.Agent.Calls.Headers;
 
 /// <summary>
 /// Tells a service how its client reached it, so that its links and redirects lead back: what a proxy before the agent says of that,
@@ -28,20 +28,25 @@ internal static class ForwardedFields
         {
             edits.Removed |= KnownField.XForwardedFor.Bit();
             edits.Added.AddJoined(head, KnownField.XForwardedFor, "X-Forwarded-For"u8, origin.ClientAddressBytes);
-            if (origin.Proxies is not null && head.Has(KnownField.Forwarded)) edits.Added.AddJoined(head, KnownField.Forwarded, "Forwarded"u8, NodeOf(origin.ClientAddress));
+            if (origin.Proxies is not null && head.Has(KnownField.Forwarded))
+                edits.Added.AddJoined(head, KnownField.Forwarded, "Forwarded"u8, NodeOf(origin.ClientAddress));
         }
 
         if (prefix is not null) edits.Removed |= KnownField.XForwardedPrefix.Bit();
         AddAddress(exchange, edits.Added, prefix);
     }
 
-    /// <summary>Adds the fields that tell of the address which the client uses: its scheme, host and port, and a prefix that was taken off.</summary>
+    /// <summary>
+    /// Adds the fields that tell of the address which the client uses: its scheme, host and port, and a prefix that
+    /// was taken off.
+    /// </summary>
     public static void AddAddress(Exchange exchange, FieldLines lines, string? prefix)
     {
         var head = exchange.Request;
         var proxies = exchange.Origin.Proxies;
         var isTold = IsTold(exchange);
-        if (isTold && (head.Has(KnownField.XForwardedProto) || head.Has(KnownField.XForwardedHost) || head.Has(KnownField.XForwardedPort) || head.Has(KnownField.Forwarded)))
+        if (isTold && (head.Has(KnownField.XForwardedProto) || head.Has(KnownField.XForwardedHost)
+            || head.Has(KnownField.XForwardedPort) || head.Has(KnownField.Forwarded)))
         {
             AddTold(exchange, lines, proxies);
         }
@@ -54,17 +59,23 @@ internal static class ForwardedFields
         if (prefix is null) return;
 
         // The proxy took its own off before the agent saw the path.
-        var before = isTold && head.TryGet(KnownField.XForwardedPrefix, out var line) ? Encoding.Latin1.GetString(head.Value(line)).TrimEnd('/') : "";
+        var before = isTold && head.TryGet(KnownField.XForwardedPrefix, out var line)
+            ? Encoding.Latin1.GetString(head.Value(line)).TrimEnd('/')
+            : "";
         lines.Add("X-Forwarded-Prefix"u8, before + prefix);
     }
 
-    /// <summary>The fields that <see cref="Set"/> gives a service, but for the client's own address: what is kept of a request to be sent later.</summary>
+    /// <summary>
+    /// The fields that <see cref="Set"/> gives a service, but for the client's own address: what is kept of a request
+    /// to be sent later.
+    /// </summary>
     public static FieldLines Kept(Exchange exchange, string? prefix)
     {
         var lines = new FieldLines();
         var head = exchange.Request;
         AddAddress(exchange, lines, prefix);
-        if (prefix is null && IsTold(exchange) && head.TryGet(KnownField.XForwardedPrefix, out var line)) lines.Add("X-Forwarded-Prefix"u8, head.Value(line));
+        if (prefix is null && IsTold(exchange) && head.TryGet(KnownField.XForwardedPrefix, out var line))
+            lines.Add("X-Forwarded-Prefix"u8, head.Value(line));
         return lines;
     }
 
@@ -92,5 +103,6 @@ internal static class ForwardedFields
         return elements[at] with { Proto = elements[at].Proto.ToLowerInvariant() };
     }
 
-    private static byte[] NodeOf(string address) => Encoding.ASCII.GetBytes(address.Contains(':', StringComparison.Ordinal) ? $"for=\"[{address}]\"" : $"for={address}");
+    private static byte[] NodeOf(string address) =>
+        Encoding.ASCII.GetBytes(address.Contains(':', StringComparison.Ordinal) ? $"for=\"[{address}]\"" : $"for={address}");
 }

@@ -4,7 +4,7 @@ using Cheops.Agent.Interception;
 using Cheops.Agent.Support;
 using Cheops.Proto;
 
-namespace Cheops.Agent.Calls;
+namespace Cheops.Agent.Calls.Agents;
 
 /// <summary>A call from another site's agent.</summary>
 /// <param name="Site">The calling site, as its link proves it.</param>

@@ -1,6 +1,6 @@
 using Cheops.Agent.Interception;
 
-namespace Cheops.Agent.Calls;
+namespace Cheops.Agent.Calls.Agents;
 
 /// <summary>Something that agents offer each other over links: found by its name, which no application's service can have.</summary>
 internal interface IAgentService

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Planning;
 
-namespace Cheops.Agent.Calls;
+namespace Cheops.Agent.Calls.Sites;
 
 /// <summary>What calls came to, for metrics and for <c>fastest</c>.</summary>
 /// <param name="time">The clock.</param>
@@ -15,11 +15,14 @@ internal sealed class CallCounters(TimeProvider time)
 
     /// <summary>What was sent to a service: its instance here when <paramref name="peer"/> is empty, else that of another site.</summary>
     public SendingCounters Sent(string service, string peer) =>
-        _sendings.TryGetValue((service, peer), out var known) ? known : _sendings.GetOrAdd((service, peer), static (_, clock) => new SendingCounters(clock), time);
+        _sendings.TryGetValue((service, peer), out var known)
+            ? known
+            : _sendings.GetOrAdd((service, peer), static (_, clock) => new SendingCounters(clock), time);
 
     /// <summary>All that were ever sent to, in the order of their names. Bounded by the services and sites there are.</summary>
     public IEnumerable<(string Service, string Peer, SendingCounters Counters)> All =>
-        _sendings.OrderBy(pair => pair.Key.Service, StringComparer.Ordinal).ThenBy(pair => pair.Key.Peer, StringComparer.Ordinal).Select(pair => (pair.Key.Service, pair.Key.Peer, pair.Value));
+        _sendings.OrderBy(pair => pair.Key.Service, StringComparer.Ordinal).ThenBy(pair => pair.Key.Peer, StringComparer.Ordinal)
+            .Select(pair => (pair.Key.Service, pair.Key.Peer, pair.Value));
 }
 
 /// <summary>Requests sent to one place, and how long their answers' heads took.</summary>

@@ -1,4 +1,4 @@
-namespace Cheops.Agent.Calls;
+namespace Cheops.Agent.Calls.Sites;
 
 /// <summary>Signs as this site, and checks the signatures of all sites.</summary>
 internal interface ISiteSigner

@@ -3,7 +3,7 @@ using System.Text;
 using Cheops.Agent.Workflows;
 using Cheops.Proto.Http;
 
-namespace Cheops.Agent.Calls;
+namespace Cheops.Agent.Calls.Headers;
 
 /// <summary>A head's fields as workflows look at them.</summary>
 internal readonly ref struct HeadFields(MessageHead head) : IFieldSource
