@@ -82,9 +82,6 @@ public sealed class GroupHost : IGroupHost
     /// <summary>Messages that this host has sent.</summary>
     public long MessagesSent => _site.Post.Sent;
 
-    /// <summary>Messages of other sites that were not understood.</summary>
-    public long MessagesDropped => _site.Post.Dropped;
-
     /// <inheritdoc/>
     public bool IsRoomShort => _reclaimer.IsRoomShort;
 

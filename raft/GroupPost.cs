@@ -17,7 +17,6 @@ internal sealed class GroupPost : IDisposable
     private readonly ConcurrentDictionary<ulong, Question> _questions = new();
     private readonly ConcurrentDictionary<string, FragmentAssembly> _assemblies = new(StringComparer.Ordinal);
     private long _number;
-    private long _dropped;
     private long _sent;
 
     /// <summary>Begins to take messages.</summary>
@@ -35,9 +34,6 @@ internal sealed class GroupPost : IDisposable
 
     /// <summary>Takes what is no answer, and has a body of its own.</summary>
     public Action<string, GroupMessage>? Asked { get; set; }
-
-    /// <summary>Messages that were not understood.</summary>
-    public long Dropped => Volatile.Read(ref _dropped);
 
     /// <summary>Messages sent.</summary>
     public long Sent => Volatile.Read(ref _sent);
@@ -153,12 +149,8 @@ internal sealed class GroupPost : IDisposable
         foreach (var question in _questions.Values) question.Answer.TrySetException(new IOException("the host of the groups is closing"));
     }
 
-    private bool TryRead(ReadOnlySpan<byte> message, out GroupFrame frame)
-    {
-        if (GroupFrame.Read(message, out frame) == GroupFrameStatus.Understood) return true;
-        Interlocked.Increment(ref _dropped);
-        return false;
-    }
+    private static bool TryRead(ReadOnlySpan<byte> message, out GroupFrame frame) =>
+        GroupFrame.Read(message, out frame) == GroupFrameStatus.Understood;
 
     private void TakeAnswer(string site, GroupMessage answer)
     {

@@ -100,9 +100,6 @@ internal sealed class ReplicationStores : IAsyncDisposable
         IGroupTransport transport, Func<GroupFounding, IGroupMachine> machines, TimeProvider time, bool isCopy) =>
         new(new GroupHost(_log, _groups, transport, machines, _retention, time, Random.Shared, isCopy: isCopy));
 
-    /// <summary>Bytes that the log takes on disk.</summary>
-    public long LogDiskBytes => _log.DiskBytes;
-
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {

@@ -100,8 +100,14 @@ internal sealed class ProfileObject
             texts.Add(choice);
         }
 
-        Mistake(path, $"'{text}' is not one of {string.Join(", ", texts)}{NearestName.Hint(text, texts)}");
+        CheckChoice(text, path, texts);
         return otherwise;
+    }
+
+    public void CheckChoice(string text, string path, params List<string> choices)
+    {
+        if (!choices.Contains(text))
+            Mistake(path, $"'{text}' is not one of {string.Join(", ", choices)}{NearestName.Hint(text, choices)}");
     }
 
     /// <summary>A list of things that are each written as a text; what cannot be read is a mistake.</summary>

@@ -293,10 +293,6 @@ public sealed record ResourceProfile
 
     /// <summary>Kinds of operation beyond create, update and delete, and marks on requests.</summary>
     public ImmutableArray<OperationProfile> Operations { get; init; } = [];
-
-    /// <summary>How two operations made apart are merged, for each ordered pair of kinds.</summary>
-    public IReadOnlyDictionary<(string First, string Second), Resolution> Resolution { get; init; } =
-        new Dictionary<(string First, string Second), Resolution>();
 }
 
 /// <summary>A kind of resource that another service is asked to make, and that belongs to its site.</summary>
@@ -409,7 +405,7 @@ public enum Dependency
 }
 
 /// <summary>A kind of operation: which requests are of it, and whether they may be repeated.</summary>
-/// <param name="Kind">Its name, also in <see cref="ResourceProfile.Resolution"/>.</param>
+/// <param name="Kind">Its name in the profile.</param>
 /// <param name="Method">The method.</param>
 /// <param name="Action">The path below the item with its leading slash; empty for the item itself.</param>
 /// <param name="ContentTypes">Media types in lower case without parameters; empty for any.</param>
@@ -427,19 +423,4 @@ public sealed record OperationProfile(string Kind, string Method, string Action,
 
     /// <summary>The kinds that every resource has.</summary>
     public static ImmutableArray<string> BasicKinds { get; } = ["create", "update", "delete"];
-}
-
-/// <summary>How an ordered pair of operations that were made apart is merged.</summary>
-public enum Resolution
-{
-    /// <summary>Both, in any order.</summary>
-    Both,
-    /// <summary>Only the first of the pair.</summary>
-    First,
-    /// <summary>Only the second of the pair.</summary>
-    Second,
-    /// <summary>Both, in this order.</summary>
-    InOrder,
-    /// <summary>Both, in reverse order.</summary>
-    Reverse,
 }

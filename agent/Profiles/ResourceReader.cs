@@ -60,7 +60,7 @@ internal sealed class ResourceReader
         string[][]? interchangeable = document.Has("interchangeable")
             ? [.. document.Each("interchangeable", ReadVariable, "a variable of the path, such as version, or version=v1")]
             : null;
-        return otherwise with
+        var resource = otherwise with
         {
             Id = ReadField(document, "id") ?? otherwise.Id,
             NewId = ReadField(document, "newId") ?? otherwise.NewId,
@@ -138,8 +138,9 @@ internal sealed class ResourceReader
             Passwords = document.Has("passwords") ? document.Each("passwords", ReadInnerField, "a field in an object, such as server.adminPass") : otherwise.Passwords,
             Identity = ProfileReader.ReadIdentity(document, otherwise.Identity),
             Operations = operations ?? otherwise.Operations,
-            Resolution = ReadResolution(document, kinds) ?? otherwise.Resolution,
         };
+        CheckResolution(document, kinds);
+        return resource;
     }
 
     private static ImmutableArray<FieldPath> ReadFields(ProfileObject document, string member, ImmutableArray<FieldPath> otherwise) =>
@@ -332,11 +333,11 @@ internal sealed class ResourceReader
         return operations.ToImmutable();
     }
 
-    private Dictionary<(string, string), Resolution>? ReadResolution(ProfileObject document, string[] kinds)
+    // The member 'resolution' has no effect. Profiles may still have it, and its mistakes are reported like any others.
+    private void CheckResolution(ProfileObject document, string[] kinds)
     {
         if (document.Object("resolution") is not { } rows)
-            return null;
-        var resolution = new Dictionary<(string, string), Resolution>();
+            return;
         foreach (var (first, element, rowPath) in rows.Members)
         {
             var row = new ProfileObject(element, rowPath, _mistakes);
@@ -345,15 +346,9 @@ internal sealed class ResourceReader
             {
                 CheckKind(row, second, path, kinds);
                 if (row.TextOf(value, path) is { } text)
-                {
-                    resolution[(first, second)] = row.ChoiceOf(
-                        text, path, Resolution.Both, ("both", Resolution.Both), ("first", Resolution.First),
-                        ("second", Resolution.Second), ("inOrder", Resolution.InOrder), ("reverse", Resolution.Reverse));
-                }
+                    row.CheckChoice(text, path, "both", "first", "second", "inOrder", "reverse");
             }
         }
-
-        return resolution;
     }
 
     private static void CheckKind(ProfileObject document, string kind, string path, string[] kinds)

@@ -80,8 +80,6 @@ public sealed record HostPort(string Host, int Port)
             && (address.AddressFamily == AddressFamily.InterNetworkV6 ? address.ScopeId == 0 : IsIpv4(text));
     }
 
-    internal static bool IsHost(string text) => IsIpv4(text) || IsHostName(text);
-
     // Four numbers: what .NET also takes for an address (1.2, 0x7f000001) is more likely a slip.
     private static bool IsIpv4(string text) =>
         text.Count(c => c == '.') == 3 && IPAddress.TryParse(text, out var address) && address.AddressFamily == AddressFamily.InterNetwork

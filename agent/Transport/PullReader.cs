@@ -199,9 +199,6 @@ internal sealed class PullReader(ByteTransport transport) : PipeReader, IValueTa
         _use.End();
     }
 
-    /// <summary>Consumes bytes of what the last read gave, without a position.</summary>
-    public void Consume(int count) => Advance(_start + count, _start + count);
-
     public override void CancelPendingRead() => throw new NotSupportedException("abort the channel instead");
 
     public override void Complete(Exception? exception = null) => Release();

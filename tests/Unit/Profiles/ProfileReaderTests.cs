@@ -45,7 +45,6 @@ public class ProfileReaderTests
         Assert.Equal((ActionRule.Operation, ActionRule.Never), (orders.Actions["/pay"], orders.Actions["/invoice"]));
         var pay = orders.Operations.Single();
         Assert.Equal(("pay", "POST", "/pay", "application/json", true), (pay.Kind, pay.Method, pay.Action, pay.ContentTypes.Single(), pay.Idempotent));
-        Assert.Equal((Resolution.Second, Resolution.Reverse, Resolution.First), (orders.Resolution[("update", "delete")], orders.Resolution[("update", "pay")], orders.Resolution[("pay", "pay")]));
         Assert.Equal(IdentityRule.ServiceCredential, orders.Identity);
 
         var items = shop.Resources["items"];
