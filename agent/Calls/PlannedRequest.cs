@@ -24,6 +24,9 @@ internal readonly struct PlannedRequest
     /// <summary>Its profile; several services may share one.</summary>
     public required ServiceProfile Profile { get; init; }
 
+    /// <summary>What the request's path names.</summary>
+    public PathMatch Match => Exchange.MatchIn(Profile);
+
     /// <summary>The workflow it belongs to; null when it has no scope.</summary>
     public Workflow? Workflow { get; init; }
 

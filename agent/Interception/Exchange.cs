@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.IO.Pipelines;
 using Cheops.Agent.Applications;
+using Cheops.Agent.Profiles;
 using Cheops.Agent.Tracing;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
@@ -44,6 +45,7 @@ public sealed class Exchange : ITimed, IInputOwner
     private byte[] _rootedTarget = [];
     private FieldLines? _forAdmitted;
     private int _targetStart;
+    private LazyMatch _match;
     private bool _closeAfter;
 
     internal Exchange(Channel channel, ExchangeOrigin origin, ServerContext context)
@@ -160,6 +162,7 @@ public sealed class Exchange : ITimed, IInputOwner
         _forAdmitted?.Clear();
         _rootedTarget = [];
         _targetStart = 0;
+        _match = default;
         (About, AsksForJson) = (null, false);
         _underWay = null;
         _beside = [];
@@ -194,11 +197,18 @@ public sealed class Exchange : ITimed, IInputOwner
         RequestBody.End();
     }
 
+    /// <summary>What <see cref="Path"/> names in its service's profile. It is matched once.</summary>
+    public PathMatch MatchIn(ServiceProfile profile) => _match.Of(profile.Paths, Path);
+
+    /// <summary>What <see cref="ResourcePath"/> names in its service's profile.</summary>
+    public PathMatch ResourceMatchIn(ServiceProfile profile) => About is { } about ? profile.Paths.Match(about) : MatchIn(profile);
+
     /// <summary>Takes a prefix off the target.</summary>
     /// <param name="restStart">Where the rest begins; when there is no <c>/</c> there, one is put before it.</param>
     public void TrimTarget(int restStart)
     {
         _targetStart = restStart;
+        _match = default;
         var rest = Request.Target[restStart..];
         if (rest.IsEmpty || rest[0] != '/') _rootedTarget = [(byte)'/', .. rest];
     }
@@ -207,6 +217,7 @@ public sealed class Exchange : ITimed, IInputOwner
     public void ReplacePath(ReadOnlySpan<byte> path, bool asksForJson)
     {
         _rootedTarget = [.. path, .. Target[Path.Length..]];
+        _match = default;
         AsksForJson = asksForJson;
     }
 
@@ -620,6 +631,7 @@ public sealed class Exchange : ITimed, IInputOwner
         Request.Reset();
         _rootedTarget = [];
         _targetStart = 0;
+        _match = default;
     }
 
     // ---- deadlines ----------------------------------------------------------------------------------------------

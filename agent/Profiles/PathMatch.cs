@@ -65,6 +65,18 @@ public readonly ref struct PathMatch
         return index < 0 ? default : _path.Slice(_variables[index].Start, _variables[index].Length);
     }
 
+    /// <summary>The match without its path, so that it can be kept.</summary>
+    internal Offsets Detach() => new(Kind, Resource, Template, _variables, _start, _path.Length - Action.Length, _path.Length);
+
+    /// <summary>A match as offsets into its path.</summary>
+    internal readonly struct Offsets(
+        PathKind kind, ResourceProfile? resource, PathTemplate? template, Ranges variables, int start, int actionStart, int end)
+    {
+        /// <summary>The match again, in the same path.</summary>
+        public PathMatch In(ReadOnlySpan<byte> path) =>
+            kind == PathKind.None ? default : new(path[..end], kind, resource!, template!, variables, actionStart, start);
+    }
+
     /// <summary>The variables' places in the path.</summary>
     [InlineArray(VariableCountMax)]
     internal struct Ranges

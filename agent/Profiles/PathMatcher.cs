@@ -1,4 +1,5 @@
 using System.Text;
+using Cheops.Proto;
 
 namespace Cheops.Agent.Profiles;
 
@@ -18,14 +19,23 @@ public sealed class PathMatcher
 
     private readonly Node _root = new();
     private ResourceProfile? _convention;
+    private PathFeatures _features;
+    private int _itemDepthMin = int.MaxValue;
+    private int _matchCount;
 
     /// <summary>A matcher that knows no path.</summary>
     public static PathMatcher Empty { get; } = new();
+
+    /// <summary>Counts the calls of <see cref="Match"/> while <see cref="Invariants.AreChecked"/>, so that tests can bound them.</summary>
+    internal int MatchCount => Volatile.Read(ref _matchCount);
 
     /// <summary>Adds a resource's paths.</summary>
     /// <returns>The resource that has one of these paths already; null when there is none.</returns>
     internal ResourceProfile? Add(ResourceProfile resource)
     {
+        _features |= FeaturesOf(resource);
+        _itemDepthMin = resource.AlsoAt.Select(static other => other.Segments.Length + 1)
+            .Append(resource.Item.Segments.Length).Append(_itemDepthMin).Min();
         if (resource.Collection.IsConvention)
         {
             var before = _convention;
@@ -68,10 +78,17 @@ public sealed class PathMatcher
         return null;
     }
 
+    /// <summary>Whether some kind has a feature.</summary>
+    internal bool Has(PathFeatures feature) => (_features & feature) != 0;
+
+    /// <summary>Whether a path has enough segments to name an item in a collection, or something below one; false is certain.</summary>
+    internal bool IsDeepEnoughForItem(ReadOnlySpan<byte> path) => path.Count((byte)'/') >= _itemDepthMin;
+
     /// <summary>Finds what a path names.</summary>
     /// <param name="path">The path as it came, without query, starting with a slash.</param>
     public PathMatch Match(ReadOnlySpan<byte> path)
     {
+        if (Invariants.AreChecked) Interlocked.Increment(ref _matchCount);
         if (path.Length > 1 && path[^1] == '/')
             path = path[..^1];
         if (path.Length < 2 || path[0] != '/')
@@ -82,6 +99,16 @@ public sealed class PathMatcher
         if (search.HasItem)
             return search.FoundBelow();
         return _convention is null ? MatchBelowPrefix(path) : MatchConvention(path);
+    }
+
+    private static PathFeatures FeaturesOf(ResourceProfile resource)
+    {
+        var endsInSlash = resource.AlsoAt.Add(resource.Collection).Add(resource.Item).Any(static path => path.Text.EndsWith('/'));
+        return (resource.Collection.IsConvention ? PathFeatures.Convention : PathFeatures.None)
+            | (resource.HasSeveralPaths ? PathFeatures.SeveralPaths : PathFeatures.None)
+            | (endsInSlash ? PathFeatures.TrailingSlash : PathFeatures.None)
+            | (resource.ReadAt is not null ? PathFeatures.ReadAt : PathFeatures.None)
+            | (resource.RecordedAs.Length > 0 ? PathFeatures.RecordedAs : PathFeatures.None);
     }
 
     private PathMatch MatchBelowPrefix(ReadOnlySpan<byte> path)

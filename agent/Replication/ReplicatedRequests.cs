@@ -32,7 +32,7 @@ internal sealed class ReplicatedRequests(WriteParts parts, WritePipeline pipelin
 
         // What no profile describes below a replicant may be an action on it, and so goes by that replicant's protocol.
         string? warning = null;
-        if (all.Replicant is null && request.Profile.Paths.Match(request.Exchange.Path).Kind == PathKind.Convention
+        if (all.Replicant is null && request.Match.Kind == PathKind.Convention
             && parts.Index.FindAbove(request.Service, request.Exchange.Path) is { } above && above.Sites.SequenceEqual(sites)
             && parts.Policies.Of(above.Operator).Protocol != parts.Policies.Of(all.Operator).Protocol)
         {

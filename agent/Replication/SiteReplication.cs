@@ -77,7 +77,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         var workflows = parts.Workflows is null ? null : new OperationWorkflows(context, parts.Workflows, parts.Loans);
         var instance = new LocalInstance(
             context, parts.Service, Ids, parts.Seal, parts.Credentials, parts.Random, parts.SiteKeys, workflows, Index.Store.Reliances);
-        var requests = new RequestBuilder(context, parts.Blobs, instance.Ids, new OwnerTranslator(parts.Site, parts.Profiles, Index));
+        var requests = new RequestBuilder(context, parts.Blobs, instance.Ids, new OwnerTranslator(parts.Site, Index));
         var sender = new DirectSender(context, instance.Client, requests, parts.Journal);
         var differences = new DifferenceParts(context, groups, Index, instance, requests, sender);
         var keeper = new OwnFieldKeeper(differences);
@@ -103,7 +103,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             Executor = new OperationExecutor(context, instance, requests, parts.Journal, variants, probe.IsNoStrangerAsync, containers),
             Waits = waits,
             Journal = parts.Journal,
-            FindObjection = preflight.FindObjectionAsync,
+            FindObjection = (operation, sites) => preflight.FindObjectionAsync(context.Decode(operation), sites),
             Silent = silent,
             EntryVersionOf = versions.Of,
             GoneSites = parts.GoneSites,

@@ -16,7 +16,7 @@ internal static class AboutFinder
     /// <returns>False when <see cref="ReadAsync"/> has to look at the body.</returns>
     public static bool TryFind(Exchange exchange, ServiceProfile profile)
     {
-        if (profile.Paths.Match(exchange.Path) is not { Kind: PathKind.Collection, Resource.About: { } about } match) return true;
+        if (exchange.MatchIn(profile) is not { Kind: PathKind.Collection, Resource.About: { } about } match) return true;
         if (about.NeedsBody(match)) return exchange.Request.Method != HttpMethod.Post || exchange.Request.Framing == BodyFraming.None;
         exchange.About = about.ItemOf(match, default);
         return true;
@@ -42,7 +42,7 @@ internal static class AboutFinder
             return false;
         }
 
-        var match = profile.Paths.Match(exchange.Path);
+        var match = exchange.MatchIn(profile);
         exchange.About = match.Resource!.About!.ItemOf(match, body.Span);
         if (exchange.About is not null || body.Length <= Bounds.BodyMemorySizeMax) return true;
         await exchange.RespondAsync(RequestProblems.ItemNotFoundInBody());
@@ -51,5 +51,5 @@ internal static class AboutFinder
 
     /// <summary>Whether a request changes nothing of the item that it is about, whatever its method.</summary>
     public static bool OnlyReads(Exchange exchange, ServiceProfile profile) =>
-        exchange.About is not null && profile.Paths.Match(exchange.Path).Resource!.Visibility == Visibility.None;
+        exchange.About is not null && exchange.MatchIn(profile).Resource!.Visibility == Visibility.None;
 }

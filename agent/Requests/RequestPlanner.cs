@@ -122,19 +122,21 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
     /// </summary>
     public static AllPlan? AmongOf(in Planned planned, Exchange exchange, ServiceProfile profile)
     {
-        if (planned.Asked is not AllPlan all || profile.KindOf(exchange.Path) != ReadKind.One) return null;
-        if (planned.Plan is SitePlan) return exchange.Request.Method == HttpMethod.Get ? all : null;
+        if (planned.Asked is not AllPlan all) return null;
+        if (planned.Plan is SitePlan) return exchange.Request.Method == HttpMethod.Get && NamesOne() ? all : null;
         if (planned is not { Replicant: null, Plan: AllPlan plan } || IsRead(exchange, profile) || Composition.Spreads(plan)) return null;
-        var match = profile.Paths.Match(exchange.Path);
+        var match = exchange.MatchIn(profile);
         var mayBeTheirs = match.Resource is { IsFoundAnywhere: true } or { Visibility: Visibility.Local }
             || (match.Resource is { StaysHere.IsEmpty: false } && exchange.Request.Method == HttpMethod.Delete);
-        return mayBeTheirs && !MayCreate(exchange, match) && profile.Apply?.IsBy(exchange.Request) != true ? plan : null;
+        return mayBeTheirs && NamesOne() && !MayCreate(exchange, match) && profile.Apply?.IsBy(exchange.Request) != true ? plan : null;
+
+        bool NamesOne() => profile.KindOf(exchange.Path) == ReadKind.One;
     }
 
     /// <summary>Whether a request may ask for content in order to skip its upload. Then it matters what all sites have.</summary>
     public static bool AsksBeforeUpload(Exchange exchange, ServiceProfile profile) =>
         exchange.Request.Method == HttpMethod.Head
-        && (profile.Paths.Match(exchange.Path) is { Kind: PathKind.Item, Resource.IsVerbatim: true }
+        && (exchange.MatchIn(profile) is { Kind: PathKind.Item, Resource.IsVerbatim: true }
             || ContentHashes.In(exchange.Path[(exchange.Path.LastIndexOf((byte)'/') + 1)..]).Count > 0);
 
     // Among several sites, this site's number for a replica may as well be another site's for a resource of its own.
@@ -151,7 +153,7 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
     // A service that asks for something which belongs to its site means this one, where the scope has others beside it.
     private Planned FitToOthers(Exchange exchange, ServiceProfile profile, in Planned planned, Plan plan, Scope scope, bool isOfService)
     {
-        var match = profile.Paths.Match(exchange.Path);
+        var match = exchange.MatchIn(profile);
         if (isOfService && match.Resource is { Visibility: Visibility.Local } && Companions.Has(plan, planner.Site)) return planned with { Plan = new SitePlan(planner.Site, IsLocal: true) };
         var made = OperationRules.MadeBy(match, exchange.Request.MethodBytes);
         if (made.IsEmpty) return planned;
@@ -192,7 +194,7 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
     private Planned ForKind(in Planned planned, Exchange exchange, ServiceProfile profile, ScopeMode mode)
     {
         if (planned is { Asked: AllPlan or SpreadPlan, Replicant: { } replicant, Plan: not null } && SetsState(exchange, profile)
-            && profile.Paths.Match(exchange.ResourcePath).Resource is { } kind)
+            && exchange.ResourceMatchIn(profile).Resource is { } kind)
         {
             foreach (var warning in ScopeFit.OfReplicant(planned.Asked, mode, replicant, kind))
                 exchange.ForAdmitted.Add("Warning"u8, WarningHeader.Unattributed(warning));
@@ -207,12 +209,12 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
         || (exchange.Request.Method == HttpMethod.Get && profile.Apply?.IsBy(exchange.Request) == true);
 
     private static bool EnsuresContainer(Exchange exchange, ServiceProfile profile) => exchange.Request.Method == HttpMethod.Patch
-        && profile.Paths.Match(exchange.Path) is { Kind: PathKind.Item, Resource.IsContainer: true } match && MayCreate(exchange, match);
+        && exchange.MatchIn(profile) is { Kind: PathKind.Item, Resource.IsContainer: true } match && MayCreate(exchange, match);
 
     // With 'deep', '%' makes at each site what configures, permits or exposes.
     private Planned AsPlaced(in Planned planned, Exchange exchange, ServiceProfile profile)
     {
-        var match = profile.Paths.Match(exchange.Path);
+        var match = exchange.MatchIn(profile);
         if (planned is not { Replicant: null, Plan: { } plan and (SpreadPlan or AllPlan) } || !Composition.Spreads(plan)
             || match.Resource is not { Placement: not Placement.Once } kind || !MakesOrApplies(exchange, match, profile))
         {
@@ -236,7 +238,8 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
     {
         if (planned is not { Replicant: null, Asked: { } asked, Plan: { } plan and not FirstPlan } || IsRead(exchange.Request) || !Composition.IsComposed(asked)) return planned;
         var chosen = Composition.Chosen(plan, mesh.Sites);
-        var isUndivided = chosen is AllPlan && exchange.Request.Method != HttpMethod.Delete && profile.Paths.Match(exchange.Path).Resource is not ({ Divisible.IsEmpty: false } or { HoldsOthers: true });
+        var isUndivided = chosen is AllPlan && exchange.Request.Method != HttpMethod.Delete
+            && exchange.MatchIn(profile).Resource is not ({ Divisible.IsEmpty: false } or { HoldsOthers: true });
         return planned with { Plan = isUndivided ? Composition.Undivided(chosen) : chosen, Chosen = chosen };
     }
 
@@ -257,14 +260,14 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
 
     private static Planned AskedOfAll(in Planned planned, Plan plan, Exchange exchange, ServiceProfile profile)
     {
-        if (profile.Paths.Match(exchange.Path).Resource is { HoldsOthers: false } && Composition.WhyNotDivided(plan) is { } refusal)
+        if (exchange.MatchIn(profile).Resource is { HoldsOthers: false } && Composition.WhyNotDivided(plan) is { } refusal)
             return new Planned(null, null, RequestProblems.Refused(refusal, Composition.SitesOf(plan)));
         var all = Composition.Spreads(plan) ? Composition.Divided(plan) : plan;
         return planned with { Plan = all, Asked = IsRead(exchange.Request) ? all : planned.Asked };
     }
 
     // Whoever brings something to a manifest may find it at some of the sites.
-    private static bool IsMadeByAll(Exchange exchange, ServiceProfile profile) => profile.Paths.Match(exchange.Path) is var match
+    private static bool IsMadeByAll(Exchange exchange, ServiceProfile profile) => exchange.MatchIn(profile) is var match
         && match is { Resource.HoldsOthers: true } or { Kind: PathKind.Collection, Resource.Divisible.IsEmpty: false }
         && MakesOrApplies(exchange, match, profile);
 
@@ -281,7 +284,8 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
 
     /// <summary>Whether a client of this site asks what a change would make of a resource, without making it.</summary>
     public static bool IsTrialOfChange(Exchange exchange, ServiceProfile profile) =>
-        exchange is { Request.Method: HttpMethod.Put or HttpMethod.Patch, Origin.Link: null } && profile.Paths.Match(exchange.Path).Resource is { } resource
+        exchange is { Request.Method: HttpMethod.Put or HttpMethod.Patch, Origin.Link: null }
+        && exchange.MatchIn(profile).Resource is { } resource
         && RequestMarks.AnyIn(resource, Encoding.ASCII.GetString(TargetParts.QueryOf(exchange.Target)));
 
     /// <summary>The sites that a plan to replicate comes to, in ordinal order.</summary>

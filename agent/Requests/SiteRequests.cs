@@ -112,7 +112,7 @@ internal sealed class SiteRequests(
 
     // A collection is deleted at several sites, by a scope or since it is one at them: what they share of it goes everywhere, as when clients delete it here.
     private bool IsPartOfDeletion(in PlannedRequest request) =>
-        request.Exchange.Request.Method == HttpMethod.Delete && request.Profile.Paths.Match(request.Exchange.Path).Kind == PathKind.Collection
+        request.Exchange.Request.Method == HttpMethod.Delete && request.Match.Kind == PathKind.Collection
         && (request.Workflow is null || (Plan(request).Plan is { } plan && Composition.Spreads(plan)));
 
     // Between alternatives, the site where the request came in has chosen.

@@ -31,7 +31,7 @@ public enum RetrySafety : byte
 /// One change to one replicant: the HTTP request as the group's log records it, with meta-ids. <c>ENTRIES.md</c> draws its
 /// bytes.
 /// </summary>
-public sealed record Operation
+public record Operation
 {
     /// <summary>The operator of what several sites have shares of (<c>%</c>).</summary>
     public const byte Divided = 3;
@@ -103,6 +103,9 @@ public sealed record Operation
 
     /// <summary>When it came in, in milliseconds since 1970 by the clock of <see cref="Origin"/>: for people only.</summary>
     public long AtUnixMs { get; init; }
+
+    /// <summary>The operation as a log records it, without what a derived type adds. Whoever keeps an operation keeps this.</summary>
+    public Operation AsRecorded() => EqualityContract == typeof(Operation) ? this : new(this);
 
     /// <summary>
     /// What of it is larger than an entry may have it, so that other sites would not understand the entry; null when it

@@ -128,27 +128,27 @@ internal sealed class IdTranslation(IReplicaIds ids)
     }
 
     /// <summary>A translator of the JSON body that belongs to a target; null when nothing of it is to be translated.</summary>
-    public JsonTranslator? TranslatorFor(string target, ServiceProfile profile, string name, Direction direction)
+    public JsonTranslator? TranslatorFor(string target, ServiceProfile profile, string name, Direction direction, MatchedPath? known = null)
     {
         if (!IsNeeded(profile, name)) return null;
         var service = profile.Named(name);
         var bytes = Encoding.ASCII.GetBytes(target);
-        var resource = ResourceOf(service, bytes, out var resourceName);
-        var translator = new JsonTranslator(service, resource, direction, ids, resourceName, TargetParts.PathOf(bytes));
+        var resource = ResourceOf(service, bytes, out var resourceName, known);
+        var translator = new JsonTranslator(service, resource, direction, ids, resourceName, TargetParts.PathOf(bytes), known);
         return translator.IsNeeded ? translator : null;
     }
 
     /// <summary>Translates a body that is in memory.</summary>
     public ReadOnlyMemory<byte> Translate(
-        ReadOnlyMemory<byte> body, string target, ServiceProfile profile, string name, Direction direction) =>
-        !body.IsEmpty && TranslatorFor(target, profile, name, direction) is { } translator ? Translate(body, translator) : body;
+        ReadOnlyMemory<byte> body, string target, ServiceProfile profile, string name, Direction direction, MatchedPath? known = null) =>
+        !body.IsEmpty && TranslatorFor(target, profile, name, direction, known) is { } translator ? Translate(body, translator) : body;
 
     /// <summary>Translates a target.</summary>
-    public string Translate(string target, ServiceProfile profile, string name, Direction direction)
+    public string Translate(string target, ServiceProfile profile, string name, Direction direction, MatchedPath? known = null)
     {
         if (!IsNeeded(profile, name)) return target;
         var output = new ArrayBufferWriter<byte>(target.Length + 64);
-        return new TargetTranslator(profile.Named(name), direction, ids).TryTranslate(Encoding.ASCII.GetBytes(target), output)
+        return new TargetTranslator(profile.Named(name), direction, ids, known).TryTranslate(Encoding.ASCII.GetBytes(target), output)
             ? Encoding.ASCII.GetString(output.WrittenSpan)
             : target;
     }
@@ -162,10 +162,11 @@ internal sealed class IdTranslation(IReplicaIds ids)
     }
 
     // By convention a path does not tell whether it is a collection; that of a replicant is one.
-    private ResourceProfile? ResourceOf(ServiceProfile service, ReadOnlySpan<byte> target, out string resourceName)
+    private ResourceProfile? ResourceOf(
+        ServiceProfile service, ReadOnlySpan<byte> target, out string resourceName, MatchedPath? known = null)
     {
         var path = TargetParts.PathOf(target);
-        var match = service.Paths.Match(path);
+        var match = known is null ? service.Paths.Match(path) : known.MatchOf(path);
         resourceName = ResourceNames.Of(match, path);
         if (match.Kind != PathKind.Convention) return match.Resource;
         var whole = Encoding.ASCII.GetString(path).TrimEnd('/');

@@ -74,11 +74,12 @@ internal sealed class RaftGroup(
     public async Task<Operation?> ReadRequestAsync(OperationId id) => StateOf(id) is { } state ? await runner.ReadAsync(state) : null;
 
     /// <inheritdoc/>
-    public async Task<Submission> SubmitAsync(Operation operation, Reissue? reissue, CancellationToken cancellation)
+    public async Task<Submission> SubmitAsync(DecodedOperation operation, Reissue? reissue, CancellationToken cancellation)
     {
+        var options = operation.Options;
         for (var current = runner; ;)
         {
-            var (state, response) = await current.Proposer.SubmitAsync(operation, cancellation);
+            var (state, response) = await current.Proposer.SubmitAsync(operation, cancellation, options);
             if (state.Decision != Decision.Moved || reissue is null)
                 return new(groupOf(current), current.Read(_ => state.View), response);
             current = await moves.FollowAsync(current, operation, cancellation);

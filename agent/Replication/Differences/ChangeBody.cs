@@ -4,7 +4,6 @@ using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Json;
-using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Differences;
 
@@ -27,7 +26,7 @@ internal sealed class ChangeBody
     /// <summary>Null for a request whose effect only a read can show.</summary>
     public static ChangeBody? Of(ReplicationContext context, RequestForm form) =>
         form is { Request.Method: "PUT" or "PATCH", Body: JsonObject } or { Request.Method: "PATCH", Body: JsonArray }
-        && (form.EditsItem ? form.Sent is not null || form.Body is JsonArray : context.KindOfBody(form.Request) is not null)
+        && (form.EditsItem ? form.Sent is not null || form.Body is JsonArray : form.Request.KindOfBody is not null)
             ? new(form)
             : null;
 
@@ -43,7 +42,7 @@ internal sealed class ChangeBody
     /// <summary>The request that leaves the own values of some fields.</summary>
     /// <param name="fields">The fields.</param>
     /// <param name="replica">The replica as it is; null when it cannot be read.</param>
-    public Operation Sparing(List<OwnField> fields, JsonObject? replica)
+    public DecodedOperation Sparing(List<OwnField> fields, JsonObject? replica)
     {
         if (Steps is { } steps)
         {
@@ -70,7 +69,7 @@ internal sealed class ChangeBody
     }
 
     /// <summary>The request with another body.</summary>
-    public Operation As(JsonNode body) =>
+    public DecodedOperation As(JsonNode body) =>
         JsonNode.DeepEquals(body, _form.Body) ? _form.Request : _form.Request.WithBody(JsonTree.BytesOf(body));
 
     // A manifest resets what it omits, and nothing says how deep a service merges a patch.

@@ -58,7 +58,7 @@ internal sealed class CommonWrites(DifferenceParts parts, DryRuns dryRuns) : IWr
         var ofControllers = FieldValues.OfControllers(shape, replica);
 
         // The service itself says in JSON what a body in its binary format means.
-        if (fields.Count + ofControllers.Count > 0 && form.EditsItem && _context.BinaryFormatOf(change) is not null
+        if (fields.Count + ofControllers.Count > 0 && form.EditsItem && change.BinaryFormat is not null
             && await dryRuns.RunAsync(change, asSent: true) is { Status: 200 } meant)
         {
             change = change.WithBody(meant.Body).WithHeader("Content-Type", "application/json");
@@ -105,7 +105,8 @@ internal sealed class CommonWrites(DifferenceParts parts, DryRuns dryRuns) : IWr
         ?? (form.Body is JsonObject sent && replica.Count > 1 && replica.All(member => sent.ContainsKey(member.Key)));
 
     // An own value that a body only repeats gives way to the common one.
-    private static Operation WithCommon(RequestForm form, ChangeBody body, JsonObject replica, List<OwnField> fields, bool repeatsAll)
+    private static DecodedOperation WithCommon(
+        RequestForm form, ChangeBody body, JsonObject replica, List<OwnField> fields, bool repeatsAll)
     {
         if (fields.Count == 0) return form.Request;
         var common = FieldValues.With(replica, fields, own: false);

@@ -113,7 +113,7 @@ internal sealed class DifferenceCalls(DifferenceParts parts, OwnFieldKeeper keep
         }
     }
 
-    private async Task ResetHereAsync(ReplicantRecord record, Operation user, CancellationToken cancellation)
+    private async Task ResetHereAsync(ReplicantRecord record, DecodedOperation user, CancellationToken cancellation)
     {
         await parts.Turns.TakeAsync(record.Key, cancellation);
         try
@@ -189,7 +189,7 @@ internal sealed class DifferenceCalls(DifferenceParts parts, OwnFieldKeeper keep
 
     // Null when the site does not answer.
     private async Task<Interception.BufferedResponse?> AskAsync(
-        string site, string path, ReplicantRecord record, Operation user, string[] names, CancellationToken cancellation)
+        string site, string path, ReplicantRecord record, DecodedOperation user, string[] names, CancellationToken cancellation)
     {
         if (_context.Mesh.Sites.Named(site) is not { State: SiteState.Up }
             || _context.Mesh.WhyNotAmong(record.Key.Service, site, [_context.Site]) is not null)
@@ -208,11 +208,11 @@ internal sealed class DifferenceCalls(DifferenceParts parts, OwnFieldKeeper keep
         }
     }
 
-    private static Operation? Read(ReadOnlyMemory<byte> body, out OperationId createdBy, out string[] names)
+    private DecodedOperation? Read(ReadOnlyMemory<byte> body, out OperationId createdBy, out string[] names)
     {
         var reader = new EntryReader(body);
         var entry = reader.Bytes(Bounds.GroupEntrySizeMax);
         (createdBy, names) = (reader.Id(), reader.Texts(Bounds.DifferenceNamesMax, 1024));
-        return reader.IsWhole ? (GroupEntry.Decode(entry) as ProposedEntry)?.Operation : null;
+        return reader.IsWhole && GroupEntry.Decode(entry) is ProposedEntry proposed ? _context.Decode(proposed.Operation) : null;
     }
 }

@@ -84,7 +84,7 @@ internal sealed class DifferenceParts(
     /// <summary>Writes the own or the common values of some fields into the replica, as a request's user.</summary>
     /// <returns>Why the replica does not have them; null when it has.</returns>
     /// <exception cref="IOException">The service gives no verdict now.</exception>
-    public async Task<string?> WriteAsync(ReplicantRecord record, Operation user, ReplicaRead read, List<OwnField> fields, bool own)
+    public async Task<string?> WriteAsync(ReplicantRecord record, DecodedOperation user, ReplicaRead read, List<OwnField> fields, bool own)
     {
         var shape = Documents.ShapeOf(record.Key, record.Resource);
         if (read.Document is not { } replica || shape.Read(FieldValues.With(replica.Json, fields, own)) is not { } wanted)

@@ -64,7 +64,7 @@ internal sealed class OwnFieldKeeper(DifferenceParts parts) : IOwnFields, IRepli
     }
 
     /// <inheritdoc/>
-    public Operation? FitUnchanging(Operation change, ReplicantRecord record, ReadOnlyMemory<byte> replica)
+    public DecodedOperation? FitUnchanging(DecodedOperation change, ReplicantRecord record, ReadOnlyMemory<byte> replica)
     {
         if (parts.Table.Find(record) is not { HasOwn: true } entry) return change;
         var shape = parts.Documents.ShapeOf(record.Key, record.Resource);
@@ -80,7 +80,7 @@ internal sealed class OwnFieldKeeper(DifferenceParts parts) : IOwnFields, IRepli
 
     /// <inheritdoc/>
     public async Task<ServiceReply> SendAsync(
-        Operation change, ReplicantRecord record, Func<Operation, ReplicantRecord, Task<ServiceReply>> send)
+        DecodedOperation change, ReplicantRecord record, Func<DecodedOperation, ReplicantRecord, Task<ServiceReply>> send)
     {
         ServiceReply reply = default;
         var job = ExecutionJob.Direct(change, _context.Site, record);
@@ -103,7 +103,7 @@ internal sealed class OwnFieldKeeper(DifferenceParts parts) : IOwnFields, IRepli
 
     // Where no profile says what a POST just below a replicant makes, it may be an action on that replicant. It needs the turn
     // before the replica has own fields too, or the first change with 'only' would take the action's effect for its own.
-    private ReplicantRecord? ActedOn(Operation create) =>
+    private ReplicantRecord? ActedOn(DecodedOperation create) =>
         create is { Method: "POST", Replicant: var key } && FieldPointer.Parent(key.Collection) is { Length: > 0 } item
         && parts.Index.Find(new(key.Service, FieldPointer.Parent(item), Uri.UnescapeDataString(item[(item.LastIndexOf('/') + 1)..])))
             is { } above
@@ -133,7 +133,7 @@ internal sealed class OwnFieldKeeper(DifferenceParts parts) : IOwnFields, IRepli
     }
 
     // Returns why nothing was sent; null when it was.
-    private async Task<string?> KeepAsync(ExecutionJob job, bool ofControllers, Func<Operation, Task<bool>> send)
+    private async Task<string?> KeepAsync(ExecutionJob job, bool ofControllers, Func<DecodedOperation, Task<bool>> send)
     {
         var (change, record) = (job.Operation, job.Replicant!);
         await parts.Turns.TakeAsync(record.Key, _context.Closing);
@@ -179,7 +179,7 @@ internal sealed class OwnFieldKeeper(DifferenceParts parts) : IOwnFields, IRepli
 
     /// <summary>Writes the own values again that a change has overwritten. The caller has the replica's turn.</summary>
     /// <remarks>The change is done, so nothing here may fail it. What is left is marked, and is tried again in the background.</remarks>
-    public async Task SettleAsync(ReplicantRecord record, Operation change, List<OwnField> fields)
+    public async Task SettleAsync(ReplicantRecord record, DecodedOperation change, List<OwnField> fields)
     {
         var (isMarked, problem) = (parts.Table.Find(record) is { IsOverwritten: true }, (string?)null);
         try
@@ -218,7 +218,7 @@ internal sealed class OwnFieldKeeper(DifferenceParts parts) : IOwnFields, IRepli
     }
 
     // A number that a request has moved without naming the result, as a sale moves a stock, has moved as far at the other sites.
-    private static string? CommonAfter(Operation change, OwnField field, string? now) =>
+    private static string? CommonAfter(DecodedOperation change, OwnField field, string? now) =>
         change.Method == "GET" ? field.Common
         : change.RetrySafety != RetrySafety.Idempotent && NumberOf(now) is { } number && NumberOf(field.Own) is { } own
             && NumberOf(field.Common) is { } common && change.Body.Span.IndexOf(Encoding.UTF8.GetBytes(now!)) < 0

@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Profiles;
-using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Ids;

@@ -3,7 +3,6 @@ using System.Text.Json.Nodes;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Json;
-using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Documents;
 
@@ -13,7 +12,7 @@ namespace Cheops.Agent.Replication.Documents;
 internal sealed record FormBody(JsonObject Values, bool HasFile)
 {
     /// <returns>Null for any other body.</returns>
-    public static FormBody? Of(Operation request)
+    public static FormBody? Of(DecodedOperation request)
     {
         if (request.MediaType() is not ((Forms.Encoded or Forms.Multipart) and var type)) return null;
 

@@ -50,24 +50,25 @@ internal sealed class ReplicaDocuments(ReplicationContext context, LocalInstance
         ?? throw new IOException($"the profile at {context.Site} does not name the kind of {key}"));
 
     /// <summary>The site's own read of a replicant, for work that no user's request stands behind.</summary>
-    public Operation AsOperator(ReplicantRecord replicant) =>
+    public DecodedOperation AsOperator(ReplicantRecord replicant) =>
         instance.Operations.Read(Principal.OperatorOf(replicant, context.ProfileOf(replicant.Key)), replicant) with
         {
             Operator = Operation.Mergeable,
         };
 
     /// <summary>A recorded request, as the template of what this site sends for its user.</summary>
-    public Operation Admit(Operation request, ReplicantKey key) => instance.Origins.Admit(request) with { Replicant = key };
+    public DecodedOperation Admit(Operation request, ReplicantKey key) =>
+        context.Decode(instance.Origins.Admit(request) with { Replicant = key });
 
     /// <summary>A request whose large document is in the record, and so is sealed with it. Data stay among the large bodies.</summary>
-    public async Task<Operation> WithBodyInMemoryAsync(Operation request) =>
+    public async Task<DecodedOperation> WithBodyInMemoryAsync(DecodedOperation request) =>
         request is { BodyHash.IsEmpty: false, BodySize: <= Bounds.OperationResponseSizeMax } && request.MediaType() is { Length: > 0 } type
         && (request.IsJson() || type == context.RulesOf(request).BinaryFormat?.MediaType)
             ? request.WithBody(await requests.LoadBodyAsync(ExecutionJob.Direct(request, context.Site, null), context.Closing))
             : request;
 
     /// <exception cref="IOException">A large body cannot be had now.</exception>
-    public async Task<RequestForm> FormOfAsync(Operation request, ImmutableArray<string> holders)
+    public async Task<RequestForm> FormOfAsync(DecodedOperation request, ImmutableArray<string> holders)
     {
         var job = request is { BodyHash.IsEmpty: false, BodySize: <= Bounds.OperationResponseSizeMax } && request.IsJson()
             ? ExecutionJob.Direct(request, context.Site, null) with { BodyHolders = holders }
@@ -81,7 +82,8 @@ internal sealed class ReplicaDocuments(ReplicationContext context, LocalInstance
     /// <param name="replicant">The replicant, with this site's id.</param>
     /// <param name="request">The request. A kind with several paths is read at this one's, so that both have one shape.</param>
     /// <param name="options">Whether another credential may stand in.</param>
-    public async Task<ReplicaRead> ReadAsync(ReplicantRecord replicant, Operation request, ReadOptions options = ReadOptions.WithFallback)
+    public async Task<ReplicaRead> ReadAsync(
+        ReplicantRecord replicant, DecodedOperation request, ReadOptions options = ReadOptions.WithFallback)
     {
         var (key, localId, shape) = (replicant.Key, replicant.LocalIds[context.Site], ShapeOf(replicant.Key, replicant.Resource));
         if (ReplicaContents.WhyNoPath(localId) is not null) return Unreadable;
@@ -106,7 +108,7 @@ internal sealed class ReplicaDocuments(ReplicationContext context, LocalInstance
     }
 
     /// <summary>The same, but the site itself reads where the user's credential has expired.</summary>
-    public async Task<ReplicaRead> ReadAnyhowAsync(ReplicantRecord replicant, Operation? request) =>
+    public async Task<ReplicaRead> ReadAnyhowAsync(ReplicantRecord replicant, DecodedOperation? request) =>
         request is not null && await ReadAsync(replicant, request) is { Reply.Response: null or { Status: not 401 } } read
             ? read
             : await ReadAsync(replicant, AsOperator(replicant));

@@ -21,7 +21,7 @@ internal sealed class RequestForm
     /// <param name="shape">The kind of resource.</param>
     /// <param name="request">The request.</param>
     /// <param name="body">Its body, also a large one; empty when it is too large to be a document.</param>
-    public RequestForm(ServiceProfile profile, DocumentShape shape, Operation request, ReadOnlyMemory<byte> body)
+    public RequestForm(ServiceProfile profile, DocumentShape shape, DecodedOperation request, ReadOnlyMemory<byte> body)
     {
         (Shape, Request, Below) = (shape, request, BelowOf(profile, request));
         var type = request.MediaType();
@@ -36,7 +36,7 @@ internal sealed class RequestForm
 
     public DocumentShape Shape { get; }
 
-    public Operation Request { get; }
+    public DecodedOperation Request { get; }
 
     /// <summary>The path below the item; empty for the item itself, and for its create.</summary>
     public string Below { get; }
@@ -68,7 +68,7 @@ internal sealed class RequestForm
         Request.Target.Split('?', '&'),
         parameter => Forms.NameOf(parameter) == Shape.Kind.Rules.Fields.ManagerParameter) ?? Rule!.Kind;
 
-    public static string BelowOf(ServiceProfile profile, Operation request)
+    public static string BelowOf(ServiceProfile profile, DecodedOperation request)
     {
         if (request.Kind == OperationKind.Create) return "";
 

@@ -33,7 +33,11 @@ internal sealed class ValueWriter(LocalInstance instance, ReplicaDocuments docum
     /// <param name="submit">Sends a request as a change of its own; null to send it to this site's service alone.</param>
     /// <exception cref="IOException">The service gives no verdict now.</exception>
     public async Task<WriteResult> WriteAsync(
-        RequestForm form, ReplicantRecord replicant, ReplicaRead read, ValueWrite write, Func<Operation, Task<ServiceReply>>? submit = null)
+        RequestForm form,
+        ReplicantRecord replicant,
+        ReplicaRead read,
+        ValueWrite write,
+        Func<DecodedOperation, Task<ServiceReply>>? submit = null)
     {
         var (path, isAccepted, hasRestored, conflicts) = (replicant.Key.ItemPath(), false, false, 0);
         var ofItem = write.Values.FindAll(static value => !FieldPointer.IsPart(value.Path));
@@ -117,7 +121,7 @@ internal sealed class ValueWriter(LocalInstance instance, ReplicaDocuments docum
     private static bool IsUnknownForm(BufferedResponse refusal) => refusal.Status is 404 or 405 or 415 or 501;
 
     // The user's conditions were about another replica. This one's own version takes their place.
-    private Operation OperationOf(RequestForm form, MadeRequest request, BufferedResponse? replica)
+    private DecodedOperation OperationOf(RequestForm form, MadeRequest request, BufferedResponse? replica)
     {
         var template = form.EditsItem && replica is not null ? form.Request : instance.Contents.AsCopy(form.Request);
         var ofCopy = template.IsCopy() ? form.Shape.Kind.Copy.Headers : "";

@@ -4,7 +4,6 @@ using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Execution.Outcomes;
 using Cheops.Agent.Replication.Execution.Senders;
 using Cheops.Agent.Replication.Index;
-using Cheops.Agent.Replication.Instance.Credentials;
 using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Instance.Revisions;
 using Cheops.Agent.Replication.Instance.Sending;
@@ -58,8 +57,8 @@ internal sealed class AttemptRunner(
             return new(ExecutionOutcome.NoReplica($"no change has tied the equal resource of {context.Site}, so it stays its own"));
         if (containers?.Handles(job) == true) return await containers.RunAsync(attempt with { Job = job }, RunAsync);
         if (isProvisional) job = job with { Replicant = job.Replicant!.TiedAt(context.Site) };
+        job = job with { Operation = job.Operation.WithFallback(new(job.MayUseSiteCredential, attempt.Context.ReadSuccessorsAsync)) };
         attempt = attempt with { Job = job with { IsTagDemanded = attempt.Retry.IsTagDemanded } };
-        client.SetFallback(job.Operation.Id, new FallbackOptions(job.MayUseSiteCredential, attempt.Context.ReadSuccessorsAsync));
         try
         {
             if (job.Operation.IsRepair()) return await variants.RunAsync(attempt, repairer.RunAsync);
@@ -82,10 +81,6 @@ internal sealed class AttemptRunner(
             // Without its body the request was never sent, unless this site has lost its data since.
             context.Events.Publish(new BodyLost(job.View, e.Message));
             return new(ExecutionOutcome.Without(job.IsForgotten ? OutcomeKind.InDoubt : OutcomeKind.NotExecuted, 0, e.Message));
-        }
-        finally
-        {
-            client.ClearFallback(job.Operation.Id);
         }
     }
 
@@ -275,7 +270,7 @@ internal sealed class AttemptRunner(
 
     // Most services do without the client's conditions, and a tag may depend on how a resource is read. So it is sent only on demand.
     private bool TryOwnTag(ExecutionJob job, RetryState retry, BufferedResponse refusal) =>
-        !retry.IsTagDemanded && (retry.IsTagDemanded = context.MayDemandTag(job.Operation, refusal.Status));
+        !retry.IsTagDemanded && (retry.IsTagDemanded = job.Operation.MayDemandTag(refusal.Status));
 
     private ExecutionOutcome StaysOwn(BufferedResponse refusal) =>
         ExecutionOutcome.NoReplica($"{context.Site} has refused the change ({refusal.Status}), so its equal resource stays its own");
@@ -291,7 +286,7 @@ internal sealed class AttemptRunner(
     {
         if (outcome.Kind == OutcomeKind.Refused && job.Operation.TiesAt(context.Site)) return StaysOwn(refusal);
         context.Events.Publish(new OperationRefused(job.View, refusal.Status, outcome.Kind == OutcomeKind.InDoubt));
-        return outcome.Kind == OutcomeKind.Refused && context.ExplainByRevision(job.Operation, refusal) is { } reason
+        return outcome.Kind == OutcomeKind.Refused && job.Operation.ExplainByRevision(refusal) is { } reason
             ? outcome with { Result = outcome.Result with { Excerpt = Excerpts.Of(reason) } }
             : outcome;
     }
@@ -387,7 +382,7 @@ internal sealed class AttemptRunner(
         || (isRepetition && response.Status is 404 or 410
             && job is { Operation.Kind: OperationKind.Delete } or { Operation.Kind: OperationKind.Update, Replicant.IsTerminating: true });
 
-    private ValueTask<ExecutionOutcome> DoneBeforeAsync(Attempt attempt) => client.EarlierResponseTo(attempt.Operation.Id) is { } response
+    private ValueTask<ExecutionOutcome> DoneBeforeAsync(Attempt attempt) => attempt.Operation.Options.EarlierResponse is { } response
         ? DoneAsync(attempt, response)
         : outcomes.DoneAsync(attempt.Job, response: null);
 

@@ -38,12 +38,12 @@ internal sealed class NameConflictResolver(
 
         // A copy is another site's whole resource.
         var differences = job.View.Makes != job.View.Id
-            ? ResourceDiff.Differences(context.ResourceOf(operation), existing.Body, requests.Desired(operation), isWhole: true)
-            : context.DifferencesFrom(operation, existing.Body, requests.Desired(operation));
+            ? ResourceDiff.Differences(operation.ResourceProfile, existing.Body, requests.Desired(operation), isWhole: true)
+            : operation.DifferencesFrom(existing.Body, requests.Desired(operation));
         var isEqual = differences is { IsEmpty: true };
 
         // Nothing is written to a container, so it need not be equal. Without a dry run only a write shows the user's right.
-        if (isEqual || (context.ResourceOf(operation).IsContainer() && await right.CanAskAsync(operation, cancellation)))
+        if (isEqual || (operation.ResourceProfile.IsContainer() && await right.CanAskAsync(operation, cancellation)))
         {
             if (await WhyNotTiedAsync(job, existing, cancellation) is not { } obstacle) return await TakeAsync(job, existing, isEqual);
             var reason = $"{context.Site} has {(isEqual ? "an equal " : "")}one of its own, {obstacle}";
@@ -52,7 +52,7 @@ internal sealed class NameConflictResolver(
         }
 
         if (policy != NameConflictPolicy.Replace) return null;
-        if (context.ResourceOf(operation).IsContainer()) return await TakeAsync(job, existing, isEqual);
+        if (operation.ResourceProfile.IsContainer()) return await TakeAsync(job, existing, isEqual);
 
         var reply = await sender.ReplaceAsync(job, existing.Body, "PUT", cancellation);
         return reply.Response switch
@@ -66,7 +66,7 @@ internal sealed class NameConflictResolver(
     private async Task<ExecutionOutcome> TakeAsync(ExecutionJob job, BufferedResponse existing, bool isEqual)
     {
         var done = await outcomes.DoneAsync(job, existing, job.View.Key.MetaId);
-        if (!context.ResourceOf(job.Operation).IsContainer()) return done;
+        if (!job.Operation.ResourceProfile.IsContainer()) return done;
         var remark = (isEqual ? "" : "it differs there. ") + Containers.Describe(job.View.Key, context.Site);
         context.Events.Publish(new ReplicaRemark(job.View.Key, remark));
         var result = done.Result with { Identity = Containers.Marked(done.Result.Identity), Excerpt = Excerpts.Of(remark) };
@@ -78,7 +78,7 @@ internal sealed class NameConflictResolver(
         var (operation, path) = (job.Operation, job.ItemPathAt(context.Site));
         if (await right.CanAskAsync(operation, cancellation))
             return Describe(await right.FindRefusalAsync(operation, path, existing, cancellation));
-        if (InstanceClient.IsSiteOperation(operation)) return null;
+        if (operation.IsSiteOperation) return null;
         if (operation.Method == "POST") return await WhyNotPatchedAsync(job, existing, cancellation);
 
         // A create by PUT or PATCH is a change of what exists.
@@ -97,9 +97,9 @@ internal sealed class NameConflictResolver(
         var unknown = $"and whether the user may change it cannot be asked; {job.View.Key.Advice("add-site", context.Site)} ties it";
         if (operation.User.Length > 0)
             job = job with { Operation = operation.WithHeader("Content-Type", "application/merge-patch+json") };
-        else if (operation.Credentials.IsEmpty || context.ProfileOf(operation.Replicant).Identity != IdentityRule.PassCredential)
+        else if (operation.Credentials.IsEmpty || operation.Profile.Identity != IdentityRule.PassCredential)
             return null;
-        else if (ResourceDiff.Differences(context.ResourceOf(operation), existing.Body, requests.Desired(operation), true) is not [])
+        else if (ResourceDiff.Differences(operation.ResourceProfile, existing.Body, requests.Desired(operation), true) is not [])
             return unknown;
 
         var reply = await sender.ReplaceAsync(job, existing.Body, "PATCH", cancellation);
@@ -125,10 +125,10 @@ internal sealed class NameConflictResolver(
     }
 
     // Null where ids are names that people choose, or the body has no id.
-    private Operation? WithoutId(Operation create)
+    private DecodedOperation? WithoutId(DecodedOperation create)
     {
         if (create.Method != "POST") return null;
-        if (context.ResourceOf(create) is not { IdChosenBy: IdChooser.Client, Id: { Segments: [.., "id" or "uuid"] } id }) return null;
+        if (create.ResourceProfile is not { IdChosenBy: IdChooser.Client, Id: { Segments: [.., "id" or "uuid"] } id }) return null;
         try
         {
             var body = JsonTree.Parse(create.Body.Span);

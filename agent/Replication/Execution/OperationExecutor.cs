@@ -32,7 +32,7 @@ internal sealed class OperationExecutor
         RequestBuilder requests,
         Journal journal,
         IReplicaVariant variants,
-        Func<Operation, ReplicantRecord, Task<bool>>? isNoStranger = null,
+        Func<DecodedOperation, ReplicantRecord, Task<bool>>? isNoStranger = null,
         UnconfirmedContainer? containers = null)
     {
         (_context, _limiters, _variants, _origins) = (context, instance.Limiters, variants, instance.Origins);
@@ -41,7 +41,7 @@ internal sealed class OperationExecutor
         var outcomes = new OutcomeBuilder(context, instance.Ids, replicas, journal);
         var creates = new CreateLookup(context, instance, requests, replicas, variants);
         _resolver = new OutcomeResolver(context, instance.Ids, requests, replicas, creates, outcomes, journal);
-        var sender = new OperationSender(context, instance, requests, replicas, journal);
+        var sender = new OperationSender(instance, requests, replicas, journal);
         Attempts = new AttemptRunner(
             context,
             instance.Client,
@@ -149,7 +149,7 @@ internal sealed class OperationExecutor
 
         // References are found in JSON alone.
         var shown = done.Response;
-        if (_context.BinaryFormatOf(operation) is not null && _instance.Reliances?.MayRely(key, operation.Resource) == true
+        if (operation.BinaryFormat is not null && _instance.Reliances?.MayRely(key, operation.Resource) == true
             && shown?.Body.Span.StartsWith("{"u8) != true)
         {
             shown = (await _instance.Reader.GetAsync(operation, key.ItemPath(), ReadOptions.ForAgent, CancellationToken.None)).Response;

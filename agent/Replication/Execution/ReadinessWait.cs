@@ -28,13 +28,13 @@ internal sealed class ReadinessWait(ReplicationContext context, JobReader replic
     /// <summary>Whether the service is still working on the resource, so that its refusal will pass.</summary>
     public async Task<bool> IsBusyAsync(ExecutionJob job, CancellationToken cancellation) =>
         job.Operation.Kind != OperationKind.Create
-        && context.ResourceOf(job.Operation)?.Rest is { } rules
+        && job.Operation.ResourceProfile?.Rest is { } rules
         && (await replicas.ReadItemAsync(job, cancellation)).Response is { Status: 200 } item
         && ResourceReadiness.Of(rules, item.Body).Kind == ReadinessKind.Busy;
 
     // A person retries a create whose resource was made here and then failed. The resource may have been mended since.
     private ExecutionOutcome? CreatedBefore(ExecutionJob job) =>
-        job.Operation.Kind == OperationKind.Create && context.ResourceOf(job.Operation)?.Rest is not null
+        job.Operation.Kind == OperationKind.Create && job.Operation.ResourceProfile?.Rest is not null
         && job.Replicant is { } known && known.CreatedBy == job.View.Makes && known.LocalIds.TryGetValue(context.Site, out var localId)
             ? new(OutcomeKind.Done, new ServiceResult(202, localId, "") { Identity = known.Identities.GetValueOrDefault(context.Site, "") })
             : null;
@@ -46,7 +46,7 @@ internal sealed class ReadinessWait(ReplicationContext context, JobReader replic
 
         // An outcome that was found by a read does not say whether the response was a 202.
         var mayBeUnfinished = done.Result.Status == 202 || job.MayBeExecuted || retry.MayBeExecuted;
-        if (!mayBeUnfinished || job.Operation.Kind == OperationKind.Delete || context.ResourceOf(job.Operation)?.Rest is not { } rules)
+        if (!mayBeUnfinished || job.Operation.Kind == OperationKind.Delete || job.Operation.ResourceProfile?.Rest is not { } rules)
             return new(done);
 
         // A deletion need not wait for the resource to become ready.

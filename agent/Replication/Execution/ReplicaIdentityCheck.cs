@@ -1,4 +1,3 @@
-using System.Text;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Execution.Jobs;
@@ -60,7 +59,7 @@ internal sealed class ReplicaIdentityCheck(
     JobReader replicas,
     CreateLookup creates,
     Journal journal,
-    Func<Operation, ReplicantRecord, Task<bool>>? isNoStranger)
+    Func<DecodedOperation, ReplicantRecord, Task<bool>>? isNoStranger)
 {
     private static readonly TimeSpan ClockSlack = TimeSpan.FromMilliseconds(Bounds.CreationSlackMs);
 
@@ -84,13 +83,13 @@ internal sealed class ReplicaIdentityCheck(
             return mayOverwrite ? new(CheckNameIsFreeAsync(attempt)) : new(IdentityCheckResult.Here);
         }
 
-        if (context.ResourceOf(operation) is { HasNoItems: true }) return new(IdentityCheckResult.Here);
+        if (operation.ResourceProfile is { HasNoItems: true }) return new(IdentityCheckResult.Here);
 
         // The client itself may have named a resource that no group knows. At its own site, that is an ordinary request.
         if (job.Replicant is null && job.Decides) return new(MayRevive(operation) ? Deleted : IdentityCheckResult.Here);
         if (!hasReplica) return new(new IdentityCheckResult(ReplicaPresence.Absent, HasNoReplica));
 
-        if (job.Replicant!.IsTerminating && context.ResourceOf(operation) is not { Traits.RefusesRevival: true } && MayRevive(operation))
+        if (job.Replicant!.IsTerminating && operation.ResourceProfile is not { Traits.RefusesRevival: true } && MayRevive(operation))
             return new(CheckTerminatingAsync(attempt));
 
         return job.Replicant.AddressAt(_site) is { IsUncertain: true } address && job.View.Sites.Length > 1
@@ -99,8 +98,8 @@ internal sealed class ReplicaIdentityCheck(
     }
 
     // A PUT or PATCH of the item itself is recorded as a change only if its replicant existed. A service may take it for a create.
-    private bool MayRevive(Operation operation) => operation is { Kind: OperationKind.Update, Method: "PUT" or "PATCH" }
-        && context.ProfileOf(operation.Replicant).Paths.Match(Encoding.ASCII.GetBytes(operation.Target.Split('?')[0]))
+    private bool MayRevive(DecodedOperation operation) => operation is { Kind: OperationKind.Update, Method: "PUT" or "PATCH" }
+        && operation.Match
             is { Action.IsEmpty: true, Resource.About: null };
 
     // The index learns only some time later that a terminating replica is gone.
@@ -117,7 +116,7 @@ internal sealed class ReplicaIdentityCheck(
         var (job, operation) = (attempt.Job, attempt.Operation);
         var known = job.Replicant!.Identities.GetValueOrDefault(_site, "");
         var id = job.Replicant.AddressAt(_site)!.Value.Id;
-        if (known == ResourceIdentity.ByName || ReplicaIds.IsUnique(context.ResourceOf(operation), id))
+        if (known == ResourceIdentity.ByName || ReplicaIds.IsUnique(operation.ResourceProfile, id))
             return new(IdentityCheckResult.Here);
         if (known.Length > 0 && known != ServiceResult.Given && requests.CanCarryPrecondition(job, known))
             return new(IdentityCheckResult.Here with { Precondition = known });
@@ -127,7 +126,7 @@ internal sealed class ReplicaIdentityCheck(
     /// <summary>Records the identity anew after a change that has set it. A user's document may have a field of that name.</summary>
     public async ValueTask RenewAsync(Attempt attempt)
     {
-        var (job, resource) = (attempt.Job, context.ResourceOf(attempt.Operation));
+        var (job, resource) = (attempt.Job, attempt.Operation.ResourceProfile);
         if (job is not { Operation.Kind: OperationKind.Update, Replicant: { } record } || resource?.Sameness.IsEmpty != true) return;
         var known = record.Identities.GetValueOrDefault(_site, "");
         if (known is "" or ResourceIdentity.ByName or ServiceResult.Given || Containers.IsMarked(known)) return;
@@ -199,8 +198,8 @@ internal sealed class ReplicaIdentityCheck(
         if (isHidden == true) return false;
 
         // Where one identity service grants the rights for all sites, a user who sees one replica sees them all.
-        if (isHidden is null && context.ProfileOf(operation.Replicant).Identity == IdentityRule.PassCredential)
-            return !job.Decides && context.ResourceOf(operation)?.WhyNeverCopied is not { Length: > 0 };
+        if (isHidden is null && operation.Profile.Identity == IdentityRule.PassCredential)
+            return !job.Decides && operation.ResourceProfile?.WhyNeverCopied is not { Length: > 0 };
         return !job.Decides || isNoStranger is null || await isNoStranger(operation, job.Replicant!);
     }
 
@@ -250,7 +249,7 @@ internal sealed class ReplicaIdentityCheck(
                 return new(ReplicaPresence.Unknown, $"the replica cannot be looked at: {reply.Describe()}");
             var isWrong = item.Status is 404 or 410
                 ? !attempt.Retry.MayBeExecuted
-                : item.Status == 200 && context.ResourceOf(job.Operation) is { } resource
+                : item.Status == 200 && job.Operation.ResourceProfile is { } resource
                     && PathCandidates.GuessedIdIn(resource, item.Body.Span) is { } id && id != address.Id;
             if (!isWrong) return await CheckIdentityAsync(attempt);
         }
@@ -266,7 +265,7 @@ internal sealed class ReplicaIdentityCheck(
         if (reply.Response is not { } item || ServiceStatus.IsTransient(item.Status))
             return new(ReplicaPresence.Unknown, $"whether its name is taken cannot be told: {reply.Describe()}");
 
-        var (job, operation, resource) = (attempt.Job, attempt.Operation, context.ResourceOf(attempt.Operation));
+        var (job, operation, resource) = (attempt.Job, attempt.Operation, attempt.Operation.ResourceProfile);
         if (item.Status != 200)
         {
             if (operation.Method == "PUT") await journal.NoteSendingAsync(job.Group, job.View.Position, operation.Id);
@@ -282,7 +281,7 @@ internal sealed class ReplicaIdentityCheck(
             && (operation.Method != "PUT" || job.IsForgotten || journal.Find(operation.Id) is not null);
         if (creates.MayHaveMade(job, item) == true
             && (mayBeSent || ReplicaIds.IsUnique(resource, job.View.Key.MetaId)
-                || (!resource.IsContainer() && context.DifferencesFrom(operation, item.Body, requests.Desired(operation)) is [])))
+                || (!resource.IsContainer() && operation.DifferencesFrom(item.Body, requests.Desired(operation)) is [])))
         {
             return IdentityCheckResult.Here;
         }
@@ -294,12 +293,12 @@ internal sealed class ReplicaIdentityCheck(
     // What only looks terminating because the create itself says so is never gone.
     private bool IsDying(ExecutionJob job, BufferedResponse item) => job.Replicant is { IsTerminating: true }
         || (context.IsTerminating(job.Operation, item)
-            && !Termination.IsTerminating(context.RulesOf(job.Operation).Resources, job.Operation.Body));
+            && !Termination.IsTerminating(job.Operation.Rules.Resources, job.Operation.Body));
 
     private string IdentityOf(ExecutionJob job, BufferedResponse item) =>
-        ResourceIdentity.Of(context.ResourceOf(job.Operation), item.Body.Span);
+        ResourceIdentity.Of(job.Operation.ResourceProfile, item.Body.Span);
 
     private bool IsYoungEnough(ExecutionJob job, BufferedResponse item) =>
-        ResourceIdentity.CreatedAt(context.ResourceOf(job.Operation), item.Body.Span) is { } createdAt
+        ResourceIdentity.CreatedAt(job.Operation.ResourceProfile, item.Body.Span) is { } createdAt
         && createdAt + ClockSlack >= DateTimeOffset.FromUnixTimeMilliseconds(job.Replicant!.CreatedUnixMs);
 }

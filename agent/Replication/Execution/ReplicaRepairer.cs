@@ -226,7 +226,7 @@ internal sealed class ReplicaRepairer(ReplicationContext context, LocalInstance 
     // No user's later request brings a credential for an operator's repair, and the users' changes would wait behind it.
     private AttemptResult Wait(Attempt attempt, ServiceReply reply)
     {
-        if (reply.Response is { Status: 401 } && InstanceClient.IsSiteOperation(attempt.Operation)
+        if (reply.Response is { Status: 401 } && attempt.Operation.IsSiteOperation
             && (!instance.Client.HasSiteCredential(attempt.Operation.Replicant.Service) || HasWaitedEnough(attempt)))
         {
             return Failed(attempt, $"its service answers 401, and {reply.Detail}", 401);

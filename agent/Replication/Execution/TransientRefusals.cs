@@ -22,12 +22,12 @@ internal sealed class TransientRefusals(ReplicationContext context, InstanceClie
     public async Task<bool> MayPassAsync(Attempt attempt, BufferedResponse refusal)
     {
         var operation = attempt.Operation;
-        return context.ProfileOf(operation.Replicant).Trial?.MayPass(refusal.Body.Span) == true || refusal.Status switch
+        return operation.Profile.Trial?.MayPass(refusal.Body.Span) == true || refusal.Status switch
         {
             403 => client.WhyNotAllowed(operation) is null && !await IsDeniedAsync(attempt, refusal),
             404 => true,
-            409 or 412 => (requests.NeedsReplica(operation) || context.RevisionIn(operation) is not null)
-                && context.LackedRevision(operation).Length == 0,
+            409 or 412 => (requests.NeedsReplica(operation) || operation.NamedRevision() is not null)
+                && operation.LackedRevision().Length == 0,
             _ => false,
         };
     }
@@ -39,7 +39,7 @@ internal sealed class TransientRefusals(ReplicationContext context, InstanceClie
         var (job, operation) = (attempt.Job, attempt.Operation);
         var isOld = !job.IsConfirmed && context.IsOfBacklog(job.View);
         if (isOld || operation is not { Kind: OperationKind.Update, RetrySafety: RetrySafety.Idempotent, User.Length: > 0 }) return false;
-        var rules = context.RulesOf(operation).Writes;
+        var rules = operation.Rules.Writes;
         if (rules.RolesProbe is not { } probe || !rules.LacksRole(Encoding.UTF8.GetString(refusal.Body.Span))) return false;
         if (attempt.Retry.KnowsRoles) return true;
         attempt.Retry.KnowsRoles = (await replicas.ReadAsync(operation, probe, attempt.Cancellation)).Response is { Status: 200 };

@@ -28,7 +28,7 @@ internal sealed class UnconfirmedContainer(ReplicationContext context, ResourceI
         if (job.Decides) return new(ExecutionOutcome.Without(OutcomeKind.Refused, 409, reason));
         if (operation.Kind != OperationKind.Delete) return new(ExecutionOutcome.Without(OutcomeKind.Absent, 0, reason));
 
-        var query = operation.Target[operation.Target.Split('?')[0].Length..];
+        var query = operation.Query;
         foreach (var found in ContentsOf(job))
         {
             if (groups.Find(found.Group)?.BacklogOf(found.Key).Queue.Any(IsEarlierHere) == true)

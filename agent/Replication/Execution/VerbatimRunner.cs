@@ -34,15 +34,15 @@ internal sealed class VerbatimRunner(ReplicationContext context, ReplicaReader r
         public bool IsAbsent => Reply.Response is { Status: 404 or 410 };
     }
 
-    public bool Handles(Operation operation) =>
-        operation.Method is "PUT" or "DELETE" && context.ResourceOf(operation) is { IsVerbatim: true };
+    public bool Handles(DecodedOperation operation) =>
+        operation.Method is "PUT" or "DELETE" && operation.ResourceProfile is { IsVerbatim: true };
 
     /// <inheritdoc cref="AttemptRunner.RunAsync"/>
     public async Task<AttemptResult> RunAsync(Attempt attempt)
     {
         var (job, execution, retry, cancellation) = attempt;
         var operation = job.Operation;
-        var uploads = context.ProfileOf(operation.Replicant).UploadsOf(context.ResourceOf(operation)!);
+        var uploads = operation.Profile.UploadsOf(operation.ResourceProfile!);
         var (isDeletion, isUpload) = (operation.Method == "DELETE", uploads is not null && operation.Method == "PUT");
 
         // One resource may have several names, and may need others. Only uploads are independent of each other.
@@ -104,7 +104,7 @@ internal sealed class VerbatimRunner(ReplicationContext context, ReplicaReader r
         var isFinal = isFirstWord || (response is not null && !ServiceStatus.IsTransient(response.Status));
         if (isFinal && retry.MayBeExecuted)
         {
-            var isUploaded = context.ProfileOf(job.View.Key).UploadsOf(context.ResourceOf(job.Operation)!) is not null;
+            var isUploaded = context.ProfileOf(job.View.Key).UploadsOf(job.Operation.ResourceProfile!) is not null;
             var stored = await ReadAsync(job, withHash: !isUploaded, cancellation);
             var isPut = job.Operation.Method == "PUT";
             if (isPut ? stored.Exists && (isUploaded || stored.Hash == HashOf(job.Operation)) : stored.IsAbsent) return Done(job, null);
@@ -138,7 +138,7 @@ internal sealed class VerbatimRunner(ReplicationContext context, ReplicaReader r
     }
 
     /// <summary>The hash of an operation's body, as <see cref="OperationHeaders.ReplacedBy"/> has that of a resource.</summary>
-    public static string HashOf(Operation operation) =>
+    public static string HashOf(DecodedOperation operation) =>
         Convert.ToHexString(operation.BodyHash.IsEmpty ? SHA256.HashData(operation.Body.Span) : operation.BodyHash.Span);
 
     private static AttemptResult Done(ExecutionJob job, BufferedResponse? response)

@@ -57,7 +57,7 @@ internal sealed class ReplicaDeletion(ExecutionJob job, CancellationToken patien
 
     public Task<ExecutionJob> NextAttemptAsync() => Task.FromResult(job);
 
-    public Task<bool> IsBlockedByPredecessorAsync(Operation operation, BufferedResponse refusal) => Task.FromResult(false);
+    public Task<bool> IsBlockedByPredecessorAsync(DecodedOperation operation, BufferedResponse refusal) => Task.FromResult(false);
 
     public bool IsBehindNestedOperation() => false;
 

@@ -38,7 +38,7 @@ internal sealed class Reliances(ProfileSet profiles, IReplicantTable table, Repl
     /// <param name="request">The request, which this site's service has accepted.</param>
     /// <param name="key">The replicant.</param>
     /// <param name="response">The response; null for none.</param>
-    public void Note(Operation request, ReplicantKey key, BufferedResponse? response)
+    public void Note(DecodedOperation request, ReplicantKey key, BufferedResponse? response)
     {
         var (scope, mayRely) = (OperationHeaders.ScopeOf(request), MayRely(key, request.Resource));
         if (scope.Length == 0 && !mayRely) return;
@@ -93,11 +93,11 @@ internal sealed class Reliances(ProfileSet profiles, IReplicantTable table, Repl
 
     // A representation replaces what an earlier one has shown. What only a request has said stays, as a server's networks do, until a
     // DELETE below the item names it.
-    private void Fill(Row row, Row? before, Operation request, BufferedResponse? response)
+    private void Fill(Row row, Row? before, DecodedOperation request, BufferedResponse? response)
     {
-        var (profile, path) = (profiles.For(row.Key.Service), request.Target.Split('?')[0]);
-        var isWhole = response is { Status: < 300 } && profile.Paths.Match(Encoding.UTF8.GetBytes(path)).Kind != PathKind.Action
-            && profile.Resources.GetValueOrDefault(request.Resource)?.Id is { } id && JsonFields.Read(id, response.Body.Span) is not null;
+        var path = request.Path;
+        var isWhole = response is { Status: < 300 } && request.Match.Kind != PathKind.Action
+            && request.ResourceProfile?.Id is { } id && JsonFields.Read(id, response.Body.Span) is not null;
         if (isWhole) Add(row.Shown, response!.Body);
         else row.Shown.AddRange(before?.Shown ?? []);
         row.Said.AddRange(before?.Said.FindAll(address => !row.Shown.Contains(address)) ?? []);

@@ -150,7 +150,8 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
     public ReplicantRecord? UncertainById(string service, string id) => Resolve(IndexKeys.Id('u', service, "", Encoding.UTF8.GetBytes(id)));
 
     /// <summary>The path that stands for all paths of one resource, such as its API versions; null when it has only one.</summary>
-    public byte[]? CommonPathOf(string service, ReadOnlySpan<byte> path) => CommonPath.Of(profiles.For(service).Paths.Match(path));
+    public byte[]? CommonPathOf(string service, ReadOnlySpan<byte> path) =>
+        profiles.For(service).Paths is var paths && paths.Has(PathFeatures.SeveralPaths) ? CommonPath.Of(paths.Match(path)) : null;
 
     /// <summary>The sites that have, or had, shares of a service's resources.</summary>
     public string[] SitesWithShares(string service)

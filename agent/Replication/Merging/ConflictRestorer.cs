@@ -42,7 +42,7 @@ internal sealed class ConflictRestorer(ProtocolParts parts, ReplicaDocuments doc
 
         if (note.Request is { } request)
         {
-            Require(await SubmitAsync(AsOperator(request)));
+            Require(await SubmitAsync(AsOperator(parts.Context.Decode(request))));
             return;
         }
 
@@ -79,10 +79,10 @@ internal sealed class ConflictRestorer(ProtocolParts parts, ReplicaDocuments doc
         if (result.Refusal is not null) Require(new(ReplyKind.Responded, result.Refusal, ""));
         if (!result.IsDone) throw new CommandException(409, $"the service has not taken {result.Lacking}: make the change with its client");
 
-        async Task<ServiceReply> SubmitAsync(Operation made) =>
+        async Task<ServiceReply> SubmitAsync(DecodedOperation made) =>
             ReplyOf(await group.SubmitAsync(await PrepareAsync(made), null, cancellation));
 
-        async Task<Operation> PrepareAsync(Operation made)
+        async Task<DecodedOperation> PrepareAsync(DecodedOperation made)
         {
             made = made with { Id = parts.Instance.Operations.NewId(), Operator = replicant?.Operator ?? Operation.Mergeable };
             if (made.Body.Length <= Bounds.BodyMemorySizeMax) return made;
@@ -104,7 +104,7 @@ internal sealed class ConflictRestorer(ProtocolParts parts, ReplicaDocuments doc
             throw new CommandException(409, $"the service answers {response.Status}: {ResponseText.MessageIn(Excerpts.Of(response))}");
     }
 
-    private Operation AsOperator(Operation request)
+    private DecodedOperation AsOperator(DecodedOperation request)
     {
         var key = request.Replicant;
         var own = parts.Instance.Operations.Read(Principal.Operator(key.Service, parts.Context.ProfileOf(key)), key, request.Resource);
@@ -121,7 +121,7 @@ internal sealed class ConflictRestorer(ProtocolParts parts, ReplicaDocuments doc
     }
 
     // A service that chooses ids gives a new one. Some never take a UUID again that they have had.
-    private Operation CreateOf(ReplicantRecord former, JsonObject document)
+    private DecodedOperation CreateOf(ReplicantRecord former, JsonObject document)
     {
         var (kind, key, content) = (parts.Context.ResourceOf(former), former.Key, ResourceContent.Of(JsonTree.BytesOf(document)));
         var read = new ContentRead(new(ReplyKind.Responded, new BufferedResponse(200, default, default), ""), key) { Content = content };

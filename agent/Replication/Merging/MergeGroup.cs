@@ -127,7 +127,7 @@ internal sealed class MergeGroup : ISiteGroup
         return seen;
     }
 
-    public async Task<Submission> SubmitAsync(Operation operation, Reissue? reissue, CancellationToken cancellation)
+    public async Task<Submission> SubmitAsync(DecodedOperation operation, Reissue? reissue, CancellationToken cancellation)
     {
         await RequireRoomAsync();
         var subject = _local.SubjectOf(operation);
@@ -263,7 +263,7 @@ internal sealed class MergeGroup : ISiteGroup
             : null;
 
     // It goes on when the client has stopped waiting.
-    private async Task<ExecutionOutcome> MakeAsync(Turn turn, Operation operation)
+    private async Task<ExecutionOutcome> MakeAsync(Turn turn, DecodedOperation operation)
     {
         try
         {
@@ -303,7 +303,7 @@ internal sealed class MergeGroup : ISiteGroup
 
     private async Task RecordAdoptionAsync(ReplicantRecord record, ImmutableArray<Operation> copies)
     {
-        var reader = copies.FirstOrDefault() ?? _parts.Documents.AsOperator(record);
+        var reader = copies is [var copy, ..] ? _parts.Context.Decode(copy) : _parts.Documents.AsOperator(record);
         var form = await _parts.Documents.FormOfAsync(reader, RemainingSites);
         var document = (await _parts.Documents.ReadAsync(record, reader)).Document ?? form.Sent;
         var first = copies.IsEmpty ? _parts.OwnChange(ChangeKind.Copy, null) : _parts.ChangeOf(ChangeKind.Copy, reader);

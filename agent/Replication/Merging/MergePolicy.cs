@@ -18,7 +18,7 @@ internal sealed class MergePolicy(ReplicationContext context, MergeProtocol prot
     public override WriteOutcome? Route(WriteContext write)
     {
         var request = write.Request;
-        if (request.Profile.Paths.Match(request.Exchange.ResourcePath).Resource is { IsVerbatim: true } or { Upload: not null })
+        if (request.Exchange.ResourceMatchIn(request.Profile).Resource is { IsVerbatim: true } or { Upload: not null })
             return ReplicationProblems.NotReplicable("what is stored byte for byte needs one order at all sites: replicate it with '&'");
 
         // What a site's controllers write stays at their site.

@@ -26,6 +26,6 @@ internal sealed record ExpectedVersion(string Version, bool ReplacesTag, bool Ne
             ? new(parts[0], parts.Contains("tag"), parts.Contains("origin"))
             : null;
 
-    public Operation AddTo(Operation operation) =>
+    public DecodedOperation AddTo(DecodedOperation operation) =>
         operation.WithHeader(Header, $"{Version}{(ReplacesTag ? ";tag" : "")}{(NeedsOrigin ? ";origin" : "")}");
 }

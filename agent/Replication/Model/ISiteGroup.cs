@@ -12,7 +12,7 @@ namespace Cheops.Agent.Replication.Model;
 internal sealed record Submission(ISiteGroup Group, OperationView Operation, BufferedResponse? Response);
 
 /// <summary>Makes an operation anew, with another id and with credentials for the sites that its replicant has moved to.</summary>
-internal delegate Task<Operation> Reissue(ImmutableArray<string> sites);
+internal delegate Task<DecodedOperation> Reissue(ImmutableArray<string> sites);
 
 /// <summary>The unfinished operations of a group. Every result is an immutable snapshot.</summary>
 internal interface IOperationBacklog
@@ -84,7 +84,7 @@ internal interface ISiteGroup : IOperationBacklog
     /// <param name="reissue">Lets the operation follow a replicant that moves. With null, the result may be <c>Moved</c>.</param>
     /// <param name="cancellation">Ends the wait. The operation may still be executed.</param>
     /// <exception cref="ReplicantMovedException">The replicant has moved away from this site.</exception>
-    Task<Submission> SubmitAsync(Operation operation, Reissue? reissue, CancellationToken cancellation);
+    Task<Submission> SubmitAsync(DecodedOperation operation, Reissue? reissue, CancellationToken cancellation);
 
     /// <summary>Waits until an operation meets a condition, or until the cancellation. Returns its latest view in both cases.</summary>
     Task<OperationView> WaitAsync(OperationView operation, Func<OperationView, bool> until, CancellationToken cancellation);

@@ -49,7 +49,7 @@ internal static class OperationHeaders
     /// <summary>The headers that say by which address a client came. A service that redirects to https needs them in every read.</summary>
     public static ImmutableArray<string> Address { get; } = ["Host", "X-Forwarded-Proto", "X-Forwarded-Host", "X-Forwarded-Port"];
 
-    public static Operation With(this Operation create, NameConflictPolicy policy) =>
+    public static T With<T>(this T create, NameConflictPolicy policy) where T : Operation =>
         create.WithHeader(NameConflict, policy == NameConflictPolicy.Replace ? "replace" : "equal");
 
     public static NameConflictPolicy NameConflictPolicyOf(Operation operation) => operation.Header(NameConflict) switch
@@ -59,25 +59,29 @@ internal static class OperationHeaders
         _ => NameConflictPolicy.Fail,
     };
 
-    public static Operation With(this Operation operation, Division change) => operation.WithHeader(Shares, change.ToString());
+    public static T With<T>(this T operation, Division change) where T : Operation =>
+        operation.WithHeader(Shares, change.ToString());
 
     /// <summary>The change of a <see cref="Division"/> that an operation carries; empty for none.</summary>
     public static string SharesOf(Operation operation) => operation.Operator == Operation.Divided ? operation.Header(Shares) : "";
 
     /// <summary>Records the hash of the verbatim resource that an operation replaces or deletes at the site where it has entered.</summary>
-    public static Operation Replacing(this Operation operation, string hash) => operation.WithHeader(Replaces, hash);
+    public static T Replacing<T>(this T operation, string hash) where T : Operation =>
+        operation.WithHeader(Replaces, hash);
 
     /// <summary>What <see cref="Replacing"/> has recorded; empty when that site had no such resource.</summary>
     public static string ReplacedBy(Operation operation) => operation.Header(Replaces);
 
     /// <summary>Records that a site has executed a request already: as a part of a collection's deletion, or to have it judged.</summary>
-    public static Operation DoneAt(this Operation operation, string site) => operation.WithHeader(Done, site);
+    public static T DoneAt<T>(this T operation, string site) where T : Operation =>
+        operation.WithHeader(Done, site);
 
     public static bool IsDoneAt(this Operation operation, string site) =>
         operation.Kind != OperationKind.Create && operation.Header(Done) == site;
 
     /// <summary>Makes a deletion one of the copies alone. A site keeps its resource, which is no replica any more.</summary>
-    public static Operation Sparing(this Operation deletion, string site) => deletion.DoneAt(site).WithHeader(Keeps, site);
+    public static T Sparing<T>(this T deletion, string site) where T : Operation =>
+        deletion.DoneAt(site).WithHeader(Keeps, site);
 
     public static bool SparesResourceAt(this Operation deletion, string site) => deletion.Header(Keeps) == site;
 
@@ -86,45 +90,52 @@ internal static class OperationHeaders
     /// its service for that right. In a change, a site whose service refuses the change keeps its resource as its own. In a move,
     /// they get no copy.
     /// </summary>
-    public static Operation Tying(this Operation operation, IEnumerable<string> sites) =>
+    public static T Tying<T>(this T operation, IEnumerable<string> sites) where T : Operation =>
         operation.WithHeader(Ties, string.Join(',', sites));
 
     public static bool TiesAt(this Operation operation, string site) => operation.Header(Ties).Split(',').Contains(site);
 
     /// <summary>Records that an operation is proposed before the other sites have answered its preflight.</summary>
-    public static Operation AsOptimistic(this Operation operation) => operation.WithHeader(Asks, "sites");
+    public static T AsOptimistic<T>(this T operation) where T : Operation =>
+        operation.WithHeader(Asks, "sites");
 
     public static bool IsOptimistic(this Operation operation) => operation.Header(Asks).Length > 0;
 
     /// <summary>Records the runs that had ended before an operation was made, oldest first.</summary>
-    public static Operation After(this Operation operation, List<AwaitedRun> runs) => operation.WithHeader(Awaits, string.Join(' ', runs));
+    public static T After<T>(this T operation, List<AwaitedRun> runs) where T : Operation =>
+        operation.WithHeader(Awaits, string.Join(' ', runs));
 
     public static string AwaitedBy(Operation operation) => operation.Header(Awaits);
 
     /// <summary>Records the scope in which each site's service is to call other services.</summary>
-    public static Operation Within(this Operation operation, string scope) => operation.WithHeader(Scope, scope);
+    public static T Within<T>(this T operation, string scope) where T : Operation =>
+        operation.WithHeader(Scope, scope);
 
     /// <summary>The scope of <see cref="Within"/>; empty for none.</summary>
     public static string ScopeOf(Operation operation) => operation.Header(Scope);
 
     /// <summary>An operation in another agent's question. Its origin is the site that the link proves, whatever it says.</summary>
-    public static Operation SentBy(this Operation operation, string site) => operation with { Origin = site, IsOriginProven = true };
+    public static T SentBy<T>(this T operation, string site) where T : Operation =>
+        operation with { Origin = site, IsOriginProven = true };
 
     /// <summary>Records whose credential an operation has. That is for people, and proves nothing.</summary>
-    public static Operation By(this Operation operation, string name) => operation.WithHeader(Author, Uri.EscapeDataString(name));
+    public static T By<T>(this T operation, string name) where T : Operation =>
+        operation.WithHeader(Author, Uri.EscapeDataString(name));
 
     /// <summary>The asserted user, or else what <see cref="By"/> has recorded; empty when it is not known.</summary>
     public static string UserName(this Operation operation) =>
         operation.User.Length > 0 || operation.Credentials.IsEmpty ? operation.User : Uri.UnescapeDataString(operation.Header(Author));
 
-    public static Operation Through(this Operation operation, string via) => operation.WithHeader(Via, via);
+    public static T Through<T>(this T operation, string via) where T : Operation =>
+        operation.WithHeader(Via, via);
 
     public static string ViaOf(Operation operation) => operation.Header(Via);
 
     /// <summary>Marks a request of the agent's own, which gets the headers of its kind's <c>copy</c>.</summary>
     /// <param name="operation">The request.</param>
     /// <param name="project">The project for which a site's own credential creates it; empty for none.</param>
-    public static Operation AsCopy(this Operation operation, string project) => operation.WithHeader(Copy, Project + project);
+    public static T AsCopy<T>(this T operation, string project) where T : Operation =>
+        operation.WithHeader(Copy, Project + project);
 
     public static bool IsCopy(this Operation operation) => operation.Header(Copy).StartsWith(Project, StringComparison.Ordinal);
 
@@ -136,13 +147,14 @@ internal static class OperationHeaders
     public static bool IsRepair(this Operation operation) => operation is { Kind: OperationKind.Update, Method: "GET", HasBody: true };
 
     /// <summary>A repair for some of its group's sites only.</summary>
-    public static Operation At(this Operation repair, IEnumerable<string> sites) => repair.WithHeader(Repairs, string.Join(',', sites));
+    public static T At<T>(this T repair, IEnumerable<string> sites) where T : Operation =>
+        repair.WithHeader(Repairs, string.Join(',', sites));
 
     public static bool RepairsAt(this Operation repair, string site) =>
         repair.Header(Repairs) is var sites && (sites.Length == 0 || sites.Split(',').Contains(site));
 
     /// <summary>Records the paths that a person has changed, and those of the origin's controllers that the body only repeats.</summary>
-    public static Operation WithFields(this Operation operation, List<string> changed, List<string> spared) =>
+    public static T WithFields<T>(this T operation, List<string> changed, List<string> spared) where T : Operation =>
         operation.WithHeader(Changed, Listed(changed)).WithHeader(Spared, Listed(spared));
 
     /// <summary>The first list of <see cref="WithFields"/>; null when it is not known.</summary>
@@ -162,6 +174,6 @@ internal static class OperationHeaders
     /// <summary>The value of a recorded header; empty when it is absent.</summary>
     public static string Header(this Operation operation, string name) => HeaderLines.ValueOf(operation.Headers.Span, name);
 
-    public static Operation WithHeader(this Operation operation, string name, string value) =>
+    public static T WithHeader<T>(this T operation, string name, string value) where T : Operation =>
         operation with { Headers = HeaderLines.With(operation.Headers.Span, name, value) };
 }

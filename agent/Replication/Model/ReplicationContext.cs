@@ -48,6 +48,9 @@ internal sealed class ReplicationContext
     /// <summary>Cancelled when the agent shuts down.</summary>
     public CancellationToken Closing { get; init; }
 
+    /// <summary>Decodes an operation that enters this site's work: from a client, a log, a record or another agent.</summary>
+    public DecodedOperation Decode(Operation operation) => new(operation, Profiles);
+
     public ServiceProfile ProfileOf(ReplicantKey key) => Profiles.For(key.Service);
 
     /// <summary>The rules of the application that an operation is for.</summary>

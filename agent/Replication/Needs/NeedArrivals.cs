@@ -68,10 +68,11 @@ internal sealed class NeedArrivals
 
         // What it needs may have come between the refusal and the first look. Only a create may be tried on that suspicion.
         var hasWaited = _waits.ContainsKey(failed.Id);
-        var needs = RequestReferences.Of(_context.ProfileOf(failed.Key), request).Needs(_context.Profiles).FindAll(need => need.IsRequired);
+        var decoded = _context.Decode(request);
+        var needs = decoded.References.Needs(_context.Profiles).FindAll(need => need.IsRequired);
         foreach (var need in needs)
         {
-            if (await _finder.ReadAsync(request with { Replicant = need.Key, Resource = need.Kind.RecordedName }) is not { } read)
+            if (await _finder.ReadAsync(decoded with { Replicant = need.Key, Resource = need.Kind.RecordedName }) is not { } read)
                 return WorkResult.Retry;
             if (read.Status != 404 && !IsUnfinished(need, read)) continue;
             _waits[failed.Id] = true;

@@ -48,12 +48,12 @@ internal sealed class NeedFinder(
     public async Task<List<Need>> OfAsync(ReplicantKey key, string resource, Principal user) =>
         InShown(key, resource, await ReadAsync(key, resource, user) is { Status: 200 } read ? read.Body : default);
 
-    /// <inheritdoc cref="ReadAsync(Operation, int)"/>
+    /// <inheritdoc cref="ReadAsync(DecodedOperation, int)"/>
     public Task<BufferedResponse?> ReadAsync(ReplicantKey key, string resource, Principal user) =>
         ReadAsync(instance.Operations.Read(user, key, resource));
 
     /// <summary>Reads a resource at this site, by its meta-id or its own; null when the site has no such service.</summary>
-    public async Task<BufferedResponse?> ReadAsync(Operation reader, int timeMaxMs = Bounds.SlowProbeTimeMaxMs)
+    public async Task<BufferedResponse?> ReadAsync(DecodedOperation reader, int timeMaxMs = Bounds.SlowProbeTimeMaxMs)
     {
         var key = reader.Replicant;
         if (context.Mesh.Sites.Named(context.Site)?.Services.ContainsKey(key.Service) != true) return null;
@@ -126,14 +126,14 @@ internal sealed class NeedFinder(
     // What a service builds a resource from may have been deleted past the agent, and a failed create cannot always be repaired.
     private static bool IsAlwaysAsked(Need need) => need is { IsRequired: true, Reference: not null };
 
-    private static ReadOptions OptionsFor(Operation reader) =>
-        InstanceClient.IsSiteOperation(reader) ? ReadOptions.WithFallback : ReadOptions.None;
+    private static ReadOptions OptionsFor(DecodedOperation reader) =>
+        reader.IsSiteOperation ? ReadOptions.WithFallback : ReadOptions.None;
 
     private bool IsAnothers(ReplicantRecord record, Need need, BufferedResponse? read) => read is { Status: 404 }
         || (read is { Status: 200 } && record.IsOtherAt(context.Site, ResourceIdentity.Of(need.Kind, read.Body.Span)));
 
     private async Task<ImmutableArray<ReplicaObservation>> ObserveAsync(
-        NeedFinding found, Operation reader, ImmutableArray<string> sites, bool isPatient)
+        NeedFinding found, DecodedOperation reader, ImmutableArray<string> sites, bool isPatient)
     {
         if (sites.IsEmpty) return [];
         if (IsNumbered(found.Need) && found.Record is null) return await CompareNumberAsync(found.Need, reader, sites);
@@ -164,7 +164,8 @@ internal sealed class NeedFinder(
     }
 
     // A site has the resource if the number names the same there, as with seed data.
-    private async Task<ImmutableArray<ReplicaObservation>> CompareNumberAsync(Need need, Operation reader, ImmutableArray<string> sites)
+    private async Task<ImmutableArray<ReplicaObservation>> CompareNumberAsync(
+        Need need, DecodedOperation reader, ImmutableArray<string> sites)
     {
         var seen = ImmutableArray<ReplicaObservation>.Empty;
         var question = await instance.References.RecordAsync(reader, need, context.Closing);

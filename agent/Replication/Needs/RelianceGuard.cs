@@ -63,7 +63,7 @@ internal sealed class RelianceGuard(
 
     private static string NameOf(in PlannedRequest request)
     {
-        var match = request.Profile.Paths.Match(request.Exchange.Path);
+        var match = request.Match;
         return $"{match.Resource!.Name}/{Uri.UnescapeDataString(Encoding.ASCII.GetString(match.Id))}";
     }
 
@@ -72,7 +72,7 @@ internal sealed class RelianceGuard(
     {
         var (service, exchange) = (request.Service, request.Exchange);
         if (exchange.Request.Method != HttpMethod.Delete || (!index.Any && !lent.Any) || !Companions.Has(plan, _site)) return false;
-        if (request.Profile.Paths.Match(exchange.Path) is not { Kind: PathKind.Item } match) return false;
+        if (request.Match is not { Kind: PathKind.Item } match) return false;
         return index.Store.Reliances.MayBeReliedOn(service, exchange.Path)
             || (index.Store.HasAny(service) && index.MayName(service, exchange.Path))
             || (lent.Any && lent.With(service, match.Resource!.Name, Encoding.ASCII.GetString(match.Id)).Count > 0);
@@ -92,7 +92,7 @@ internal sealed class RelianceGuard(
         }
 
         // Other sites know a replicant by its meta-id.
-        var match = request.Profile.Paths.Match(exchange.Path);
+        var match = request.Match;
         var id = replicant is null ? Encoding.ASCII.GetString(match.Id) : Uri.EscapeDataString(replicant.MetaId);
         foreach (var one in lent.With(service, match.Resource!.Name, id))
         {

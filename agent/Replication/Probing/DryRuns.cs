@@ -9,7 +9,6 @@ using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
 using Cheops.Proto;
-using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Probing;
 
@@ -18,7 +17,7 @@ namespace Cheops.Agent.Replication.Probing;
 /// </summary>
 internal sealed class DryRuns(ReplicationContext context, LocalInstance instance, DirectSender sender)
 {
-    public async Task<bool> IsSupportedAsync(Operation operation, CancellationToken cancellation)
+    public async Task<bool> IsSupportedAsync(DecodedOperation operation, CancellationToken cancellation)
     {
         var support = instance.DryRunCatalog.SupportOfAsync(operation);
         await support.OrCancelled(cancellation);
@@ -26,7 +25,7 @@ internal sealed class DryRuns(ReplicationContext context, LocalInstance instance
     }
 
     /// <summary>Whether the service is known in time to have a dry run for a request.</summary>
-    public async Task<bool> IsOfferedAsync(Operation operation)
+    public async Task<bool> IsOfferedAsync(DecodedOperation operation)
     {
         using var deadline = context.DeadlineIn(Timeouts.PreflightMs, context.Closing);
         try
@@ -44,7 +43,7 @@ internal sealed class DryRuns(ReplicationContext context, LocalInstance instance
     /// <param name="asSent">Whether the service gets it as the client sent it. Otherwise it gets what a following site would.</param>
     /// <param name="timeMaxMs">The time bound, if not the preflight's.</param>
     /// <returns>Null when the service has no dry run for the request, or does not respond in time and in bounds.</returns>
-    public async Task<BufferedResponse?> RunAsync(Operation operation, bool asSent, int? timeMaxMs = null)
+    public async Task<BufferedResponse?> RunAsync(DecodedOperation operation, bool asSent, int? timeMaxMs = null)
     {
         if (context.ProfileOf(operation.Replicant).Trial is not { } profile) return null;
         using var deadline = context.DeadlineIn(timeMaxMs ?? Timeouts.PreflightMs, context.Closing);
@@ -62,7 +61,7 @@ internal sealed class DryRuns(ReplicationContext context, LocalInstance instance
     }
 
     /// <summary>Dry-runs a create, and returns the response if it is a refusal that will not pass.</summary>
-    public async Task<BufferedResponse?> FindRefusalAsync(Operation create, bool asSent)
+    public async Task<BufferedResponse?> FindRefusalAsync(DecodedOperation create, bool asSent)
     {
         if (await RunAsync(create, asSent) is not { } response || !ServiceStatus.IsRefusal(response.Status)) return null;
 

@@ -13,17 +13,17 @@ namespace Cheops.Agent.Replication.Probing;
 internal sealed class NameConflictCheck(ReplicationContext context, ResourceIndex index, ReplicaReader reader, ReplicaIds ids)
 {
     /// <summary>Whether another resource could have the create's name.</summary>
-    public bool MayConflict(Operation create) => HasChosenName(create) || HasUniqueKey(create);
+    public bool MayConflict(DecodedOperation create) => HasChosenName(create) || HasUniqueKey(create);
 
     /// <summary>The replicant that has a create's name here; null for none.</summary>
-    public ReplicantRecord? ReplicantOf(Operation create) =>
+    public ReplicantRecord? ReplicantOf(DecodedOperation create) =>
         create.Replicant is { MetaId.Length: > 0 } key ? index.Find(key.Service, Encoding.ASCII.GetBytes(key.ItemPath()))?.Record : null;
 
-    public bool HasUniqueKey(Operation create) =>
+    public bool HasUniqueKey(DecodedOperation create) =>
         context.ResourceOf(create) is { HasUniqueNames: true, NaturalKey.IsEmpty: false } && create.IsJson();
 
     /// <returns>Null when the name is free, or when the service does not show that it is in use.</returns>
-    public async Task<PreflightRefusal?> FindConflictAsync(Operation create, CancellationToken cancellation)
+    public async Task<PreflightRefusal?> FindConflictAsync(DecodedOperation create, CancellationToken cancellation)
     {
         var (site, key) = (context.Site, create.Replicant);
         if (HasChosenName(create))
@@ -40,6 +40,6 @@ internal sealed class NameConflictCheck(ReplicationContext context, ResourceInde
             : null;
     }
 
-    private bool HasChosenName(Operation create) =>
+    private bool HasChosenName(DecodedOperation create) =>
         create.Replicant.MetaId.Length > 0 && !ReplicaIds.IsUnique(context.ResourceOf(create), create.Replicant.MetaId);
 }

@@ -46,7 +46,7 @@ internal sealed class Preflight(
         context.ClientOf(LinkService, new(4 * Bounds.ResponseExcerptSizeMax, Timeouts.PreflightMs));
 
     /// <summary>Asks those of the sites that are up; null when none refuses.</summary>
-    public async Task<PreflightRefusal?> AskAsync(Operation create, ImmutableArray<string> sites)
+    public async Task<PreflightRefusal?> AskAsync(DecodedOperation create, ImmutableArray<string> sites)
     {
         if (!create.BodyHash.IsEmpty || (context.ProfileOf(create.Replicant).Trial is null && !names.MayConflict(create))) return null;
         var asked = Askable(create, sites).Where(site => !HasPrerequisiteLeft(site.Name, create));
@@ -65,7 +65,7 @@ internal sealed class Preflight(
     }
 
     /// <summary>Asks those of the sites that are up whether a change's numbers name the same there; null when none denies it.</summary>
-    public async Task<PreflightRefusal?> AskOfReferencesAsync(Operation change, ImmutableArray<string> sites)
+    public async Task<PreflightRefusal?> AskOfReferencesAsync(DecodedOperation change, ImmutableArray<string> sites)
     {
         if (!NumberedReferences.AreRecorded(change)) return null;
 
@@ -76,7 +76,7 @@ internal sealed class Preflight(
     }
 
     /// <summary>Asks both questions of an optimistic operation at once; null when no site objects.</summary>
-    public async Task<string?> FindObjectionAsync(Operation operation, ImmutableArray<string> sites)
+    public async Task<string?> FindObjectionAsync(DecodedOperation operation, ImmutableArray<string> sites)
     {
         var (isCreate, isOrigin) = (operation.Kind == OperationKind.Create, operation.Origin == context.Site);
         var ofReferences = AskOfReferencesAsync(operation, sites);
@@ -110,7 +110,7 @@ internal sealed class Preflight(
     }
 
     // A site that has yet to create the namespace, for example, would refuse a create that it accepts a moment later.
-    private bool HasPrerequisiteLeft(string site, Operation create) => groups.All.Any(group =>
+    private bool HasPrerequisiteLeft(string site, DecodedOperation create) => groups.All.Any(group =>
         group.Sites.Contains(site)
         && (group.OpenCount > Bounds.PreflightOpenMax
             || group.Open(open => IsLeftBeside(create, open, site)).Any(earlier =>
@@ -122,7 +122,7 @@ internal sealed class Preflight(
     private static bool IsAttempt(Operation asked, OperationView open) => open.Decision is null && open.Key == asked.Replicant
         && open.Kind != OperationKind.Delete && open.Operator == (byte)ReplicationOperator.Eventual;
 
-    private bool MayFreeName(OperationView earlier, Operation create) =>
+    private bool MayFreeName(OperationView earlier, DecodedOperation create) =>
         earlier.Kind != OperationKind.Create && earlier.Key.Service == create.Replicant.Service
         && earlier.Key.Collection == create.Replicant.Collection && names.HasUniqueKey(create);
 
@@ -134,10 +134,10 @@ internal sealed class Preflight(
     /// <inheritdoc/>
     protected override async Task<AgentResponse> HandleAsync(AgentRequest request)
     {
-        if (request.Body is not { } body || GroupEntry.Decode(body) is not ProposedEntry { Operation: var operation }) return new(400);
-        if (request.Target != ReferencesPath && operation.Kind != OperationKind.Create) return new(400);
+        if (request.Body is not { } body || GroupEntry.Decode(body) is not ProposedEntry { Operation: var sent }) return new(400);
+        if (request.Target != ReferencesPath && sent.Kind != OperationKind.Create) return new(400);
 
-        operation = operation.SentBy(request.Site);
+        var operation = context.Decode(sent.SentBy(request.Site));
         var refusal = client.WhyNotAllowed(operation) is { } reason ? new PreflightRefusal(context.Site, 403, reason, AlreadyExists: false)
             : request.Target == ReferencesPath ? await CompareReferencesAsync(operation)
             : HasPrerequisiteLeft(context.Site, operation) || IsForTheLog(operation) ? null
@@ -149,11 +149,11 @@ internal sealed class Preflight(
     }
 
     // Under '&&' this site's replica may be deleted already, or its create undecided. Only the group's order says whether a name is free.
-    private bool IsForTheLog(Operation create) => create.Operator == Operation.Strong
+    private bool IsForTheLog(DecodedOperation create) => create.Operator == Operation.Strong
         && (HasPrerequisiteLeft(context.Site, create)
             || (names.ReplicantOf(create) is { } record && groups.SitesOf(record.Group).Contains(create.Origin)));
 
-    private async Task<PreflightRefusal?> CompareReferencesAsync(Operation change)
+    private async Task<PreflightRefusal?> CompareReferencesAsync(DecodedOperation change)
     {
         using var deadline = context.DeadlineIn(Timeouts.PreflightMs, context.Closing);
         var isQuiet = groups.All.All(group => group.OpenCount <= Bounds.PreflightOpenMax && group.Open(IsUnderWay).IsEmpty);
@@ -173,7 +173,7 @@ internal sealed class Preflight(
             && open.AsReported().Steps.Contains(SiteStep.Pending);
     }
 
-    private async Task<PreflightRefusal?> CheckAsync(Operation create)
+    private async Task<PreflightRefusal?> CheckAsync(DecodedOperation create)
     {
         using var deadline = context.DeadlineIn(Timeouts.PreflightMs, context.Closing);
         try

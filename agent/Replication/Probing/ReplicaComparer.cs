@@ -27,15 +27,16 @@ internal sealed class ReplicaComparer(
 
     /// <param name="described">An operation whose body is the representation, with meta-ids.</param>
     /// <param name="comparison">What the representation says.</param>
-    public Task<ReplicaObservation> CompareAsync(Operation described, Comparison comparison) => CompareAsync(described, comparison, null);
+    public Task<ReplicaObservation> CompareAsync(DecodedOperation described, Comparison comparison) =>
+        CompareAsync(described, comparison, null);
 
     /// <summary>Compares in both directions, parts and data included.</summary>
     /// <param name="head">Supplies the replicant and the user.</param>
     /// <param name="wanted">Another site's content, with meta-ids; null to look only whether the resource is there.</param>
-    public Task<ReplicaObservation> CompareAsync(Operation head, ResourceContent? wanted) =>
+    public Task<ReplicaObservation> CompareAsync(DecodedOperation head, ResourceContent? wanted) =>
         CompareAsync(head.WithBody(JsonTree.BytesOf(wanted?.Item ?? [])), null, wanted);
 
-    private async Task<ReplicaObservation> CompareAsync(Operation described, Comparison? comparison, ResourceContent? wanted)
+    private async Task<ReplicaObservation> CompareAsync(DecodedOperation described, Comparison? comparison, ResourceContent? wanted)
     {
         try
         {
@@ -64,7 +65,7 @@ internal sealed class ReplicaComparer(
         }
     }
 
-    private async Task<ReplicaObservation> ReadAndCompareAsync(Operation described, Comparison? comparison, ResourceContent? wanted)
+    private async Task<ReplicaObservation> ReadAndCompareAsync(DecodedOperation described, Comparison? comparison, ResourceContent? wanted)
     {
         var (key, resource) = (described.Replicant, context.ResourceOf(described));
         var record = index.Find(key);
@@ -134,7 +135,7 @@ internal sealed class ReplicaComparer(
         own = rules.WithoutControllerFields(instance.Contents.OwnFields?.ToCommon(key, own) ?? own, response.Body);
         var other = rules.WithoutControllerFields(described.Body, response.Body);
         var differences = described.Kind == OperationKind.Create && record is null && comparison == Comparison.GivenFields
-            ? context.DifferencesFrom(described, own, other)
+            ? described.DifferencesFrom(own, other)
             : ResourceDiff.Differences(WithIgnoredFields(resource, record, isReplica), own, other, comparison == Comparison.Whole);
         return differences switch
         {
@@ -146,7 +147,7 @@ internal sealed class ReplicaComparer(
     }
 
     // A former replica has the replicant's name here, as long as it is the same resource and the site's own.
-    private async Task<string?> FindKeptAsync(Operation described)
+    private async Task<string?> FindKeptAsync(DecodedOperation described)
     {
         var key = described.Replicant;
         if (index.Kept.Find(key) is not { } kept || kept.LocalIds[_site] is not { } id || ReplicaContents.WhyNoPath(id) is not null)
@@ -166,7 +167,7 @@ internal sealed class ReplicaComparer(
             : resource;
 
     // No resource has the id here, but an equal one may exist under another id.
-    private async Task<ReplicaObservation> FindEqualAsync(Operation described, ResourceProfile? resource, ResourceContent? wanted)
+    private async Task<ReplicaObservation> FindEqualAsync(DecodedOperation described, ResourceProfile? resource, ResourceContent? wanted)
     {
         if (resource is { IsPart: true, Copy.Fields.IsEmpty: false } && wanted is not null)
             return await FindPartAsync(described, resource, wanted);
@@ -186,7 +187,7 @@ internal sealed class ReplicaComparer(
     }
 
     // The copy of an owner brings its parts along, under other ids.
-    private async Task<ReplicaObservation> FindPartAsync(Operation described, ResourceProfile resource, ResourceContent wanted)
+    private async Task<ReplicaObservation> FindPartAsync(DecodedOperation described, ResourceProfile resource, ResourceContent wanted)
     {
         var (key, options) = (described.Replicant, OptionsFor(described));
         if (instance.Ids.NaturalKeyOf(described) is not { } search) return new(_site, ReplicaCondition.Missing);
@@ -203,11 +204,11 @@ internal sealed class ReplicaComparer(
         return new(_site, ReplicaCondition.Missing);
     }
 
-    private Task<ServiceReply> ReadAsync(Operation described, string path) =>
+    private Task<ServiceReply> ReadAsync(DecodedOperation described, string path) =>
         instance.Reader.GetAsync(described, path, OptionsFor(described), context.Closing);
 
     // A user's comparison shows only what that user may read. Without any user, an operator or the agent itself has asked.
-    private static ReadOptions OptionsFor(Operation described) =>
+    private static ReadOptions OptionsFor(DecodedOperation described) =>
         described.User.Length == 0 && described.Credentials.IsEmpty ? ReadOptions.WithFallback : ReadOptions.None;
 
     private static string MessageIn(BufferedResponse refusal) => ResponseText.MessageIn(Encoding.UTF8.GetString(refusal.Body.Span));

@@ -27,7 +27,7 @@ internal enum Comparison
 /// </param>
 /// <param name="OfOldAgents">What that body says.</param>
 /// <param name="Content">The content, with meta-ids; null to ask only whether the resource is there.</param>
-internal sealed record ContentProbe(Operation Described, Comparison OfOldAgents, ResourceContent? Content)
+internal sealed record ContentProbe(DecodedOperation Described, Comparison OfOldAgents, ResourceContent? Content)
 {
     /// <summary>Whether a person waits, who would rather have a late result than none.</summary>
     public bool IsPatient { get; init; }
@@ -68,14 +68,14 @@ internal sealed class ReplicaProbe(ReplicationContext context, ReplicaComparer c
     /// <param name="sites">The sites.</param>
     /// <param name="isPatient">As <see cref="ContentProbe.IsPatient"/>.</param>
     public async Task<ImmutableArray<ReplicaObservation>> ObserveAsync(
-        Operation described, Comparison comparison, IEnumerable<string> sites, bool isPatient = false) =>
+        DecodedOperation described, Comparison comparison, IEnumerable<string> sites, bool isPatient = false) =>
     [
         .. await Task.WhenAll(sites.Select(site =>
             site == context.Site ? comparer.CompareAsync(described, comparison) : AskAsync(site, described, comparison, isPatient))),
     ];
 
     /// <summary>Whether each of the other sites has a replica that equals this site's whole representation.</summary>
-    public async Task<bool> AreAllEqualAsync(Operation described, IEnumerable<string> sites) =>
+    public async Task<bool> AreAllEqualAsync(DecodedOperation described, IEnumerable<string> sites) =>
         described.ExceededLimit() is null
         && (await ObserveAsync(described, Comparison.Whole, sites.Where(site => site != context.Site)))
             .All(observation => observation is { Condition: ReplicaCondition.Same, IsReplica: true });
@@ -90,9 +90,9 @@ internal sealed class ReplicaProbe(ReplicationContext context, ReplicaComparer c
     /// <summary>
     /// Whether a 404 for an operation's user shows that the replica here is gone. A stranger may get one too, but sees no other replica.
     /// </summary>
-    public async Task<bool> IsNoStrangerAsync(Operation operation, ReplicantRecord record)
+    public async Task<bool> IsNoStrangerAsync(DecodedOperation operation, ReplicantRecord record)
     {
-        if (operation.User.Length > 0 || InstanceClient.IsSiteOperation(operation) || IsOpenToAll(record.Key.Service)) return true;
+        if (operation.User.Length > 0 || operation.IsSiteOperation || IsOpenToAll(record.Key.Service)) return true;
         var others = record.LocalIds.Keys.Where(site => site != context.Site);
         return (await ObserveAsync(operation.WithBody(NoFields) with { Replicant = record.Key }, Comparison.GivenFields, others))
             .Any(static seen => seen is { Condition: ReplicaCondition.Same or ReplicaCondition.Differs, IsReplica: true });
@@ -122,7 +122,7 @@ internal sealed class ReplicaProbe(ReplicationContext context, ReplicaComparer c
         return seen.Condition == ReplicaCondition.Same ? Unknown(site, $"it is too large for the agent of {site}: upgrade that") : seen;
     }
 
-    private async Task<ReplicaObservation> AskAsync(string site, Operation described, Comparison comparison, bool isPatient) =>
+    private async Task<ReplicaObservation> AskAsync(string site, DecodedOperation described, Comparison comparison, bool isPatient) =>
         await AskAsync(
             site,
             described.Replicant.Service,
@@ -162,8 +162,8 @@ internal sealed class ReplicaProbe(ReplicationContext context, ReplicaComparer c
     {
         var isContent = request.Target == ContentPath;
         if (request.Body is not { } body || (isContent ? Split(body) : (body, default)) is not var (entry, content)) return new(400);
-        if (GroupEntry.Decode(entry) is not ProposedEntry { Operation: { Replicant.MetaId.Length: > 0 } described }) return new(400);
-        described = described.SentBy(request.Site);
+        if (GroupEntry.Decode(entry) is not ProposedEntry { Operation: { Replicant.MetaId.Length: > 0 } sent }) return new(400);
+        var described = context.Decode(sent.SentBy(request.Site));
         using var documents = context.Documents.Open();
         await DocumentShare.CoverAsync(isContent ? content : described.Body);
 

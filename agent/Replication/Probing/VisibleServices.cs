@@ -24,7 +24,7 @@ internal sealed class VisibleServices
         context.Events.Subscribe<OperationDecided>(decided =>
         {
             if (decided is not { Operation.Decision: Decision.Accepted, Request: { } request }) return;
-            if (InstanceClient.IsSiteOperation(request)) return;
+            if (context.Decode(request).IsSiteOperation) return;
             if (request.User.Length > 0 || !request.Credentials.IsEmpty) _signedIn[request.Replicant.Service] = this;
             else _signedIn.TryAdd(request.Replicant.Service, null);
         });

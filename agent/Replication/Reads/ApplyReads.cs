@@ -65,7 +65,7 @@ internal sealed class ApplyReads(
         await exchange.RespondAsync(response);
     }
 
-    private async Task<bool> AreAllEqualAsync(Operation described, ImmutableArray<string> sites)
+    private async Task<bool> AreAllEqualAsync(DecodedOperation described, ImmutableArray<string> sites)
     {
         try
         {
@@ -78,7 +78,7 @@ internal sealed class ApplyReads(
     }
 
     // Null when the client has its response.
-    private async Task<BufferedResponse?> ReadAsync(PlannedRequest request, Operation reader)
+    private async Task<BufferedResponse?> ReadAsync(PlannedRequest request, DecodedOperation reader)
     {
         var reply = await instance.Reader.GetAsync(reader, instance.Ids.LocalTarget(reader), ReadOptions.None, context.Closing);
         if (reply.Response is { } response) return instance.Translation.ToMeta(response, reader, request.Profile);
@@ -104,9 +104,9 @@ internal sealed class ApplyReads(
     }
 
     // Null when the path names no single item.
-    private Operation? ReaderOf(PlannedRequest request, ImmutableArray<string> sites)
+    private DecodedOperation? ReaderOf(PlannedRequest request, ImmutableArray<string> sites)
     {
-        var match = request.Profile.Paths.Match(request.Exchange.Path);
+        var match = request.Match;
         if (match.Kind != PathKind.Item) return null;
         var sentTarget = Encoding.ASCII.GetString(request.Exchange.Target);
         var target = instance.Translation.Translate(sentTarget, request.Profile, request.Service, Direction.ToMeta);

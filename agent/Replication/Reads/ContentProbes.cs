@@ -20,7 +20,7 @@ internal sealed class ContentProbes(VerbatimParts parts, SiteBoundValues siteBou
     {
         var (exchange, self) = (request.Exchange, parts.Context.Site);
         var path = Encoding.ASCII.GetString(exchange.Path);
-        var kind = request.Profile.Paths.Match(exchange.Path) is { Kind: PathKind.Item } match ? match.Resource : null;
+        var kind = request.Match is { Kind: PathKind.Item } match ? match.Resource : null;
         if (!sites.Contains(self))
         {
             // The site that will get the writes judges. An earlier release would take the read of an item for an apply.

@@ -43,7 +43,7 @@ internal sealed class RemoteReplicantRequests(
         && (head.Framing == BodyFraming.None || NamesOneResource(request));
 
     private static bool NamesOneResource(in PlannedRequest request) =>
-        OperationRules.IsOfOneResource(request.Profile.Paths.Match(request.Exchange.Path), request.Exchange.Request.MethodBytes);
+        OperationRules.IsOfOneResource(request.Match, request.Exchange.Request.MethodBytes);
 
     [AsyncMethodBuilder(typeof(ReusedMethodBuilder))]
     private async ValueTask RunAsync(PlannedRequest request, string here)
@@ -86,7 +86,7 @@ internal sealed class RemoteReplicantRequests(
         // That site's refusal would show that it has the resource, which only a user who may read it there is to know.
         if (stands && call is { Outcome: { Kind: AttemptKind.Answered, Status: 401 or 403 or 404 } })
         {
-            var item = exchange.Path[..^request.Profile.Paths.Match(exchange.Path).Action.Length].ToArray();
+            var item = exchange.Path[..^request.Match.Action.Length].ToArray();
             var question = new Question(item) { TimeMaxMs = Timeouts.NameAskedMs };
             var read = isRead && item.Length == exchange.Path.Length ? null : await siteClient.AskAsync(request, site, question);
             stands = read?.Outcome.Status == 200;

@@ -94,7 +94,8 @@ internal sealed class PendingDeletions
 
     private void Watch(ReplicantRecord record, Operation? deletion)
     {
-        if (deletion is not null) _deletions.TryAdd(Watched.Of(record), deletion with { Replicant = record.Key, Body = default });
+        if (deletion is not null)
+            _deletions.TryAdd(Watched.Of(record), deletion.AsRecorded() with { Replicant = record.Key, Body = default });
         _queue.Add(Watched.Of(record), Bounds.FollowPauseMinMs);
     }
 
@@ -139,7 +140,7 @@ internal sealed class PendingDeletions
     private async Task<WorkResult> CheckAsync(Watched watched)
     {
         if (_index.Find(watched.Group, watched.Key) is { IsTerminating: true } record && record.CreatedBy == watched.CreatedBy
-            && !await IsGoneAsync(record, _deletions.GetValueOrDefault(watched)))
+            && !await IsGoneAsync(record, _deletions.TryGetValue(watched, out var deletion) ? _context.Decode(deletion) : null))
         {
             return WorkResult.Retry;
         }
@@ -156,7 +157,7 @@ internal sealed class PendingDeletions
         return WorkResult.Done;
     }
 
-    private async Task<bool> IsGoneAsync(ReplicantRecord record, Operation? deletion)
+    private async Task<bool> IsGoneAsync(ReplicantRecord record, DecodedOperation? deletion)
     {
         var path = record.Key.ItemPath(record.LocalIds.GetValueOrDefault(_context.Site, record.Key.MetaId));
 
@@ -165,14 +166,14 @@ internal sealed class PendingDeletions
         var reply = deletion is null ? default : await ReadAsync(deletion);
 
         // The deleting user's token may expire before the replica is gone, and a role may lack the read. The site then reads itself.
-        if (deletion is null || (reply.Response is { Status: 401 or 403 } && !InstanceClient.IsSiteOperation(deletion)))
+        if (deletion is null || (reply.Response is { Status: 401 or 403 } && !deletion.IsSiteOperation))
             reply = await ReadAsync(_instance.Operations.Read(Principal.OperatorOf(record, _context.ProfileOf(record.Key)), record));
         if (reply.Response is not { Status: 200 } item) return reply.Response?.Status is 404 or 410;
 
         var identity = ResourceIdentity.Of(_context.ResourceOf(record), item.Body.Span);
         return ResourceIdentity.AreSame(record.Identities.GetValueOrDefault(_context.Site, ""), identity) == false;
 
-        Task<ServiceReply> ReadAsync(Operation onBehalfOf) =>
+        Task<ServiceReply> ReadAsync(DecodedOperation onBehalfOf) =>
             _instance.Reader.GetAsync(onBehalfOf, path, ReadOptions.WithFallback | ReadOptions.Outline, _context.Closing);
     }
 }

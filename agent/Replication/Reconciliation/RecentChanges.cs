@@ -37,7 +37,7 @@ internal sealed class RecentChanges
     }
 
     /// <summary>A hash of a request without its site-specific values.</summary>
-    public UInt128 FingerprintOf(Operation operation)
+    public UInt128 FingerprintOf(DecodedOperation operation)
     {
         var body = _context.ResourceOf(operation) is { } resource
             ? RequestBodies.WithoutSiteSpecific(resource, operation.MediaType(), operation.Body)
@@ -61,7 +61,7 @@ internal sealed class RecentChanges
         var operation = decided.Operation;
         if (operation.Decision != Decision.Accepted || operation is { Kind: not OperationKind.Create, Shares.Length: > 0 }) return;
 
-        var fingerprint = decided.Request is { BodyHash.IsEmpty: true } request ? FingerprintOf(request) : default;
+        var fingerprint = decided.Request is { BodyHash.IsEmpty: true } request ? FingerprintOf(_context.Decode(request)) : default;
         var change = new RecentChange(operation.Id, fingerprint, operation.Origin, operation.User, operation.AtUnixMs);
         lock (_gate)
         {

@@ -210,7 +210,7 @@ internal sealed class Reconciler(
 
     /// <summary>Why a create may not take the resources of its name at other sites for its replicas; null when they are equal.</summary>
     /// <remarks>Without dry runs, a site sees whether the user may change its resource only when it executes the create.</remarks>
-    public async Task<Problem?> WhyNotEqualAsync(Operation create, IEnumerable<string> sites)
+    public async Task<Problem?> WhyNotEqualAsync(DecodedOperation create, IEnumerable<string> sites)
     {
         var canAsk = await instance.ChangeRight.CanAskAsync(create, context.Closing);
         var seen = await probe.ObserveAsync(
@@ -305,7 +305,7 @@ internal sealed class Reconciler(
                 : null);
     }
 
-    private static Operation As(Principal principal, Operation operation) =>
+    private static DecodedOperation As(Principal principal, DecodedOperation operation) =>
         operation with { Credentials = principal.CredentialsFor(operation.Id) };
 
     private Problem? WhyNotAdded(RepairRequest request, Original original, ImmutableArray<ReplicaObservation> seen, bool isNew)
@@ -357,7 +357,7 @@ internal sealed class Reconciler(
             var made = await instance.Copier.CopyAsync(original, lease, cancellation);
             if (made.Refusal.Length > 0) return new(null, ReplicationProblems.NotAdopted(made.Refusal), result.Observations);
             var isCompleted = request.IsCommand || ReplicaCopier.NeedsCompletion(context.ResourceOf(original.Record), original.Content);
-            copies = [.. (isCompleted ? made.All : made.Copies).Select(copy => As(principal, copy))];
+            copies = [.. (isCompleted ? made.All : made.Copies).Select(copy => As(principal, context.Decode(copy)))];
             copies = copies.SetItem(0, copies[0].With(plan.OnConflict));
         }
 

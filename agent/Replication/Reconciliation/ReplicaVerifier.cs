@@ -213,7 +213,7 @@ internal sealed class ReplicaVerifier
         return isMissing && _context.Mesh.Sites.Any(site => site.EntryVersion > 0 && lacking.Contains(site.Name));
     }
 
-    private Operation ReadOf(UnverifiedReplica replica) =>
+    private DecodedOperation ReadOf(UnverifiedReplica replica) =>
         _instance.Operations.Read(Principal.Operator(replica.Key.Service, _context.ProfileOf(replica.Key)), replica.Key, replica.Resource);
 
     // Null when the response could not be read, such as a very large one. Asking again would not change that.

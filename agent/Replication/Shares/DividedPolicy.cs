@@ -139,7 +139,7 @@ internal sealed class DividedPolicy(
     private async Task<WriteOutcome?> FillInAsync(WriteContext write, ResourceProfile resource)
     {
         var (operation, exchange) = (write.Operation, write.Request.Exchange);
-        if (write.Request.Mode != ScopeMode.Deep || !RequestPlanner.MayCreate(exchange, write.Request.Profile.Paths.Match(exchange.Path))
+        if (write.Request.Mode != ScopeMode.Deep || !RequestPlanner.MayCreate(exchange, write.Request.Match)
             || DividedNumbers.In(operation.Body, resource.Divisible).Length == resource.Divisible.Length)
         {
             return null;
@@ -166,7 +166,7 @@ internal sealed class DividedPolicy(
         var operation = write.Operation;
         var isWhole = operation.Method is "POST" or "PUT";
         var lacksNumber = isWhole && DividedNumbers.In(operation.Body, [resource.Divisible[0]]).IsEmpty;
-        if (operation.IsJson() && context.BinaryFormatOf(operation) is null && !lacksNumber) return null;
+        if (operation.IsJson() && operation.BinaryFormat is null && !lacksNumber) return null;
 
         var result = isWhole ? await dryRuns.RunAsync(operation, asSent: true, Bounds.DividedDryRunTimeMaxMs) : null;
         if (result is { Status: >= 400 }) return new WriteOutcome.Relay(result);

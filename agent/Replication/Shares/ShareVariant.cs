@@ -13,7 +13,7 @@ namespace Cheops.Agent.Replication.Shares;
 internal sealed class ShareVariant(ReplicationContext context, GroupRegistry groups, SkippedChanges skipped) : IReplicaVariant
 {
     /// <inheritdoc/>
-    public Operation ForThisSite(Operation operation, ReplicantRecord? replicant, bool isDecided)
+    public DecodedOperation ForThisSite(DecodedOperation operation, ReplicantRecord? replicant, bool isDecided)
     {
         if (operation.Body.IsEmpty || DividedFields(operation) is not { IsEmpty: false } fields) return operation;
         var (site, recorded) = (context.Site, Division.Parse(replicant?.Shares ?? ""));
@@ -56,7 +56,7 @@ internal sealed class ShareVariant(ReplicationContext context, GroupRegistry gro
         replicant.Operator == Operation.Divided ? context.ResourceOf(replicant)?.Divisible ?? [] : [];
 
     /// <inheritdoc/>
-    public ReadOnlyMemory<byte> Align(Operation operation, ReadOnlyMemory<byte> desired, ReadOnlyMemory<byte> observed)
+    public ReadOnlyMemory<byte> Align(DecodedOperation operation, ReadOnlyMemory<byte> desired, ReadOnlyMemory<byte> observed)
     {
         if (DividedFields(operation) is not { IsEmpty: false } fields) return desired;
         if (DividedNumbers.In(observed, fields) is not { IsEmpty: false } shares) return desired;

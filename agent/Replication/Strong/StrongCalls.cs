@@ -213,7 +213,7 @@ internal sealed class StrongCalls(
     public static string ValueIn(MessageHead head, ReadOnlySpan<byte> name) =>
         head.TryGet(name, out var line) ? Encoding.Latin1.GetString(head.Value(line)) : "";
 
-    private static bool IsDryRun(in PlannedRequest request) => request.Profile.Paths.Match(request.Exchange.Path).Resource is { } resource
+    private static bool IsDryRun(in PlannedRequest request) => request.Match.Resource is { } resource
         && RequestMarks.AnyIn(resource, Encoding.ASCII.GetString(TargetParts.QueryOf(request.Exchange.Target)));
 
     // Watches and tunnels last, and a question may be about another resource than its request.

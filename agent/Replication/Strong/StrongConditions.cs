@@ -100,12 +100,12 @@ internal sealed class StrongConditions(ReplicationContext context, CurrentReplic
         return null;
     }
 
-    private bool MayNameRevision(Operation operation) => context.RevisionIn(operation) is not null
+    private bool MayNameRevision(DecodedOperation operation) => operation.NamedRevision() is not null
         || (context.ResourceOf(operation) is { Traits.HasVersionInBody: true }
             && (!operation.BodyHash.IsEmpty || context.RulesOf(operation).Writes.VersionIn(operation.Body.Span).Length > 0));
 
     // Empty unless the revision is the replica's. No barrier is needed: a version that is outdated already is refused in the log.
-    private async Task<string> VersionOfRevisionAsync(WriteContext write, Operation operation)
+    private async Task<string> VersionOfRevisionAsync(WriteContext write, DecodedOperation operation)
     {
         if (!operation.BodyHash.IsEmpty) return "";
         using var hold = await write.Group.HoldAsync(operation.Replicant, write.Cancellation);
@@ -116,17 +116,17 @@ internal sealed class StrongConditions(ReplicationContext context, CurrentReplic
             : "";
     }
 
-    private bool HasRevisionOf(Operation operation, BufferedResponse replica)
+    private bool HasRevisionOf(DecodedOperation operation, BufferedResponse replica)
     {
         var rules = context.RulesOf(operation).Writes;
-        if (context.RevisionIn(operation) is not { } profile)
+        if (operation.NamedRevision() is not { } profile)
             return rules.VersionIn(operation.Body.Span) == rules.VersionIn(replica.Body.Span);
 
         // It has, if the replica's revision in the place of the client's changes nothing.
         if (OwnRevision.Of(profile, replica) is not { } own) return false;
         var headers = own.InHeaders(operation.Headers.ToArray(), operation);
         return own.InTarget(operation.Target) == operation.Target
-            && (!context.HasRevisionFields(operation) || own.InBody(operation, operation.Body).Span.SequenceEqual(operation.Body.Span))
+            && (!operation.HasRevisionFields() || own.InBody(operation, operation.Body).Span.SequenceEqual(operation.Body.Span))
             && profile.Headers.All(name => HeaderLines.ValueOf(headers, name) == operation.Header(name));
     }
 }

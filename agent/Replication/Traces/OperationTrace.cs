@@ -34,7 +34,7 @@ internal sealed record OperationTrace(TraceParent Parent, string State)
     public static OperationTrace Of(TraceSpan span) => new(span.Context, span.State);
 
     /// <summary>A client's operation with its trace context. A site whose tracing is off stores the caller's, for the others.</summary>
-    public static Operation Record(Operation operation, Exchange exchange)
+    public static DecodedOperation Record(DecodedOperation operation, Exchange exchange)
     {
         OperationTrace trace;
         var request = exchange.Request;

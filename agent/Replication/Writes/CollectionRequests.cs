@@ -54,7 +54,7 @@ internal sealed class CollectionRequests(
     {
         await Scheduling.Yield();
         var exchange = request.Exchange;
-        var resource = request.Profile.Paths.Match(exchange.Path).Resource!;
+        var resource = request.Match.Resource!;
         var isDeletion = exchange.Request.Method == HttpMethod.Delete;
         var members = isDeletion ? parts.Index.ListCollection(request.Service, exchange.Path) : [];
         var shape = isDeletion

@@ -1,6 +1,5 @@
 using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Mesh;
-using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance.Revisions;
 using Cheops.Agent.Replication.Model;
@@ -97,7 +96,7 @@ internal sealed class WritePipeline
                     context, parts.Groups, instance, parts.Sender, parts.DryRuns, parts.Policies, capture, awaitReplicas, CommitAsync)),
 
             // What is stored byte for byte is never adopted, filtered or repaired, so it has steps of its own.
-            When(w => w.Shape.Resource.IsVerbatim, new VerbatimWrites(verbatim, openGroup, new Submit(capture, instance.Client))),
+            When(w => w.Shape.Resource.IsVerbatim, new VerbatimWrites(verbatim, openGroup, new Submit(capture))),
             new(_ => siteBound.MayHaveAny, async w => await siteBound.WhyNotWithContentAsync(w, verbatim)),
             When(w => !w.Shape.Resource.Places.IsEmpty, new PlacesOfData(context, instance)),
         ];
@@ -147,7 +146,7 @@ internal sealed class WritePipeline
 
             // Commit.
             new(_ => runs.MayApply, runs.RecordAsync),
-            When(Always, new Submit(capture, instance.Client)),
+            When(Always, new Submit(capture)),
 
             // After the decision.
             When(IsObjected, w => w.Result),
@@ -181,7 +180,7 @@ internal sealed class WritePipeline
             ?? context.Mesh.Sites.Nearest(write.Sites);
 
         WriteOutcome? RefuseUnfitRevision(WriteContext write) =>
-            context.WhyRevisionDoesNotFit(write.Operation) is { } reason ? ReplicationProblems.NotReplicable(reason) : null;
+            write.Operation.WhyRevisionDoesNotFit() is { } reason ? ReplicationProblems.NotReplicable(reason) : null;
 
         // The name is read before the deletion, while the resource still exists.
         async ValueTask<WriteOutcome?> ReadNameAsync(WriteContext write)

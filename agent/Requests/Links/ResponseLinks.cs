@@ -34,7 +34,7 @@ internal sealed class ResponseLinks : IResponseLinks
         if (exchange.Request.Method != HttpMethod.Get || _lists.Next is { IsMarker: false } or { IsPath: true }) return;
         var kind = profile.KindOf(exchange.Path);
         _isList = kind == ReadKind.List;
-        ReadsBody = kind is ReadKind.List or ReadKind.Unknown || profile.Paths.Match(exchange.Path).Kind == PathKind.Action;
+        ReadsBody = kind is ReadKind.List or ReadKind.Unknown || exchange.MatchIn(profile).Kind == PathKind.Action;
     }
 
     /// <inheritdoc/>

@@ -147,8 +147,10 @@ internal sealed class RequestReferences(
 
     // Operations name some kinds by a more general one, which earlier agents know too.
     private static ResourceProfile? KindOf(ServiceProfile service, ResourceProfile? recorded, string collection) =>
-        recorded is not null && service.Paths.Match(Encoding.UTF8.GetBytes(collection)).Resource is { } kind
-        && kind.RecordedAs == recorded.Name ? kind : recorded;
+        recorded is not null && service.Paths.Has(PathFeatures.RecordedAs)
+        && service.Paths.Match(Encoding.UTF8.GetBytes(collection)).Resource is { } kind && kind.RecordedAs == recorded.Name
+            ? kind
+            : recorded;
 
     private Found Find()
     {

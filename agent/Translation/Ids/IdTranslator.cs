@@ -6,7 +6,7 @@ using Cheops.Proto;
 namespace Cheops.Agent.Translation.Ids;
 
 /// <summary>Queries an <see cref="IIdMap"/> in one direction, for one service. It looks each id up with its parents.</summary>
-internal sealed class IdTranslator(ServiceProfile service, Direction direction, IIdMap ids)
+internal sealed class IdTranslator(ServiceProfile service, Direction direction, IIdMap ids, MatchedPath? known = null)
 {
     private byte[] _scratch = [];
 
@@ -16,6 +16,9 @@ internal sealed class IdTranslator(ServiceProfile service, Direction direction, 
     public ServiceProfile Service => service;
 
     public Direction Direction => direction;
+
+    /// <summary>What a path of the service names. The request's own path is not matched again.</summary>
+    public PathMatch Match(ReadOnlySpan<byte> path) => known is null ? service.Paths.Match(path) : known.MatchOf(path);
 
     /// <summary>Whether the service, or one that the resource refers to, may have ids to translate. False is certain.</summary>
     public bool CanFindAny(ResourceProfile? resource)
@@ -63,7 +66,7 @@ internal sealed class IdTranslator(ServiceProfile service, Direction direction, 
         {
             // A unique id is known by its kind, unless its replicant is from before the profile.
             if (IdShape.IsUnique(Encoding.UTF8.GetString(id)) && TryMap(serviceName, resource, id, inPath, out other)) return true;
-            if (ResourcePaths.AboveItemsNear(kind, service.Paths.Match(near)) is not { } aboveItem) return false;
+            if (ResourcePaths.AboveItemsNear(kind, Match(near)) is not { } aboveItem) return false;
             resource = aboveItem;
         }
 

@@ -48,11 +48,12 @@ public sealed class JsonTranslator : IBodyFilter
         Direction direction,
         IIdMap ids,
         string? resourceName = null,
-        ReadOnlySpan<byte> path = default)
+        ReadOnlySpan<byte> path = default,
+        MatchedPath? known = null)
     {
         _path = PathNormalizer.Normalize(path, new byte[PathNormalizer.SizeMax(path.Length)]).ToArray();
-        if (service.Paths.Match(_path) is { Kind: PathKind.Action } action) _actionOf = Encoding.UTF8.GetString(action.Id);
-        _ids = new IdTranslator(service, direction, ids);
+        _ids = new IdTranslator(service, direction, ids, known);
+        if (_ids.Match(_path) is { Kind: PathKind.Action } action) _actionOf = Encoding.UTF8.GetString(action.Id);
         _urls = new UrlTranslator(_ids);
         if (resource?.ListsOf is { } listed && service.Resources.GetValueOrDefault(listed) is { HasParents: true } kind)
             (resource, resourceName, _listedKind) = (kind, null, kind);
@@ -183,7 +184,7 @@ public sealed class JsonTranslator : IBodyFilter
     {
         if (UrlTranslator.PathStart(url) is not (>= 0 and var start)) return null;
         var path = url[start..UrlTranslator.PathEnd(url, start)];
-        return _ids.Service.Paths.Match(path) is { Kind: PathKind.Item } item && item.Resource!.Name == _listedKind!.Name
+        return _ids.Match(path) is { Kind: PathKind.Item } item && item.Resource!.Name == _listedKind!.Name
             ? PathNormalizer.Normalize(path, new byte[PathNormalizer.SizeMax(path.Length)]).ToArray()
             : null;
     }

@@ -44,7 +44,7 @@ internal sealed class PathTranslator(IdTranslator ids, int depth = 0)
 
     // The REST convention matches every path, so there only a scope is known to be a prefix.
     private bool MaySkip(ReadOnlySpan<byte> path) =>
-        path.StartsWith("/@"u8) || ids.Service.Paths.Match(path).Kind != PathKind.Convention;
+        path.StartsWith("/@"u8) || !ids.Service.Paths.Has(PathFeatures.Convention) || ids.Match(path).Kind != PathKind.Convention;
 
     // 'start' is the offset in the raw path at which the normalized one begins. Both have the same segments.
     private bool TryWalk(ReadOnlySpan<byte> path, int start, ReadOnlySpan<byte> normalized, ArrayBufferWriter<byte> output)
@@ -90,8 +90,10 @@ internal sealed class PathTranslator(IdTranslator ids, int depth = 0)
     private bool TryItem(ReadOnlySpan<byte> normalized, out ReplicaAddress address)
     {
         address = default;
+        if (!ids.Service.Paths.IsDeepEnoughForItem(normalized)) return false;
+
         var service = ids.Service.Name;
-        var match = ids.Service.Paths.Match(normalized);
+        var match = ids.Match(normalized);
         switch (match.Kind)
         {
             case PathKind.Item:

@@ -19,7 +19,7 @@ internal sealed class QueryTranslator(IdTranslator ids)
     public bool TryTranslate(ReadOnlySpan<byte> query, ReadOnlySpan<byte> path, ArrayBufferWriter<byte> output)
     {
         var (at, copied) = (0, 0);
-        var match = ids.Service.Paths.Match(path);
+        var match = ids.Match(path);
         while (at < query.Length)
         {
             var end = query[at..].IndexOf((byte)'&') is >= 0 and var next ? at + next : query.Length;

@@ -9,9 +9,9 @@ namespace Cheops.Agent.Translation.Ids;
 /// byte. For one exchange at a time.
 /// </summary>
 /// <remarks>The service must have its real name (<see cref="ServiceProfile.Named"/>).</remarks>
-public sealed class TargetTranslator(ServiceProfile service, Direction direction, IIdMap ids)
+public sealed class TargetTranslator(ServiceProfile service, Direction direction, IIdMap ids, MatchedPath? known = null)
 {
-    private readonly UrlTranslator _url = new(new IdTranslator(service, direction, ids));
+    private readonly UrlTranslator _url = new(new IdTranslator(service, direction, ids, known));
 
     /// <summary>Translates a path with an optional query, or an absolute URL, into an empty buffer.</summary>
     /// <returns>Whether any id changed. The buffer stays empty otherwise.</returns>

@@ -24,7 +24,7 @@ public sealed class AtRestTests : IDisposable
 
     public void Dispose() => _bench.Dispose();
 
-    private static ExecutionJob Create(bool mayBeExecuted = false) => ExecutionBench.TaskOf(
+    private ExecutionJob Create(bool mayBeExecuted = false) => _bench.TaskOf(
         new Operation
         {
             Id = new OperationId(1),
@@ -119,7 +119,7 @@ public sealed class AtRestTests : IDisposable
     {
         var create = Create();
         var stop = create.Operation with { Kind = OperationKind.Update, RetrySafety = RetrySafety.Idempotent, Method = "PUT", Target = "/v1/machines/1099511627777", Replicant = create.Operation.Replicant };
-        var task = ExecutionBench.TaskOf(stop, decides: false, mayBeExecuted: false);
+        var task = _bench.TaskOf(stop, decides: false, mayBeExecuted: false);
         var course = _bench.Begin(task);
         _shop.Refuses = status;
         Assert.Null((await _bench.TryAsync(task, course)).Outcome);

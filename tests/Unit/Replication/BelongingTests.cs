@@ -40,7 +40,11 @@ public sealed class BelongingTests
             Body = Encoding.UTF8.GetBytes(body),
         };
         var reply = await bench.Calls.SendAsync(
-            operation, mayFallBack: true, caller => Task.FromResult((new InstanceRequest("cinder", "POST", Encoding.ASCII.GetBytes(collection), caller.Headers), (IAsyncDisposable?)null)), default);
+            new(operation, bench.Profiles),
+            mayFallBack: true,
+            caller => Task.FromResult((
+                new InstanceRequest("cinder", "POST", Encoding.ASCII.GetBytes(collection), caller.Headers), (IAsyncDisposable?)null)),
+            default);
         Assert.Equal(201, reply.Response!.Status);
         Assert.Equal($"X-Auth-Token: {token}\r\n", service.Taken);
     }

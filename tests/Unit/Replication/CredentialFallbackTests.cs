@@ -3,7 +3,6 @@ using Cheops.Agent.Applications;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Replication.Instance.Credentials;
-using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Operations;
 using Microsoft.Extensions.Time.Testing;
@@ -44,10 +43,11 @@ public sealed class CredentialFallbackTests
     [Fact]
     public void What_an_operator_has_copied_is_the_sites_own_to_carry_out_and_what_a_client_sent_never_is()
     {
-        var copy = OperationOf(OperationKind.Create) with { Headers = "Host: nova\r\nAccept: application/json\r\n"u8.ToArray() };
-        Assert.True(InstanceClient.IsSiteOperation(copy));
-        Assert.True(InstanceClient.IsSiteOperation(copy.With(NameConflictPolicy.AdoptIfEqual)));
-        Assert.False(InstanceClient.IsSiteOperation(copy with { Headers = "Host: nova\r\nX-Forwarded-For: 10.0.0.1\r\n"u8.ToArray() }));
+        var create = new DecodedOperation(OperationOf(OperationKind.Create), ProfileLoader.Combine([], out _));
+        var copy = create with { Headers = "Host: nova\r\nAccept: application/json\r\n"u8.ToArray() };
+        Assert.True(copy.IsSiteOperation);
+        Assert.True(copy.With(NameConflictPolicy.AdoptIfEqual).IsSiteOperation);
+        Assert.False((copy with { Headers = "Host: nova\r\nX-Forwarded-For: 10.0.0.1\r\n"u8.ToArray() }).IsSiteOperation);
     }
 
     [Fact]

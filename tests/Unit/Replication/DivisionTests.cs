@@ -192,7 +192,9 @@ public sealed class DivisionTests
             Target = "/apis/apps/v1/namespaces/a/deployments",
         };
         var sent = new ShareVariant(context, new(context), new(new MemoryReplicantTable())).Align(
-            create, "{\"spec\":{\"replicas\":3,\"image\":\"a\"}}"u8.ToArray(), "{\"spec\":{\"replicas\":4,\"image\":\"b\"}}"u8.ToArray());
+            context.Decode(create),
+            "{\"spec\":{\"replicas\":3,\"image\":\"a\"}}"u8.ToArray(),
+            "{\"spec\":{\"replicas\":4,\"image\":\"b\"}}"u8.ToArray());
         Assert.Equal("{\"spec\":{\"replicas\":4,\"image\":\"a\"}}", System.Text.Encoding.UTF8.GetString(sent.Span));
     }
 

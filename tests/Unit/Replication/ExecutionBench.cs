@@ -43,7 +43,7 @@ internal sealed class ExecutionBench : IDisposable
         Index = new ResourceIndex("Site1", Profiles, new MemoryReplicantTable(), new FixedGroups(Sites));
         Ids = new IdTranslation(Index.Store);
         Instance = new LocalInstance(context, shop, Ids, _seal, own ?? NoServiceCredentials.Instance, bytes => bytes.Fill(7));
-        var requests = new RequestBuilder(context, null!, Instance.Ids, new OwnerTranslator("Site1", Profiles, Index));
+        var requests = new RequestBuilder(context, null!, Instance.Ids, new OwnerTranslator("Site1", Index));
         var journal = new Journal.Recovery().Open(new MemoryOperationLog(), new LogRetention());
         var variants = new ReplicaVariants(new ShareVariant(context, new(context), Index.Skipped));
         Execution = new OperationExecutor(context, Instance, requests, journal, variants);
@@ -91,9 +91,13 @@ internal sealed class ExecutionBench : IDisposable
     }
 
     /// <summary>An operation as this site's to do: to decide, or as Site2 has decided it.</summary>
-    public static ExecutionJob TaskOf(Operation operation, bool decides, bool mayBeExecuted) => new(
-        default, operation, new OperationView(operation, 1, decides ? "Site1" : "Site2", Sites), operation.Kind == OperationKind.Create ? null : ReplicantOf(operation, ResourceIdentity.ByName),
-        decides, mayBeExecuted);
+    public ExecutionJob TaskOf(Operation operation, bool decides, bool mayBeExecuted) => new(
+        default,
+        new(operation, Profiles),
+        new OperationView(operation, 1, decides ? "Site1" : "Site2", Sites),
+        operation.Kind == OperationKind.Create ? null : ReplicantOf(operation, ResourceIdentity.ByName),
+        decides,
+        mayBeExecuted);
 
     /// <summary>The replicant that an operation changes, with a replica here that is known by something.</summary>
     public static ReplicantRecord ReplicantOf(Operation operation, string sameness) => new()
@@ -149,7 +153,7 @@ internal sealed class ExecutionBench : IDisposable
 
         public Task<ExecutionJob> NextAttemptAsync() => Task.FromResult(job);
 
-        public Task<bool> IsBlockedByPredecessorAsync(Operation operation, BufferedResponse refusal) => Task.FromResult(false);
+        public Task<bool> IsBlockedByPredecessorAsync(DecodedOperation operation, BufferedResponse refusal) => Task.FromResult(false);
 
         public bool IsBehindNestedOperation() => false;
 

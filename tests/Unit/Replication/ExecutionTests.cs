@@ -24,7 +24,7 @@ public sealed class ExecutionTests : IDisposable
 
     public void Dispose() => _bench.Dispose();
 
-    private static ExecutionJob Create(bool decides, bool mayBeExecuted, string metaId = "")
+    private ExecutionJob Create(bool decides, bool mayBeExecuted, string metaId = "")
     {
         var operation = new Operation
         {
@@ -39,7 +39,7 @@ public sealed class ExecutionTests : IDisposable
             HasBody = true,
             Body = "{}"u8.ToArray(),
         };
-        return ExecutionBench.TaskOf(operation, decides, mayBeExecuted) with { View = new OperationView(operation, 1, "Site1", ExecutionBench.Sites) };
+        return _bench.TaskOf(operation, decides, mayBeExecuted) with { View = new OperationView(operation, 1, "Site1", ExecutionBench.Sites) };
     }
 
     [Theory]
@@ -120,7 +120,7 @@ public sealed class ExecutionTests : IDisposable
             Method = "PATCH",
             Target = "/v1/names/a",
         };
-        var job = ExecutionBench.TaskOf(change, decides, mayBeExecuted: false);
+        var job = _bench.TaskOf(change, decides, mayBeExecuted: false);
         _shop.Status = status;
         var outcome = await CarryOutAsync(job with { Replicant = job.Replicant!.ProvisionalAt("Site1") });
         Assert.Equal((sent, tied), (_shop.Asked, outcome.Result.LocalId));

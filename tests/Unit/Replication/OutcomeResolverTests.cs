@@ -21,7 +21,7 @@ public sealed class OutcomeResolverTests : IDisposable
 
     public void Dispose() => _bench.Dispose();
 
-    private static ExecutionJob Create(bool decides)
+    private ExecutionJob Create(bool decides)
     {
         var operation = new Operation
         {
@@ -38,7 +38,7 @@ public sealed class OutcomeResolverTests : IDisposable
             Body = Encoding.ASCII.GetBytes("""{"name":"same"}"""),
             BodySize = 15,
         };
-        return ExecutionBench.TaskOf(operation, decides, mayBeExecuted: true);
+        return _bench.TaskOf(operation, decides, mayBeExecuted: true);
     }
 
     [Theory]

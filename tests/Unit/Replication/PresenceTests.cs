@@ -43,7 +43,7 @@ public sealed class PresenceTests : IDisposable
     };
 
     private ExecutionJob TaskOf(Operation operation, bool decides, string sameness) =>
-        ExecutionBench.TaskOf(operation, decides, mayBeExecuted: false) with
+        _bench.TaskOf(operation, decides, mayBeExecuted: false) with
         {
             Replicant = ExecutionBench.ReplicantOf(operation, sameness) with { CreatedUnixMs = operation.AtUnixMs },
         };
@@ -126,7 +126,7 @@ public sealed class PresenceTests : IDisposable
     public async Task What_is_to_be_made_by_a_PUT_replaces_nothing_that_another_site_has(bool isThere)
     {
         _thing.IsThere = isThere;
-        var verdict = await _bench.CarryOutAsync(ExecutionBench.TaskOf(Change("keys", "PUT", """{"name":"web","print":"new"}""", OperationKind.Create), decides: false, mayBeExecuted: false));
+        var verdict = await _bench.CarryOutAsync(_bench.TaskOf(Change("keys", "PUT", """{"name":"web","print":"new"}""", OperationKind.Create), decides: false, mayBeExecuted: false));
         Assert.Equal((isThere ? OutcomeKind.Refused : OutcomeKind.Done, isThere ? 0 : 1), (verdict.Kind, _thing.Changes));
     }
 
@@ -138,7 +138,7 @@ public sealed class PresenceTests : IDisposable
         _thing.Made = made;
         var create = Change("maps", "POST", """{"metadata":{"name":"web"}}""", OperationKind.Create) with { Target = "/maps", RetrySafety = RetrySafety.VerifyByLookup };
         _bench.Time.SetUtcNow(DateTimeOffset.FromUnixTimeMilliseconds(create.AtUnixMs));
-        var verdict = await _bench.CarryOutAsync(ExecutionBench.TaskOf(create, decides: true, mayBeExecuted: true));
+        var verdict = await _bench.CarryOutAsync(_bench.TaskOf(create, decides: true, mayBeExecuted: true));
         Assert.Equal(isIts ? OutcomeKind.Done : OutcomeKind.Refused, verdict.Kind);
         Assert.Equal(isIts ? "u1" : "", verdict.Result.Identity);
     }

@@ -76,7 +76,7 @@ public sealed class ReplicaCopierTests : IAsyncDisposable
             Method = "PUT",
             Target = "/move",
         };
-        return _copying.CopyAsync(move, record, _kept, CancellationToken.None);
+        return _copying.CopyAsync(new(move, _bench.Profiles), record, _kept, CancellationToken.None);
     }
 
     [Theory]

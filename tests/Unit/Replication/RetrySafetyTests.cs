@@ -42,7 +42,7 @@ public sealed class RetrySafetyTests : IDisposable
 
     private static Operation Item => Put("/v1/items/a", "application/json", """{"name":"a"}""");
 
-    private static ExecutionJob TaskOf(Operation operation, bool decides) => ExecutionBench.TaskOf(operation, decides, mayBeExecuted: false);
+    private ExecutionJob TaskOf(Operation operation, bool decides) => _bench.TaskOf(operation, decides, mayBeExecuted: false);
 
     // The first time its answer, and what is looked for then, is lost; whatever it has done.
     private async Task<RetryState> SendFirstAsync(ExecutionJob task)

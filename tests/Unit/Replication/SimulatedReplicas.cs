@@ -243,7 +243,7 @@ internal sealed class SimulatedReplicas : IDisposable
             var services = new SimulatedServices(("numbers", things.For(closing)), ("letters", letters.For(closing)));
             var instance = new LocalInstance(
                 context, services, new IdTranslation(Index.Store), all._seal, NoServiceCredentials.Instance, all._chance.NextBytes);
-            var requests = new RequestBuilder(context, contents, instance.Ids, new OwnerTranslator(name, all._profiles, Index));
+            var requests = new RequestBuilder(context, contents, instance.Ids, new OwnerTranslator(name, Index));
             var shared = new ProtocolParts
             {
                 Context = context,

@@ -109,7 +109,7 @@ internal sealed class TrivialProtocol(SharedOrder order, ProtocolParts parts) : 
             await order.UntilAsync(() => decides || next.View.Decision is not null, closing);
             if (next.View.StepAt(_site) != SiteStep.Pending) continue;
 
-            var outcome = await parts.Executor.RunAsync(new Execution(parts.Index, next, decides));
+            var outcome = await parts.Executor.RunAsync(new Execution(parts, next, decides));
             if (decides) RecordDecision(next, outcome);
             if (!next.View.IsRefused) RecordResult(next, outcome);
             order.NotifyChange();
@@ -168,7 +168,7 @@ internal sealed class TrivialProtocol(SharedOrder order, ProtocolParts parts) : 
         public Task<Operation?> ReadRequestAsync(OperationId operation) =>
             Task.FromResult(order.Operations.FirstOrDefault(one => one.View.Id == operation)?.Request);
 
-        public async Task<Submission> SubmitAsync(Operation operation, Reissue? reissue, CancellationToken cancellation)
+        public async Task<Submission> SubmitAsync(DecodedOperation operation, Reissue? reissue, CancellationToken cancellation)
         {
             var ordered = new OrderedOperation(id, operation, new(operation, order.Operations.Count + 1, operation.Origin, sites));
             order.Operations.Add(ordered);
@@ -201,7 +201,7 @@ internal sealed class TrivialProtocol(SharedOrder order, ProtocolParts parts) : 
     }
 
     // A site executes one operation at a time, so none has a predecessor left.
-    private sealed class Execution(ResourceIndex index, OrderedOperation ordered, bool decides) : IExecutionContext
+    private sealed class Execution(ProtocolParts parts, OrderedOperation ordered, bool decides) : IExecutionContext
     {
         public OperationView Operation => ordered.View;
 
@@ -219,11 +219,12 @@ internal sealed class TrivialProtocol(SharedOrder order, ProtocolParts parts) : 
 
         public Task<ExecutionJob> NextAttemptAsync()
         {
-            var replicant = Operation.Key.MetaId.Length > 0 ? index.Find(ordered.Group, Operation.Key) : null;
-            return Task.FromResult(new ExecutionJob(ordered.Group, ordered.Request, Operation, replicant, decides, MayBeExecuted));
+            var replicant = Operation.Key.MetaId.Length > 0 ? parts.Index.Find(ordered.Group, Operation.Key) : null;
+            var request = parts.Context.Decode(ordered.Request);
+            return Task.FromResult(new ExecutionJob(ordered.Group, request, Operation, replicant, decides, MayBeExecuted));
         }
 
-        public Task<bool> IsBlockedByPredecessorAsync(Operation operation, BufferedResponse refusal) => Task.FromResult(false);
+        public Task<bool> IsBlockedByPredecessorAsync(DecodedOperation operation, BufferedResponse refusal) => Task.FromResult(false);
 
         public bool IsBehindNestedOperation() => false;
 
@@ -240,6 +241,6 @@ internal sealed class TrivialProtocol(SharedOrder order, ProtocolParts parts) : 
         }
 
         public void RememberIdentity(ReplicantRecord replicant, string identity) =>
-            index.RememberIdentity(replicant.Group, replicant.Key, replicant.CreatedBy, identity);
+            parts.Index.RememberIdentity(replicant.Group, replicant.Key, replicant.CreatedBy, identity);
     }
 }

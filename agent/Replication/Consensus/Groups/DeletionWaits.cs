@@ -24,7 +24,7 @@ internal sealed class DeletionWaits(GroupRunnerParts parts, GuardedState group, 
         var (context, operation) = (parts.Shared.Context, await payloads.ReadAsync(state));
         if (operation.IsDoneAt(parts.Site)) return null;
 
-        var order = new DeletionOrder(context.ProfileOf(state.Key), operation);
+        var order = new DeletionOrder(context.Decode(operation));
         var mayRefuse = run is { Decides: true, MayBeExecuted: false, Operation.IsTakenOver: false };
         using var patience = context.GroupDeadlineIn(Bounds.DeletionWaitMaxMs, parts.Closing);
         while (group.Read(now => Find(now, state, order)) is { } earlier)

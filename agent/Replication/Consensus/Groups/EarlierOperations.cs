@@ -36,12 +36,12 @@ internal sealed class EarlierOperations(GroupRunnerParts parts, GuardedState gro
     /// <param name="doneBefore">The value of <see cref="GroupState.DoneHere"/> when the request was sent.</param>
     /// <returns>The earlier operation, which may be done by now; null when the refusal counts.</returns>
     public async Task<OperationId?> FindCauseAsync(
-        Operation operation, OperationState state, BufferedResponse refusal, bool decides, long doneBefore)
+        DecodedOperation operation, OperationState state, BufferedResponse refusal, bool decides, long doneBefore)
     {
         var candidates = group.Read(now => now.PendingBefore(state.Index, ServiceFilter(decides))
             .Concat(now.DoneSince(doneBefore).Where(done => done.Index < state.Index))
             .ToArray());
-        var dependencies = DependenciesOf(operation);
+        var dependencies = new OperationDependencies(operation);
         if (candidates.FirstOrDefault(earlier => dependencies.MayBeCausedBy(refusal, earlier.View)) is { } named) return named.Id;
         foreach (var earlier in candidates.Take(Bounds.EarlierReadMax))
         {
@@ -113,7 +113,7 @@ internal sealed class EarlierOperations(GroupRunnerParts parts, GuardedState gro
     {
         try
         {
-            return dependencies.IsRelatedTo(DependenciesOf(await payloads.ReadAsync(earlier)));
+            return dependencies.IsRelatedTo(new(parts.Shared.Context.Decode(await payloads.ReadAsync(earlier))));
         }
         catch (IOException)
         {
@@ -124,9 +124,6 @@ internal sealed class EarlierOperations(GroupRunnerParts parts, GuardedState gro
 
     private bool IsOver(Wait wait) => !group.Now.TryFind(wait.Id, out var state) || !ServiceFilter(wait.Decides)(state.Key.Service)
         || (wait.IsForOrder ? !state.IsOpenAt(parts.Site) : state.StepAt(parts.Site) != SiteStep.Pending);
-
-    private OperationDependencies DependenciesOf(Operation operation) =>
-        new(parts.Shared.Context.ProfileOf(operation.Replicant), operation);
 
     private Func<string, bool> ServiceFilter(bool decides) =>
         decides ? service => parts.Limiters.Of(service).WhyUnreachable is null : static _ => true;

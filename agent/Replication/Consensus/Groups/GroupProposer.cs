@@ -25,13 +25,14 @@ internal sealed class GroupProposer(
     /// </remarks>
     /// <returns>The operation, and the response of this site's service if that is the one for the client.</returns>
     /// <exception cref="OperationCanceledException">The operation is not decided yet.</exception>
-    public async Task<(OperationState State, BufferedResponse? Response)> SubmitAsync(Operation operation, CancellationToken cancellation)
+    public async Task<(OperationState State, BufferedResponse? Response)> SubmitAsync(
+        Operation operation, CancellationToken cancellation, CallOptions? options = null)
     {
         if (group.Read(state => state.OpenCount >= Bounds.OperationsPendingMax ? DescribeBacklog(state) : null) is { } backlog)
             throw new GroupException(GroupError.Busy, backlog);
 
         RequireAllowed(operation.Replicant.Service);
-        dispatcher.Await(operation.Id);
+        dispatcher.Await(operation.Id, options ?? CallOptions.None);
         try
         {
             dispatcher.Objections.Ask(operation, founding);

@@ -36,7 +36,7 @@ internal sealed class OperationDispatcher
     // The index of the entry by which a person has retried an operation.
     private readonly Dictionary<OperationId, long> _retried = [];
 
-    private readonly ConcurrentDictionary<OperationId, BufferedResponse?> _awaited = new();
+    private readonly ConcurrentDictionary<OperationId, (CallOptions Options, BufferedResponse? Response)> _awaited = new();
     private readonly ConcurrentDictionary<OperationId, ExecutionOutcome> _outcomes = new();
     private readonly ConcurrentDictionary<OperationId, bool> _doubted = new();
     private readonly ConcurrentDictionary<OperationId, string> _waits = new();
@@ -99,11 +99,11 @@ internal sealed class OperationDispatcher
     // ---- clients that wait at this site ----
 
     /// <summary>Keeps the service's response to an operation until <see cref="StopAwaiting"/>.</summary>
-    public void Await(OperationId id) => _awaited[id] = null;
+    public void Await(OperationId id, CallOptions options) => _awaited[id] = (options, null);
 
     public bool IsAwaited(OperationId id) => _awaited.ContainsKey(id);
 
-    public BufferedResponse? ResponseTo(OperationId id) => _awaited.GetValueOrDefault(id);
+    public BufferedResponse? ResponseTo(OperationId id) => _awaited.GetValueOrDefault(id).Response;
 
     public void StopAwaiting(OperationId id) => _awaited.TryRemove(id, out _);
 
@@ -281,7 +281,7 @@ internal sealed class OperationDispatcher
         _waits.TryRemove(id, out _);
         await Reads.PassAsync(run.State);
         var outcome = await _parts.Shared.Executor.RunAsync(run);
-        if (outcome.Response is not null && _awaited.ContainsKey(id)) _awaited[id] = outcome.Response;
+        if (outcome.Response is not null && _awaited.TryGetValue(id, out var client)) _awaited[id] = (client.Options, outcome.Response);
         _waits.TryRemove(id, out _);
 
         // The outcome is kept until all sites are done, which may take days. The response is not.
@@ -426,7 +426,10 @@ internal sealed class OperationDispatcher
         {
             var replicant = dispatcher._replicas.Of(state);
             var mayHaveReplica = state.Kind == OperationKind.Create || replicant?.LocalIds.ContainsKey(dispatcher._parts.Site) != false;
-            var operation = await dispatcher._payloads.ReadAsync(state);
+            var operation = dispatcher._parts.Shared.Context.Decode(await dispatcher._payloads.ReadAsync(state)) with
+            {
+                Options = dispatcher._awaited.GetValueOrDefault(state.Id).Options ?? CallOptions.None,
+            };
             var (parent, isParentAwaited) = state.Kind == OperationKind.Create && !decides ? LackingParentOf(operation) : default;
             return Group.Read(now =>
             {
@@ -447,7 +450,7 @@ internal sealed class OperationDispatcher
             });
         }
 
-        public async Task<bool> IsBlockedByPredecessorAsync(Operation operation, BufferedResponse refusal)
+        public async Task<bool> IsBlockedByPredecessorAsync(DecodedOperation operation, BufferedResponse refusal)
         {
             var found = await dispatcher._earlier.FindCauseAsync(operation, state, refusal, decides, _doneBeforeAttempt);
             if (found is not { } cause) return false;
@@ -487,9 +490,9 @@ internal sealed class OperationDispatcher
             dispatcher._parts.Index.RememberIdentity(replicant.Group, replicant.Key, replicant.CreatedBy, identity);
 
         // The parent's replica may be created between two look-ups, so its absence counts only if it is seen after the wait has ended.
-        private (ReplicantKey? Parent, bool IsAwaited) LackingParentOf(Operation create)
+        private (ReplicantKey? Parent, bool IsAwaited) LackingParentOf(DecodedOperation create)
         {
-            var (index, path) = (dispatcher._parts.Index, Encoding.ASCII.GetBytes(create.Target.Split('?')[0]));
+            var (index, path) = (dispatcher._parts.Index, Encoding.ASCII.GetBytes(create.Path));
             if (index.FindLackingAbove(create.Replicant.Service, path) is not { } parent) return default;
 
             // The record may be of a parent that was made anew after this create. That waits for the deletion, and the deletion for this.

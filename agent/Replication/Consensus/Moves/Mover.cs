@@ -298,10 +298,10 @@ internal sealed class Mover
         if (WhyNotAllowed(from, move.Key, move.To) is { } refusal) return Cancellation(refusal);
 
         string[] added = [.. move.To.Except(move.From)];
-        var instance = _parts.Shared.Instance;
+        var (instance, context) = (_parts.Shared.Instance, _parts.Shared.Context);
         var copy = Array.TrueForAll(added, move.Closing.Move.TiesAt)
             ? new CopyResult([], "")
-            : await instance.Copier.CopyAsync(instance.Origins.TakeOver(move.Closing.Move), record, lease, _parts.Closing);
+            : await instance.Copier.CopyAsync(context.Decode(instance.Origins.TakeOver(move.Closing.Move)), record, lease, _parts.Closing);
         if (copy.Refusal.Length > 0) return Cancellation(copy.Refusal);
 
         // The new group may have another machine of a removed site's name, where the old ids mean nothing.

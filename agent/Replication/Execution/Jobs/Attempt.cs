@@ -1,11 +1,11 @@
-using Cheops.Proto.Operations;
+using Cheops.Agent.Replication.Model;
 
 namespace Cheops.Agent.Replication.Execution.Jobs;
 
 /// <summary>One attempt to execute an operation: its data, its protocol, and what earlier attempts have learnt.</summary>
 internal sealed record Attempt(ExecutionJob Job, IExecutionContext Context, RetryState Retry, CancellationToken Cancellation)
 {
-    public Operation Operation => Job.Operation;
+    public DecodedOperation Operation => Job.Operation;
 }
 
 /// <summary>How an attempt ended.</summary>

@@ -13,10 +13,10 @@ namespace Cheops.Agent.Replication.Execution.Jobs;
 /// <param name="Decides">Whether this site decides. The deciding site's service gets the request as the client sent it.</param>
 /// <param name="MayBeExecuted">Whether an earlier run may have executed the operation here.</param>
 internal sealed record ExecutionJob(
-    GroupId Group, Operation Operation, OperationView View, ReplicantRecord? Replicant, bool Decides, bool MayBeExecuted)
+    GroupId Group, DecodedOperation Operation, OperationView View, ReplicantRecord? Replicant, bool Decides, bool MayBeExecuted)
 {
     /// <summary>A job for a request that belongs to no group: a dry run, or a write that stays at this site.</summary>
-    public static ExecutionJob Direct(Operation operation, string site, ReplicantRecord? replicant, bool asSent = true) =>
+    public static ExecutionJob Direct(DecodedOperation operation, string site, ReplicantRecord? replicant, bool asSent = true) =>
         new(default, operation, new OperationView(operation, 0, site, [site]), replicant, asSent, MayBeExecuted: false);
 
     /// <summary>Whether this site has lost its journal since the operation was ordered, so that a missing note proves nothing.</summary>

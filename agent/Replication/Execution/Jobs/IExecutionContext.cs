@@ -39,7 +39,7 @@ internal interface IExecutionContext
     Task<ExecutionJob> NextAttemptAsync();
 
     /// <summary>Whether a refusal of the current attempt may only mean that a predecessor was not executed here yet.</summary>
-    Task<bool> IsBlockedByPredecessorAsync(Operation operation, BufferedResponse refusal);
+    Task<bool> IsBlockedByPredecessorAsync(DecodedOperation operation, BufferedResponse refusal);
 
     /// <summary>Whether a predecessor must come first: one above or below the operation's path, or one that a run may need.</summary>
     bool IsBehindNestedOperation();

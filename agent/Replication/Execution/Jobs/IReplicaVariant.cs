@@ -1,3 +1,4 @@
+using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Json;
 using Cheops.Proto.Operations;
 
@@ -13,13 +14,13 @@ internal interface IReplicaVariant
     /// <param name="operation">The operation, as it was ordered for all sites.</param>
     /// <param name="replicant">The index's record; null while there is none.</param>
     /// <param name="isDecided">Whether the record already reflects the operation.</param>
-    Operation ForThisSite(Operation operation, ReplicantRecord? replicant, bool isDecided) => operation;
+    DecodedOperation ForThisSite(DecodedOperation operation, ReplicantRecord? replicant, bool isDecided) => operation;
 
     /// <summary>The fields in which a replicant's replicas may differ.</summary>
     IEnumerable<FieldPath> VaryingFields(ReplicantRecord replicant) => [];
 
     /// <summary>A desired body with the varying values of an observed one. An earlier attempt may have sent other values.</summary>
-    ReadOnlyMemory<byte> Align(Operation operation, ReadOnlyMemory<byte> desired, ReadOnlyMemory<byte> observed) => desired;
+    ReadOnlyMemory<byte> Align(DecodedOperation operation, ReadOnlyMemory<byte> desired, ReadOnlyMemory<byte> observed) => desired;
 
     /// <summary>Runs an attempt, for a variant that has to read the replica before or after it.</summary>
     Task<AttemptResult> RunAsync(Attempt attempt, Func<Attempt, Task<AttemptResult>> run) => run(attempt);
@@ -29,7 +30,7 @@ internal interface IReplicaVariant
 internal sealed class ReplicaVariants(params IReplicaVariant[] variants) : IReplicaVariant
 {
     /// <inheritdoc/>
-    public Operation ForThisSite(Operation operation, ReplicantRecord? replicant, bool isDecided)
+    public DecodedOperation ForThisSite(DecodedOperation operation, ReplicantRecord? replicant, bool isDecided)
     {
         foreach (var variant in variants) operation = variant.ForThisSite(operation, replicant, isDecided);
         return operation;
@@ -40,7 +41,7 @@ internal sealed class ReplicaVariants(params IReplicaVariant[] variants) : IRepl
         variants.SelectMany(variant => variant.VaryingFields(replicant));
 
     /// <inheritdoc/>
-    public ReadOnlyMemory<byte> Align(Operation operation, ReadOnlyMemory<byte> desired, ReadOnlyMemory<byte> observed) =>
+    public ReadOnlyMemory<byte> Align(DecodedOperation operation, ReadOnlyMemory<byte> desired, ReadOnlyMemory<byte> observed) =>
         variants.Aggregate(desired, (body, variant) => variant.Align(operation, body, observed));
 
     /// <inheritdoc/>

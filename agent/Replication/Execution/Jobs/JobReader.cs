@@ -14,15 +14,15 @@ namespace Cheops.Agent.Replication.Execution.Jobs;
 internal sealed class JobReader(ReplicationContext context, LocalInstance instance)
 {
     /// <summary>A deletion's body says nothing of the resource, so only other bodies choose the encoding.</summary>
-    public static ReadOptions OptionsFor(Operation operation) =>
+    public static ReadOptions OptionsFor(DecodedOperation operation) =>
         ReadOptions.WithFallback | ReadOptions.ForAgent | (operation.Method == "DELETE" ? ReadOptions.None : ReadOptions.InBodyEncoding);
 
     public Task<ServiceReply> ReadAsync(
-        Operation operation, string target, CancellationToken cancellation, Func<ReadOnlyMemory<byte>, ValueTask>? receive = null) =>
+        DecodedOperation operation, string target, CancellationToken cancellation, Func<ReadOnlyMemory<byte>, ValueTask>? receive = null) =>
         instance.Reader.GetAsync(operation, target, OptionsFor(operation) | ReadOptions.Outline, cancellation, receive);
 
     /// <summary>Reads the path that the operation writes to.</summary>
-    public Task<ServiceReply> ReadTargetAsync(Operation operation, CancellationToken cancellation) =>
+    public Task<ServiceReply> ReadTargetAsync(DecodedOperation operation, CancellationToken cancellation) =>
         ReadAsync(operation, instance.Ids.LocalPath(operation), cancellation);
 
     /// <summary>Reads the job's replica, or whatever has its name.</summary>
@@ -33,7 +33,7 @@ internal sealed class JobReader(ReplicationContext context, LocalInstance instan
     /// <returns>Null when it cannot be told.</returns>
     public async Task<bool?> IsHiddenAsync(ExecutionJob job, CancellationToken cancellation)
     {
-        var (operation, kind) = (job.Operation, context.ResourceOf(job.Operation));
+        var (operation, kind) = (job.Operation, job.Operation.ResourceProfile);
         if (operation.Kind == OperationKind.Create || operation.Credentials.IsEmpty || kind is { IsOfUser: true }) return false;
         if (job.Replicant is not { IsTerminating: false } record) return false;
         if (!instance.Client.HasSiteCredential(record.Key.Service)) return null;
@@ -46,16 +46,16 @@ internal sealed class JobReader(ReplicationContext context, LocalInstance instan
     }
 
     /// <summary>Whether the service serves the operation's kind of resource. A starting service may not know all kinds yet.</summary>
-    public async Task<bool> IsKindServedAsync(Operation operation, CancellationToken cancellation)
+    public async Task<bool> IsKindServedAsync(DecodedOperation operation, CancellationToken cancellation)
     {
-        if (context.ResourceOf(operation) is not { Traits.MayBeServedLate: true }) return true;
+        if (operation.ResourceProfile is not { Traits.MayBeServedLate: true }) return true;
         var collection = operation.Replicant.ItemPath("x")[..^2];
-        return context.RulesOf(operation).Discovery?.KindProbe(collection) is not { } probe
+        return operation.Rules.Discovery?.KindProbe(collection) is not { } probe
             || (await ReadAsync(operation, probe, cancellation)).Response is { Status: 200 or 403 };
     }
 
     /// <summary>Whether the service serves the collection in the operation's own path. Sites may serve different API versions.</summary>
-    public async Task<bool> IsTargetServedAsync(Operation operation, CancellationToken cancellation)
+    public async Task<bool> IsTargetServedAsync(DecodedOperation operation, CancellationToken cancellation)
     {
         var path = instance.Ids.LocalPath(operation).TrimEnd('/');
         return (await ReadAsync(operation, $"{path[..path.LastIndexOf('/')]}?limit=1", cancellation)).Response is not { Status: 404 };

@@ -15,11 +15,12 @@ namespace Cheops.Agent.Replication.Execution.Ordering;
 /// A deletion follows the earlier changes that it may concern, and a change follows the earlier deletions of what it names. A protocol asks
 /// only about changes that come first in its own order, so no two wait for each other. For one thread.
 /// </remarks>
-internal sealed class DeletionOrder(ServiceProfile profile, Operation operation)
+internal sealed class DeletionOrder(DecodedOperation operation)
 {
     private readonly ReplicantKey _key = operation.Replicant;
+    private readonly ServiceProfile _profile = operation.Profile;
 
-    private OperationDependencies Dependencies => field ??= new(profile, operation);
+    private OperationDependencies Dependencies => field ??= new(operation);
 
     /// <summary>Why an operation waits, for an operator.</summary>
     public static string Describe(OperationView earlier) =>
@@ -44,7 +45,7 @@ internal sealed class DeletionOrder(ServiceProfile profile, Operation operation)
         if (AwaitedRun.Of(earlier, null).Exists(run => run.Key == _key || Dependencies.Holds(run.Key))) return false;
 
         // A deletion in another collection may end a link, and so save what it has linked.
-        if (profile.Cascades == CascadeRule.Anywhere)
+        if (_profile.Cascades == CascadeRule.Anywhere)
             return earlier.Kind != OperationKind.Delete || earlier.Key.Collection != _key.Collection;
 
         return Dependencies.Holds(earlier.Key) || (earlier.Kind != OperationKind.Delete && MayChangeReference(earlier, request));
@@ -52,7 +53,7 @@ internal sealed class DeletionOrder(ServiceProfile profile, Operation operation)
 
     private bool Names(OperationView deletion) =>
         (Dependencies.Needs(deletion.Key, deletion.Resource) && Dependencies.MayShareContainers(deletion.Key))
-        || (profile.Cascades == CascadeRule.Anywhere && RequestReferences.Of(profile, operation).Mentions(deletion.Key.MetaId));
+        || (_profile.Cascades == CascadeRule.Anywhere && operation.References.Mentions(deletion.Key.MetaId));
 
     // A request that ends a reference does not name what it has referred to, so the kinds must tell.
     private bool MayChangeReference(OperationView earlier, Operation? request)
@@ -60,7 +61,7 @@ internal sealed class DeletionOrder(ServiceProfile profile, Operation operation)
         if (!Dependencies.MayShareContainers(earlier.Key)) return false;
         if (request is null) return true;
 
-        var references = RequestReferences.Of(profile, request);
+        var references = RequestReferences.Of(_profile, request);
         if (earlier.Kind == OperationKind.Update && KindOf(earlier.Key) is { } kind
             && (kind.References.Any(MayNameDeleted) || (kind.Owners is { } owners && references.Mentions(owners.Segments[^1]))))
         {
@@ -76,5 +77,5 @@ internal sealed class DeletionOrder(ServiceProfile profile, Operation operation)
         && (reference.Service == _key.Service || reference.Service == Profile.AnyService) && reference.Resource == KindOf(_key)?.Name;
 
     // Operations name some kinds by a more general one, and paths do not.
-    private ResourceProfile? KindOf(ReplicantKey key) => profile.Paths.Match(Encoding.UTF8.GetBytes(key.Collection)).Resource;
+    private ResourceProfile? KindOf(ReplicantKey key) => _profile.Paths.Match(Encoding.UTF8.GetBytes(key.Collection)).Resource;
 }

@@ -3,7 +3,6 @@ using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
-using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Text;
 using Cheops.Proto.Operations;
 
@@ -20,16 +19,16 @@ namespace Cheops.Agent.Replication.Execution.Ordering;
 internal sealed class OperationDependencies
 {
     private readonly ServiceProfile _profile;
-    private readonly Operation _operation;
+    private readonly DecodedOperation _operation;
     private readonly string _name;
     private readonly HashSet<string> _needs = new(StringComparer.Ordinal);
     private readonly HashSet<string> _uses = new(StringComparer.Ordinal);
 
-    public OperationDependencies(ServiceProfile profile, Operation operation)
+    public OperationDependencies(DecodedOperation operation)
     {
-        (_profile, _operation) = (profile, operation);
+        (_profile, _operation) = (operation.Profile, operation);
         _name = NameOf(operation.Replicant, operation.Resource);
-        var references = RequestReferences.Of(profile, operation);
+        var references = operation.References;
         _needs.UnionWith(references.UniqueIds.Where(id => id != _name));
         _uses.UnionWith(_needs);
         foreach (var (reference, id) in references.Declared)
@@ -38,7 +37,7 @@ internal sealed class OperationDependencies
             _needs.Add(name);
 
             // Many operations use a requirement, such as an image, at once. So do all operations in one container.
-            var isContainer = profile.Resources.GetValueOrDefault(reference.Resource) is { Contains.Length: > 0 };
+            var isContainer = _profile.Resources.GetValueOrDefault(reference.Resource) is { Contains.Length: > 0 };
             if (reference.Dependency != Dependency.Requirement && !isContainer) _uses.Add(name);
         }
     }

@@ -40,7 +40,7 @@ internal sealed class CreateLookup(
                 };
             }
 
-            if (context.ResourceOf(job.Operation)?.IdChosenBy == IdChooser.Client) return new(false);
+            if (job.Operation.ResourceProfile?.IdChosenBy == IdChooser.Client) return new(false);
         }
 
         return await FindByKeyAsync(job, cancellation);
@@ -62,7 +62,7 @@ internal sealed class CreateLookup(
     /// <summary>Whether a resource is what a create has made; null when its age and content do not show that.</summary>
     public bool? MayHaveMade(ExecutionJob job, BufferedResponse item)
     {
-        var (operation, resource) = (job.Operation, context.ResourceOf(job.Operation));
+        var (operation, resource) = (job.Operation, job.Operation.ResourceProfile);
         if (ReplicaIds.IsUnique(resource, job.View.Key.MetaId)) return true;
         var createdAt = ResourceIdentity.CreatedAt(resource, item.Body.Span);
         var begunAt = DateTimeOffset.FromUnixTimeMilliseconds(job.BegunAtUnixMs ?? operation.AtUnixMs);
@@ -72,7 +72,7 @@ internal sealed class CreateLookup(
         if (createdAt + slack < begunAt) return context.Time.GetUtcNow() + slack < begunAt ? null : false;
 
         var desired = variants.Align(operation, requests.Desired(operation), item.Body);
-        return Representation.Agrees(context.RulesOf(operation).Fields, item.Body, desired) switch
+        return Representation.Agrees(operation.Rules.Fields, item.Body, desired) switch
         {
             true => true,
             false => createdAt is null && !item.IsOutline ? false : null,
@@ -83,7 +83,7 @@ internal sealed class CreateLookup(
     // A service may store other values than it was sent, so only its age rules a resource out. Other content suffices at a following site
     // with unique names: its service would refuse the repeated create, which is then shown as failed.
     private bool IsRuledOut(ExecutionJob job, BufferedResponse other) => (!job.Decides && !SharesNames(job.Operation))
-        || ResourceIdentity.CreatedAt(context.ResourceOf(job.Operation), other.Body.Span) is not null;
+        || ResourceIdentity.CreatedAt(job.Operation.ResourceProfile, other.Body.Span) is not null;
 
     private async Task<OutcomeEvidence> FindByKeyAsync(ExecutionJob job, CancellationToken cancellation)
     {
@@ -122,13 +122,13 @@ internal sealed class CreateLookup(
         return matches.IsExhaustive ? matches.Ids : null;
     }
 
-    private bool SharesNames(Operation operation) =>
+    private bool SharesNames(DecodedOperation operation) =>
         operation is { Kind: OperationKind.Create, RetrySafety: RetrySafety.VerifyByLookup }
-        && context.ResourceOf(operation) is { SharesNames: true, IdChosenBy: IdChooser.Service };
+        && operation.ResourceProfile is { SharesNames: true, IdChosenBy: IdChooser.Service };
 
-    private static BufferedResponse FinalResponse(Operation operation, ServiceReply reply) =>
+    private static BufferedResponse FinalResponse(DecodedOperation operation, ServiceReply reply) =>
         reply.Response is { } response && !ServiceStatus.IsTransient(response.Status) ? response : throw CannotBeAsked(operation, reply);
 
-    private static IOException CannotBeAsked(Operation operation, ServiceReply reply) =>
+    private static IOException CannotBeAsked(DecodedOperation operation, ServiceReply reply) =>
         new($"{operation.Replicant.Service} cannot be asked whether operation {operation.Id} was executed: {reply.Describe()}");
 }

@@ -29,8 +29,8 @@ internal sealed class OutcomeBuilder(ReplicationContext context, ReplicaIds ids,
             return await CreatedAsync(job, response, ids.LocalIdIn(job.Operation, response));
         var outcome = Done(job, response.Status, localId, response);
         if (isLost && job.Operation is { Kind: OperationKind.Delete } deletion
-            && context.ResourceOf(deletion) is { Traits.DeletesWithBodies: true }
-            && context.RulesOf(deletion).Writes.DeletionConfirmed() is { } body)
+            && deletion.ResourceProfile is { Traits.DeletesWithBodies: true }
+            && deletion.Rules.Writes.DeletionConfirmed() is { } body)
         {
             outcome = outcome with { Response = new(200, "Content-Type: application/json\r\n"u8.ToArray(), body) };
         }
@@ -50,7 +50,7 @@ internal sealed class OutcomeBuilder(ReplicationContext context, ReplicaIds ids,
         if (operation.Kind != OperationKind.Create)
         {
             var newId = !ids.MayChangeId(operation) ? "" : response is null ? localId : ids.LocalIdIn(operation, response);
-            return new(OutcomeKind.Done, new ServiceResult(status, newId, ReportedFailures.In(context, operation, response)), "", shown);
+            return new(OutcomeKind.Done, new ServiceResult(status, newId, ReportedFailures.In(operation, response)), "", shown);
         }
 
         var metaId = key.MetaId.Length > 0 ? ""
@@ -59,7 +59,7 @@ internal sealed class OutcomeBuilder(ReplicationContext context, ReplicaIds ids,
 
         // A PUT or PATCH that entered where the replicant was not known yet has changed the replica, which keeps its id.
         if (localId.Length == 0 && operation.Method != "POST") localId = job.Replicant?.LocalIds.GetValueOrDefault(context.Site) ?? "";
-        var identity = response is { Status: < 400 } ? ResourceIdentity.Of(context.ResourceOf(operation), response.Body.Span) : "";
+        var identity = response is { Status: < 400 } ? ResourceIdentity.Of(operation.ResourceProfile, response.Body.Span) : "";
         var result = new ServiceResult(status, localId.Length > 0 ? localId : key.MetaId, "") { Identity = identity };
         return new(OutcomeKind.Done, result, metaId, shown);
     }
@@ -80,11 +80,11 @@ internal sealed class OutcomeBuilder(ReplicationContext context, ReplicaIds ids,
     {
         if (job.Operation.Kind != OperationKind.Delete || job.Replicant is null || response.Status >= 400) return false;
         if (job.Operation.SparesResourceAt(context.Site)) return false;
-        if (Termination.IsGone(context.RulesOf(job.Operation).Resources, response.Body)) return false;
+        if (Termination.IsGone(job.Operation.Rules.Resources, response.Body)) return false;
 
         // Some services respond with the last state of a resource that is gone, so a read has the last word. A query may name a part.
         var mayRemain = response.Status == 202 || context.IsTerminating(job.Operation, response) || job.Operation.Target.Contains('?')
-            || context.ResourceOf(job.Operation) is { EndsLater: true };
+            || job.Operation.ResourceProfile is { EndsLater: true };
         return mayRemain && (await replicas.ReadItemAsync(job, CancellationToken.None)).Response is { Status: 200 };
     }
 }

@@ -115,7 +115,7 @@ internal sealed class OutcomeResolver(
         var desired = requests.Desired(operation);
         if (desired.IsEmpty) return default;
         if (read.IsOutline) return default;
-        return context.Covers(operation, read.Body, desired) is { } covers ? new(covers, covers ? read : null) : default;
+        return operation.IsCoveredBy(read.Body, desired) is { } covers ? new(covers, covers ? read : null) : default;
     }
 
     // Data such as an image's prove the request only byte for byte. Other bytes prove nothing: an upload may be half done.

@@ -7,7 +7,6 @@ using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Agent.Translation.Text;
 using Cheops.Proto;
-using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Execution.Outcomes;
 
@@ -33,7 +32,7 @@ internal sealed class PathFinder(ReplicationContext context, ReplicaIds ids, Job
     public async ValueTask<FoundPath> FindAsync(ExecutionJob job, BufferedResponse response, string localId)
     {
         var (operation, guess) = (job.Operation, ReplicaAddress.Parse(localId));
-        if (guess.Kind != AddressKind.Unconfirmed || context.ResourceOf(operation) is not { } resource) return new(guess);
+        if (guess.Kind != AddressKind.Unconfirmed || operation.ResourceProfile is not { } resource) return new(guess);
         var search = new Search(operation, resource, response, ids.LocalPath(operation), guess, job.View.Key.MetaId);
         if (search.IsActionOnItem) return Nothing;
 
@@ -53,7 +52,7 @@ internal sealed class PathFinder(ReplicationContext context, ReplicaIds ids, Job
     private async Task<FoundPath?> TryAsync(Search search)
     {
         var key = search.Operation.Replicant;
-        var aboveItem = ids.LocalPathOf(key, key.Collection);
+        var aboveItem = ids.LocalCollection(search.Operation);
         search.WasBusy = false;
         if (search.Id.Length > 0)
         {
@@ -161,7 +160,7 @@ internal sealed class PathFinder(ReplicationContext context, ReplicaIds ids, Job
     }
 
     private sealed record Search(
-        Operation Operation, ResourceProfile Resource, BufferedResponse Response, string Path, ReplicaAddress Guess, string MetaId)
+        DecodedOperation Operation, ResourceProfile Resource, BufferedResponse Response, string Path, ReplicaAddress Guess, string MetaId)
     {
         public string Id => Guess.Id;
 

@@ -1,5 +1,4 @@
 using Cheops.Agent.Interception;
-using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Instance.Credentials;
 using Cheops.Agent.Replication.Instance.Sending;
@@ -14,22 +13,22 @@ internal sealed class DirectSender(ReplicationContext context, InstanceClient cl
     private readonly UnorderedChanges _unordered = new(context, journal, client.InFlight);
 
     /// <summary>Sends a client's change of a replica, which the replicant's later operations must not overtake.</summary>
-    public Task<ServiceReply> ChangeReplicaAsync(Operation change, ReplicantRecord replicant, ResponseSpools? spools) =>
+    public Task<ServiceReply> ChangeReplicaAsync(DecodedOperation change, ReplicantRecord replicant, ResponseSpools? spools) =>
         _unordered.SendAsync(change, () => SendAsync(change, replicant, spools));
 
     /// <summary>Sends the request as the client sent it.</summary>
-    public Task<ServiceReply> SendAsync(Operation operation, ReplicantRecord? replicant, ResponseSpools? spools) => SendAsync(
+    public Task<ServiceReply> SendAsync(DecodedOperation operation, ReplicantRecord? replicant, ResponseSpools? spools) => SendAsync(
         ExecutionJob.Direct(operation, context.Site, replicant), request => request with { Spools = spools }, context.Closing);
 
     /// <summary>Sends a request that the agent has fitted to the replica. No client waits, so another credential may stand in.</summary>
-    public Task<ServiceReply> SendUnattendedAsync(Operation operation, ReplicantRecord replicant) => client.SendAsync(
+    public Task<ServiceReply> SendUnattendedAsync(DecodedOperation operation, ReplicantRecord replicant) => client.SendAsync(
         operation,
         mayFallBack: true,
         caller => requests.BuildAsync(ExecutionJob.Direct(operation, context.Site, replicant), caller, default, context.Closing),
         context.Closing);
 
     /// <summary>Sends a merge patch as it is, with the fields that belong to a site, as an operation's user.</summary>
-    public Task<ServiceReply> PatchAsync(Operation onBehalfOf, string path, byte[] patch, CancellationToken cancellation)
+    public Task<ServiceReply> PatchAsync(DecodedOperation onBehalfOf, string path, byte[] patch, CancellationToken cancellation)
     {
         return client.SendAsync(onBehalfOf, mayFallBack: false, Build, cancellation);
 

@@ -25,13 +25,13 @@ internal sealed class GeneratedValues(ReplicationContext context)
         return body;
     }
 
-    private FieldPath[] Generated(Operation operation) =>
+    private FieldPath[] Generated(DecodedOperation operation) =>
         operation is { Kind: OperationKind.Create, Body.IsEmpty: false }
-        && context.ResourceOf(operation) is { HandedOn.IsEmpty: false } resource && context.IsMerged(operation)
+        && operation.ResourceProfile is { HandedOn.IsEmpty: false } resource && operation.IsMerged
             ? [.. resource.HandedOn.Where(field => JsonFields.Read(field, operation.Body.Span) is null)]
             : [];
 
     // The values travel in the replica's identity, which is recorded with the decision.
     private string ValueOf(ExecutionJob job, FieldPath field) =>
-        ResourceIdentity.ValueOf(context.ResourceOf(job.Operation)!, field, job.View.ResultAt(job.View.Decider)?.Identity ?? "");
+        ResourceIdentity.ValueOf(job.Operation.ResourceProfile!, field, job.View.ResultAt(job.View.Decider)?.Identity ?? "");
 }

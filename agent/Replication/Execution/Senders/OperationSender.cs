@@ -12,8 +12,7 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Execution.Senders;
 
 /// <summary>Sends a job's request once. A request that no read can verify is journalled first, and its response after.</summary>
-internal sealed class OperationSender(
-    ReplicationContext context, LocalInstance instance, RequestBuilder requests, JobReader replicas, Journal journal)
+internal sealed class OperationSender(LocalInstance instance, RequestBuilder requests, JobReader replicas, Journal journal)
 {
     /// <exception cref="IOException">The journal cannot be written, or the body cannot be had now. Nothing was sent.</exception>
     /// <exception cref="OperationCanceledException">The operation is not due any more. Nothing was sent.</exception>
@@ -32,7 +31,7 @@ internal sealed class OperationSender(
             if (read.Response.Status == 200) replica = read.Response.Body;
             job = WithRevisions(job, read.Response);
         }
-        else if (job.IsTagDemanded || (!job.Decides && requests.RevisionIn(operation) is not null))
+        else if (job.IsTagDemanded || (!job.Decides && operation.NamedRevision() is not null))
         {
             var read = await ReadRevisionAsync(job, cancellation);
             if (read.Response is null || ServiceStatus.IsTransient(read.Response.Status))
@@ -46,7 +45,7 @@ internal sealed class OperationSender(
         // A client that waits gets its own 401. Only work that goes on without the client may fall back to another credential.
         var mayFallBack = !job.Decides || job.View.IsTakenOver || job.MayUseSiteCredential;
         var reply = await instance.Client.SendAsync(operation, mayFallBack, BuildAsync, cancellation);
-        reply = ReportedFailures.Judge(context, job, reply);
+        reply = ReportedFailures.Judge(job, reply);
         if (!isJournalled) return reply;
         if (reply.Kind == ReplyKind.Unreachable)
             journal.Forget(operation.Id);
@@ -76,14 +75,14 @@ internal sealed class OperationSender(
 
     // A part below the item may have an entity tag of its own. A field of the profile is the item's.
     private async Task<ServiceReply> ReadRevisionAsync(ExecutionJob job, CancellationToken cancellation) =>
-        job.Operation.Method != "POST" && requests.RevisionIn(job.Operation) is null or { Fields.IsEmpty: true }
+        job.Operation.Method != "POST" && job.Operation.NamedRevision() is null or { Fields.IsEmpty: true }
         && await replicas.ReadTargetAsync(job.Operation, cancellation) is { Response.Status: not (404 or 405) } ofTarget
             ? ofTarget
             : await replicas.ReadItemAsync(job, cancellation);
 
     private ExecutionJob WithRevisions(ExecutionJob job, BufferedResponse replica) => replica.Status != 200 ? job : job with
     {
-        Revision = !job.Decides && requests.RevisionIn(job.Operation) is { } profile ? OwnRevision.Of(profile, replica) : null,
+        Revision = !job.Decides && job.Operation.NamedRevision() is { } profile ? OwnRevision.Of(profile, replica) : null,
         Tag = job.IsTagDemanded ? OwnRevision.Of(OwnRevision.ByTag, replica) : null,
     };
 

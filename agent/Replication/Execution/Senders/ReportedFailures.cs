@@ -15,20 +15,19 @@ namespace Cheops.Agent.Replication.Execution.Senders;
 internal static class ReportedFailures
 {
     /// <summary>What an operation's result records of a successful response; empty for no failure.</summary>
-    public static string In(ReplicationContext context, Operation operation, BufferedResponse? response)
+    public static string In(DecodedOperation operation, BufferedResponse? response)
     {
-        var profile = context.ProfileOf(operation.Replicant);
-        if (response is null || !profile.HasAbout) return "";
-        var about = profile.Paths.Match(Encoding.ASCII.GetBytes(operation.Target.Split('?')[0])).Resource?.About;
+        if (response is null || !operation.Profile.HasAbout) return "";
+        var about = operation.Match.Resource?.About;
         return about?.FailuresIn(response.Body.Span) is > 0 and var count ? $"{count} of its parts failed ('{about.Failure}')" : "";
     }
 
     /// <summary>The reply, as a refusal if this site's service reports other failures than the deciding site's did.</summary>
-    public static ServiceReply Judge(ReplicationContext context, ExecutionJob job, ServiceReply reply)
+    public static ServiceReply Judge(ExecutionJob job, ServiceReply reply)
     {
         if (job.Decides || job.Operation.Kind != OperationKind.Update || reply.Response is not { Status: < 300 } response) return reply;
-        if (!context.ProfileOf(job.Operation.Replicant).HasAbout) return reply;
-        var (here, decided) = (In(context, job.Operation, response), job.View.ResultAt(job.View.Decider)?.Excerpt ?? "");
+        if (!job.Operation.Profile.HasAbout) return reply;
+        var (here, decided) = (In(job.Operation, response), job.View.ResultAt(job.View.Decider)?.Excerpt ?? "");
         if (here == decided) return reply;
         var reason = $"{(here.Length > 0 ? here : "no part failed")}, unlike at {job.View.Decider}";
         return reply with { Response = new BufferedResponse(422, default, Encoding.UTF8.GetBytes(reason)) };

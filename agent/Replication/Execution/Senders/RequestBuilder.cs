@@ -51,7 +51,7 @@ internal sealed class RequestBuilder(ReplicationContext context, BlobStore blobs
         if (!operation.BodyHash.IsEmpty) return await WithBlobAsync(request, job, cancellation);
 
         var body = !operation.HasBody ? default : job.Decides ? ids.ToLocal(operation, operation.Body) : FollowerBody(job, replica);
-        if (job.Revision is { } revision && context.HasRevisionFields(operation)) body = revision.InBody(operation, body);
+        if (job.Revision is { } revision && operation.HasRevisionFields()) body = revision.InBody(operation, body);
         if (WithPrecondition(job, body) is { } guarded)
         {
             // A deletion without a body gets one in JSON, whatever media type its client named.
@@ -68,7 +68,7 @@ internal sealed class RequestBuilder(ReplicationContext context, BlobStore blobs
         var operation = job.Operation;
 
         // A PUT replaces everything, so the replica's own values take the place of the deciding site's.
-        if (!replica.IsEmpty && operation.Method == "PUT" && context.KindOfBody(operation) is { } resource
+        if (!replica.IsEmpty && operation.Method == "PUT" && operation.KindOfBody is { } resource
             && SiteFields.Fit(RequestBodies.AsReplaced(resource), operation.Body, replica) is { } fitted)
         {
             return ids.ToLocal(operation, fitted);
@@ -82,7 +82,7 @@ internal sealed class RequestBuilder(ReplicationContext context, BlobStore blobs
     /// <summary>The state that an operation asks for here: its body without any site's own values, and with this site's ids.</summary>
     /// <param name="operation">The operation, after its variants.</param>
     /// <param name="withPreferences">Whether to keep preferred values, which a site may be unable to give.</param>
-    public ReadOnlyMemory<byte> Desired(Operation operation, bool withPreferences = false) => ids.ToLocal(
+    public ReadOnlyMemory<byte> Desired(DecodedOperation operation, bool withPreferences = false) => ids.ToLocal(
         operation,
         FollowerRules(operation, withPreferences) is { } rules
             ? RequestBodies.WithoutSiteSpecific(rules, operation.MediaType(), operation.Body)
@@ -92,7 +92,7 @@ internal sealed class RequestBuilder(ReplicationContext context, BlobStore blobs
     public InstanceRequest BuildReplacement(ExecutionJob create, ReadOnlyMemory<byte> existing, Caller caller)
     {
         var operation = create.Operation;
-        var body = context.ResourceOf(operation) is { } resource
+        var body = operation.ResourceProfile is { } resource
             ? SiteFields.Fit(resource, operation.Body, existing) ?? operation.Body
             : operation.Body;
         var target = Encoding.ASCII.GetBytes(QueryCredentials.Add(create.ItemPathAt(context.Site), caller.Query));
@@ -101,17 +101,14 @@ internal sealed class RequestBuilder(ReplicationContext context, BlobStore blobs
     }
 
     /// <summary>Whether a following site must read its replica to build the request.</summary>
-    public bool NeedsReplica(Operation operation) =>
-        (operation is { Method: "PUT", Body.IsEmpty: false } && (operation.IsJson() || context.BinaryFormatOf(operation) is not null)
-            && context.KindOfBody(operation) is { SiteSpecific.IsEmpty: false } or { Fixed.IsEmpty: false })
+    public bool NeedsReplica(DecodedOperation operation) =>
+        (operation is { Method: "PUT", Body.IsEmpty: false } && (operation.IsJson() || operation.BinaryFormat is not null)
+            && operation.KindOfBody is { SiteSpecific.IsEmpty: false } or { Fixed.IsEmpty: false })
         || owners.PatchesOwners(operation);
 
-    /// <inheritdoc cref="RevisionRules.RevisionIn"/>
-    public RevisionProfile? RevisionIn(Operation operation) => context.RevisionIn(operation);
-
     /// <summary>Whether the operation has preferred values, which a site may be unable to give.</summary>
-    public bool HasPreferences(Operation operation) =>
-        operation.Method != "PUT" && context.ResourceOf(operation) is { Preferred.IsEmpty: false }
+    public bool HasPreferences(DecodedOperation operation) =>
+        operation.Method != "PUT" && operation.ResourceProfile is { Preferred.IsEmpty: false }
         && !Desired(operation, withPreferences: true).Span.SequenceEqual(Desired(operation).Span);
 
     /// <summary>Whether the request can carry an identity as a precondition.</summary>
@@ -120,7 +117,7 @@ internal sealed class RequestBuilder(ReplicationContext context, BlobStore blobs
         && WithPrecondition(job with { Precondition = identity }, job.Operation.Body) is not null;
 
     /// <inheritdoc cref="OwnerTranslator.WhyAwaited"/>
-    public string? WhyOwnerIsAwaited(Operation operation) => owners.WhyAwaited(operation);
+    public string? WhyOwnerIsAwaited(DecodedOperation operation) => owners.WhyAwaited(operation);
 
     /// <inheritdoc cref="GeneratedValues.WhyNotReproducible"/>
     public string? WhyNotReproducible(ExecutionJob job) => _generated.WhyNotReproducible(job);
@@ -130,29 +127,29 @@ internal sealed class RequestBuilder(ReplicationContext context, BlobStore blobs
     {
         var operation = job.Operation;
         if (operation.Kind != OperationKind.Delete) return null;
-        if (context.ResourceOf(operation) is not { HasSeveralPaths: true, IsItemBeside: false }) return null;
-        var (recorded, path) = (job.View.Key.ItemPath(), operation.Target.Split('?')[0]);
+        if (operation.ResourceProfile is not { HasSeveralPaths: true, IsItemBeside: false }) return null;
+        var (recorded, path) = (job.View.Key.ItemPath(), operation.Path);
         if (path.TrimEnd('/') == recorded) return null;
-        return job with { Operation = operation with { Target = recorded + operation.Target[path.Length..] } };
+        return job with { Operation = operation with { Target = recorded + operation.Query } };
     }
 
     private static InstanceRequest WithBody(InstanceRequest request, ReadOnlyMemory<byte> body) =>
         request with { Body = new MemoryBody(body), BodySize = body.Length };
 
     private ReadOnlyMemory<byte>? WithPrecondition(ExecutionJob job, ReadOnlyMemory<byte> body) =>
-        job is { Precondition.Length: > 0, Operation: var operation } && context.ResourceOf(operation) is { } resource
+        job is { Precondition.Length: > 0, Operation: var operation } && operation.ResourceProfile is { } resource
             ? Preconditions.Put(resource, operation.Method, operation.MediaType(), operation.Target, body, job.Precondition, job.Decides)
             : Absent.Bytes;
 
     // A client's conditional headers refer to the state at the deciding site, which has judged them.
     // The headers that assert a user, and those by which the user acts as another, come with the caller.
-    private byte[] HeadersOf(Operation operation, Caller caller, bool decides)
+    private byte[] HeadersOf(DecodedOperation operation, Caller caller, bool decides)
     {
-        var proxy = context.RulesOf(operation).FrontProxy;
+        var proxy = operation.Rules.FrontProxy;
         var settled = ExpectedVersion.Of(operation) is { ReplacesTag: true } ? OwnRevision.IfMatch : null;
         var recorded = HeaderLines.Where(operation.Headers.Span, name =>
             !OperationHeaders.IsForAgents(name) && proxy?.IsUserHeader(name) != true && !ActingHeaders.Has(name)
-            && (decides || context.ResourceOf(operation)?.Places.Contains($"{name}:", StringComparer.OrdinalIgnoreCase) != true)
+            && (decides || operation.ResourceProfile?.Places.Contains($"{name}:", StringComparer.OrdinalIgnoreCase) != true)
             && !name.Equals(settled, StringComparison.OrdinalIgnoreCase)
             && (decides || !Conditionals.Contains(name, StringComparer.OrdinalIgnoreCase)));
         return caller.Headers.IsEmpty ? recorded : [.. recorded, .. caller.Headers.Span];
@@ -172,18 +169,18 @@ internal sealed class RequestBuilder(ReplicationContext context, BlobStore blobs
     }
 
     // The profile's parameters for following sites go first: of a parameter that is given twice, the first counts.
-    private string TargetOf(Operation operation, bool decides)
+    private string TargetOf(DecodedOperation operation, bool decides)
     {
         var target = ids.LocalTarget(operation);
-        var rule = decides ? null : context.ResourceOf(operation)?.Operations.FirstOrDefault(declared =>
+        var rule = decides ? null : operation.ResourceProfile?.Operations.FirstOrDefault(declared =>
             declared.Elsewhere.Length > 0 && declared.Method == operation.Method && declared.ContentTypes.Contains(operation.MediaType()));
         if (rule is null) return target;
         var query = target.IndexOf('?', StringComparison.Ordinal);
         return query < 0 ? $"{target}?{rule.Elsewhere}" : $"{target[..query]}?{rule.Elsewhere}&{target[(query + 1)..]}";
     }
 
-    private ResourceProfile? FollowerRules(Operation operation, bool withPreferences) =>
-        context.KindOfBody(operation) is not { } resource ? null
+    private ResourceProfile? FollowerRules(DecodedOperation operation, bool withPreferences) =>
+        operation.KindOfBody is not { } resource ? null
         : operation.Method == "PUT" ? resource
         : RequestBodies.AsChosen(resource, withPreferences);
 
@@ -194,7 +191,7 @@ internal sealed class RequestBuilder(ReplicationContext context, BlobStore blobs
     {
         var operation = job.Operation;
         if (operation.BodyHash.IsEmpty || operation.BodySize > Bounds.OwnedObjectSizeMax) return job;
-        if (context.ResourceOf(operation)?.Owners is null) return job;
+        if (operation.ResourceProfile?.Owners is null) return job;
         return job with { Operation = operation.WithBody(await LoadBodyAsync(job, cancellation)) };
     }
 
@@ -248,7 +245,7 @@ internal sealed class RequestBuilder(ReplicationContext context, BlobStore blobs
     {
         var (operation, hash) = (job.Operation, ContentHash.Read(job.Operation.BodyHash.Span));
         var mayCompress = !BodyFinder.IsPlainType(operation.MediaType())
-            && !context.ProfileOf(operation.Replicant).MayHoldCredentials(Encoding.UTF8.GetBytes(operation.Target));
+            && !operation.Profile.MayHoldCredentials(Encoding.UTF8.GetBytes(operation.Target));
         return new(await blobs.OpenAsync(hash, operation.BodySize, job.BodyHolders, cancellation, mayCompress));
     }
 }

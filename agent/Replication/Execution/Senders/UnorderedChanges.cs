@@ -41,7 +41,7 @@ internal sealed class UnorderedChanges
     }
 
     /// <summary>Sends a change once the note is durable. Without room for the note, the reply says that nothing was sent.</summary>
-    public async Task<ServiceReply> SendAsync(Operation change, Func<Task<ServiceReply>> send)
+    public async Task<ServiceReply> SendAsync(DecodedOperation change, Func<Task<ServiceReply>> send)
     {
         Task noted;
         lock (_gate) noted = _open++ == 0 ? _lastWrite = OpenNoteAsync(_lastWrite) : _lastWrite;

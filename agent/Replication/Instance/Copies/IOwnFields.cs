@@ -1,5 +1,6 @@
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Instance.Sending;
+using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Proto.Operations;
 
@@ -24,8 +25,9 @@ internal interface IOwnFields
     ResourceContent Align(ResourceProfile resource, ResourceContent own, ResourceContent wanted);
 
     /// <summary>A change as this site's service gets it; null if it gives one of the site's own fields another common value.</summary>
-    Operation? FitUnchanging(Operation change, ReplicantRecord record, ReadOnlyMemory<byte> replica);
+    DecodedOperation? FitUnchanging(DecodedOperation change, ReplicantRecord record, ReadOnlyMemory<byte> replica);
 
     /// <summary>Sends a common change outside the executor, so that it leaves the site's own fields.</summary>
-    Task<ServiceReply> SendAsync(Operation change, ReplicantRecord record, Func<Operation, ReplicantRecord, Task<ServiceReply>> send);
+    Task<ServiceReply> SendAsync(
+        DecodedOperation change, ReplicantRecord record, Func<DecodedOperation, ReplicantRecord, Task<ServiceReply>> send);
 }

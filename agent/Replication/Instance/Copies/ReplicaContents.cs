@@ -39,7 +39,7 @@ internal sealed record ContentRead(ServiceReply Reply, ReplicantKey Key)
 /// <param name="OnBehalfOf">Supplies the replicant, its kind and the user.</param>
 /// <param name="LocalId">The resource's id here.</param>
 /// <param name="Options">How to read.</param>
-internal sealed record ContentQuery(Operation OnBehalfOf, string LocalId, ReadOptions Options = ReadOptions.WithFallback)
+internal sealed record ContentQuery(DecodedOperation OnBehalfOf, string LocalId, ReadOptions Options = ReadOptions.WithFallback)
 {
     /// <summary>The query that names the resource's user, with its question mark; empty for none.</summary>
     public string OfUser { get; init; } = "";
@@ -98,7 +98,7 @@ internal sealed class ReplicaContents(ReplicationContext context, ReplicaReader 
     public async Task<ContentRead> CompleteAsync(ContentQuery query, ReplicantKey key, ServiceReply reply, CancellationToken cancellation)
     {
         if (reply.Response is not { Status: 200 } item) return new(reply, key);
-        var (resource, path) = (context.ResourceOf(query.OnBehalfOf), key.ItemPath(query.LocalId));
+        var (resource, path) = (query.OnBehalfOf.ResourceProfile, key.ItemPath(query.LocalId));
         var content = resource is { IsVerbatim: true }
             ? ResourceContent.OfBytes(item.Body.Span)
             : ResourceContent.Of(ids.ToMeta(key, path, item.Body).Span);
@@ -180,7 +180,7 @@ internal sealed class ReplicaContents(ReplicationContext context, ReplicaReader 
             if (reply.Response is not { Status: 200 } page)
                 return reply with { Detail = $"its {part.Name} cannot be read. {reply.Detail}" };
             content.AddElements(part, JsonTree.TryParse(ids.ToMeta(key, target, page.Body).Span));
-            var next = NextPage.Of(context.RulesOf(query.OnBehalfOf).Fields, target, page.Header("Link"), page.Body).Target;
+            var next = NextPage.Of(query.OnBehalfOf.Rules.Fields, target, page.Header("Link"), page.Body).Target;
             if (next is null || next == target) return null;
             target = next;
         }
@@ -212,8 +212,8 @@ internal sealed class ReplicaContents(ReplicationContext context, ReplicaReader 
     public static bool IsBytes(BufferedResponse response) => !response.Header("Content-Type").Contains("json", StringComparison.Ordinal);
 
     /// <summary>Marks an operation as one of the agent's own, if such requests need the profile's headers.</summary>
-    public Operation AsCopy(Operation operation) =>
-        context.ResourceOf(operation) is { Copy.Headers.Length: > 0 } && !operation.IsCopy() ? operation.AsCopy(project: "") : operation;
+    public DecodedOperation AsCopy(DecodedOperation operation) =>
+        operation.ResourceProfile is { Copy.Headers.Length: > 0 } && !operation.IsCopy() ? operation.AsCopy(project: "") : operation;
 
     // A response that is too large to be buffered is lost, so it is read once more as a stream.
     private async Task<ServiceReply> GetAsync(ContentQuery query, string target, CancellationToken cancellation)

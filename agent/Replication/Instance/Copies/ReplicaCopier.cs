@@ -25,7 +25,7 @@ namespace Cheops.Agent.Replication.Instance.Copies;
 internal readonly record struct CopyResult(ImmutableArray<Operation> Copies, string Refusal)
 {
     /// <summary>The repair after the copies. It adds parts and states, and fails unless the new replica equals the original.</summary>
-    public Operation? Completion { get; init; }
+    public DecodedOperation? Completion { get; init; }
 
     /// <summary>The copies with their completion, as far as an entry holds them.</summary>
     public ImmutableArray<Operation> All => Completion is null || Copies.Length == Bounds.MoveCopiesMax ? Copies : Copies.Add(Completion);
@@ -36,7 +36,7 @@ internal readonly record struct CopyResult(ImmutableArray<Operation> Copies, str
 /// <param name="Record">The replicant.</param>
 /// <param name="Read">What was read.</param>
 /// <param name="Refusal">Why there is no original, for good; empty when there is one.</param>
-internal sealed record Original(Operation Template, ReplicantRecord Record, ContentRead? Read, string Refusal = "")
+internal sealed record Original(DecodedOperation Template, ReplicantRecord Record, ContentRead? Read, string Refusal = "")
 {
     /// <summary>Whether the reason for the refusal is that the replica is gone.</summary>
     public bool IsGone { get; init; }
@@ -63,12 +63,13 @@ internal sealed class ReplicaCopier(
 
     /// <summary>Reads a replica and makes its copies.</summary>
     /// <exception cref="IOException">The service cannot be asked now.</exception>
-    public async Task<CopyResult> CopyAsync(Operation template, ReplicantRecord record, BlobLease lease, CancellationToken cancellation) =>
+    public async Task<CopyResult> CopyAsync(
+        DecodedOperation template, ReplicantRecord record, BlobLease lease, CancellationToken cancellation) =>
         await CopyAsync(await ReadAsync(template, record, withData: false, cancellation), lease, cancellation);
 
     /// <summary>Reads a replica as the template's user, who makes its copies too.</summary>
     /// <exception cref="IOException">The service cannot be asked now.</exception>
-    public async Task<Original> ReadAsync(Operation template, ReplicantRecord record, bool withData, CancellationToken cancellation)
+    public async Task<Original> ReadAsync(DecodedOperation template, ReplicantRecord record, bool withData, CancellationToken cancellation)
     {
         var (site, key) = (context.Site, record.Key);
         template = contents.AsCopy(template);
@@ -132,7 +133,7 @@ internal sealed class ReplicaCopier(
         var (template, served, resource) = (original.Template, original.Read!.Key, context.ResourceOf(original.Record));
         var localPath = served.ItemPath(original.Record.LocalIds[context.Site]);
         var create = await WithReferencesAsync(original, CreateOf(original), lease, cancellation);
-        if (context.RulesOf(create).Resources.WithWriters(create.Body, original.Read.Reply.Response!.Body) is { } withWriters)
+        if (create.Rules.Resources.WithWriters(create.Body, original.Read.Reply.Response!.Body) is { } withWriters)
             create = (create.IsCopy() ? create : create.AsCopy(project: "")).WithBody(withWriters);
 
         // No operation has shown this site a resource that becomes a replicant by its copies.
@@ -170,7 +171,7 @@ internal sealed class ReplicaCopier(
             || copy.States.Any(state => content.Has(state.Value)));
 
     /// <summary>The create of a copy, with its body in memory.</summary>
-    public Operation CreateOf(Original original)
+    public DecodedOperation CreateOf(Original original)
     {
         var (served, resource) = (original.Read!.Key, context.ResourceOf(original.Record));
         var byPut = original.Record.Method == "PUT";
@@ -189,7 +190,7 @@ internal sealed class ReplicaCopier(
             ReadOnlyMemory<byte> whole = WithoutId(original, resource, byPut ? served.MetaId : null);
 
             // A share is put in the place of the number that the copy has.
-            if (original.Record.Operator != Operation.Divided) whole = context.RulesOf(create).Resources.WithoutSiteWritten(whole);
+            if (original.Record.Operator != Operation.Divided) whole = create.Rules.Resources.WithoutSiteWritten(whole);
             return create.WithBody(resource is null ? whole : RequestBodies.WithoutSiteSpecific(resource, "application/json", whole));
         }
 
@@ -200,7 +201,7 @@ internal sealed class ReplicaCopier(
     }
 
     /// <summary>The operation that brings replicas to an original's content (<see cref="OperationHeaders.IsRepair"/>).</summary>
-    public async Task<Operation> RepairOfAsync(Original original, int number, BlobLease lease, CancellationToken cancellation)
+    public async Task<DecodedOperation> RepairOfAsync(Original original, int number, BlobLease lease, CancellationToken cancellation)
     {
         var repair = Derive(original.Template, number, "application/json") with
         {
@@ -220,7 +221,8 @@ internal sealed class ReplicaCopier(
 
     /// <summary>An operation whose body is in memory, with what its numbers name here (<see cref="NumberedReferences"/>).</summary>
     /// <exception cref="IOException">The service cannot be asked now.</exception>
-    public async Task<Operation> WithReferencesAsync(Original original, Operation copy, BlobLease lease, CancellationToken cancellation)
+    public async Task<DecodedOperation> WithReferencesAsync(
+        Original original, DecodedOperation copy, BlobLease lease, CancellationToken cancellation)
     {
         // The credentials open only under the template's id. A large body is read from its blob, since no entry would hold it.
         var reading = await WithBodyAsync(copy with { Id = original.Template.Id }, copy.Body, lease, Bounds.BodyMemorySizeMax);
@@ -237,7 +239,7 @@ internal sealed class ReplicaCopier(
             ? read
             : null;
 
-    private static Operation Derive(Operation template, int number, string mediaType)
+    private static DecodedOperation Derive(DecodedOperation template, int number, string mediaType)
     {
         var added = Encoding.ASCII.GetBytes($"Accept: application/json\r\nContent-Type: {mediaType}\r\n");
         byte[] headers = [.. template.Headers.Span, .. added];
@@ -276,7 +278,7 @@ internal sealed class ReplicaCopier(
         response.Header("Content-Type") is { Length: > 0 } declared ? declared : "application/octet-stream";
 
     private async Task<(BufferedResponse Response, ReadOnlyMemory<byte> Hash, long Size)> ReadDataAsync(
-        Operation onBehalfOf, string path, BlobLease lease, CancellationToken cancellation)
+        DecodedOperation onBehalfOf, string path, BlobLease lease, CancellationToken cancellation)
     {
         var key = onBehalfOf.Replicant;
         await using var writer = lease.Create();
@@ -297,8 +299,8 @@ internal sealed class ReplicaCopier(
         return (response, hash, size);
     }
 
-    private static async Task<Operation> WithBodyAsync(
-        Operation copy, ReadOnlyMemory<byte> body, BlobLease lease, int sizeMax = Bounds.MoveCopyBodySizeMax)
+    private static async Task<DecodedOperation> WithBodyAsync(
+        DecodedOperation copy, ReadOnlyMemory<byte> body, BlobLease lease, int sizeMax = Bounds.MoveCopyBodySizeMax)
     {
         if (body.Length <= UserNames.BodySizeMax(sizeMax, copy.User, copy.UserGroups)) return copy.WithBody(body);
         await using var writer = lease.Create();

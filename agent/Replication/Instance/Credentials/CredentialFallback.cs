@@ -3,14 +3,10 @@ using Cheops.Agent.Applications;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Instance.Credentials;
-
-/// <summary>The credentials that an operation may fall back to when its user's is refused.</summary>
-/// <param name="MayUseSiteCredential">Whether a person has allowed the site's own credential.</param>
-/// <param name="ReadSuccessorsAsync">Reads later operations. One of them may have a valid credential of the same user.</param>
-internal sealed record FallbackOptions(bool MayUseSiteCredential, Func<Task<IReadOnlyList<Operation>>> ReadSuccessorsAsync);
 
 /// <summary>
 /// Chooses another credential for an operation after this site's service has refused the user's (401). No user gains a right by it that

@@ -30,13 +30,13 @@ internal sealed class OperationOrigins(ReplicationContext context, ISiteSigner s
 
     /// <summary>An operation, ready to be executed here. The signature is checked only where the origin matters.</summary>
     /// <remarks>An operation that this agent has made, and that no log has held, is proven without one.</remarks>
-    public Operation Admit(Operation operation) =>
+    public T Admit<T>(T operation) where T : Operation =>
         !operation.IsOriginProven && context.Mesh.Policy.Prefixed.Contains(operation.Replicant.Service)
             ? Prove(operation)
             : operation with { IsOriginProven = true };
 
     /// <summary>An operation from a log, as the template of operations that this site makes and signs for the same user.</summary>
-    public Operation TakeOver(Operation operation)
+    public T TakeOver<T>(T operation) where T : Operation
     {
         var via = ViaOf(Prove(operation));
         operation = operation with { Origin = context.Site, IsOriginProven = true, Headers = Unsigned(operation) };
@@ -44,7 +44,7 @@ internal sealed class OperationOrigins(ReplicationContext context, ISiteSigner s
     }
 
     /// <summary>An operation with this site's signature, if this site has made it for an asserted user.</summary>
-    public Operation Sign(Operation operation)
+    public T Sign<T>(T operation) where T : Operation
     {
         if (operation is not { User.Length: > 0, IsOriginProven: true } || operation.Origin != context.Site) return operation;
         var signed = operation.WithHeader(Signature, signer.Sign(Statement(operation)));
@@ -54,7 +54,7 @@ internal sealed class OperationOrigins(ReplicationContext context, ISiteSigner s
     }
 
     // An agent of an earlier release cannot sign.
-    private Operation Prove(Operation operation) => operation with
+    private T Prove<T>(T operation) where T : Operation => operation with
     {
         IsOriginProven = operation.User.Length == 0
             || signer.IsSignedBy(operation.Origin, Statement(operation), operation.Header(Signature))

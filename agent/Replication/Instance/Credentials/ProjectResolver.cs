@@ -1,6 +1,5 @@
 using System.Text;
 using System.Text.Json;
-using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Operations;
 
@@ -10,16 +9,16 @@ namespace Cheops.Agent.Replication.Instance.Credentials;
 internal static class ProjectResolver
 {
     /// <returns>The project's id; empty when it is not known, or when the service reads it from the request itself.</returns>
-    public static string ProjectOf(ServiceProfile profile, Operation operation)
+    public static string ProjectOf(DecodedOperation operation)
     {
         // A path that names a project accepts only tokens of that project.
-        var match = profile.Paths.Match(Encoding.ASCII.GetBytes(operation.Replicant.Collection));
-        var inPath = profile.Rules.Identity is { } identity ? match.Variable(identity.ProjectVariable) : default;
+        var match = operation.MatchedPath.MatchOf(Encoding.ASCII.GetBytes(operation.Replicant.Collection));
+        var inPath = operation.Rules.Identity is { } identity ? match.Variable(identity.ProjectVariable) : default;
         if (!inPath.IsEmpty) return Encoding.ASCII.GetString(inPath);
 
         if (OperationHeaders.ProjectOf(operation) is { Length: > 0 } ofCopy) return Uri.UnescapeDataString(ofCopy);
         if (operation.Kind != OperationKind.Create || operation.Body.IsEmpty) return "";
-        if (profile.Resources.GetValueOrDefault(operation.Resource)?.Project is not { } field) return "";
+        if (operation.ResourceProfile?.Project is not { } field) return "";
         try
         {
             using var document = JsonDocument.Parse(operation.Body);

@@ -44,7 +44,7 @@ internal sealed class NumberedReferences(ReplicationContext context, ReplicaRead
     private sealed record Referent(ReplicantKey Key, string Resource, string Field);
 
     /// <summary>Whether an operation has numbers that other sites must compare.</summary>
-    public static bool AreRecorded(Operation operation) => operation.Header(Header).Length > 0;
+    public static bool AreRecorded(DecodedOperation operation) => operation.Header(Header).Length > 0;
 
     /// <summary>The operation with what its numbers name at this site; the same operation when it has none.</summary>
     /// <param name="operation">A create or an update, with meta-ids.</param>
@@ -54,8 +54,8 @@ internal sealed class NumberedReferences(ReplicationContext context, ReplicaRead
     /// <param name="cancellation">Aborts the reads.</param>
     /// <returns>Null when it has more numbers than can be recorded.</returns>
     /// <exception cref="IOException">The service cannot be asked now.</exception>
-    public async Task<Operation?> RecordAsync(
-        Operation operation, BlobLease lease, bool withParents, Func<ReplicantKey, bool> isShared, CancellationToken cancellation)
+    public async Task<DecodedOperation?> RecordAsync(
+        DecodedOperation operation, BlobLease lease, bool withParents, Func<ReplicantKey, bool> isShared, CancellationToken cancellation)
     {
         var referents = InPath(operation, withParents);
         foreach (var (reference, number) in await InBodyAsync(operation, lease, cancellation))
@@ -69,10 +69,10 @@ internal sealed class NumberedReferences(ReplicationContext context, ReplicaRead
 
     /// <summary>A read of one needed resource, with what its number names at this site.</summary>
     /// <exception cref="IOException">The service cannot be asked now.</exception>
-    public Task<Operation> RecordAsync(Operation reader, Need need, CancellationToken cancellation) =>
+    public Task<DecodedOperation> RecordAsync(DecodedOperation reader, Need need, CancellationToken cancellation) =>
         RecordAsync(reader, [new Referent(need.Key, need.Kind.Name, need.Reference?.Field.Text ?? None)], cancellation);
 
-    private async Task<Operation> RecordAsync(Operation operation, List<Referent> referents, CancellationToken cancellation)
+    private async Task<DecodedOperation> RecordAsync(DecodedOperation operation, List<Referent> referents, CancellationToken cancellation)
     {
         var words = new List<string>();
         foreach (var referent in referents)
@@ -102,7 +102,7 @@ internal sealed class NumberedReferences(ReplicationContext context, ReplicaRead
     /// <param name="cancellation">Aborts the reads.</param>
     /// <exception cref="IOException">The service cannot be asked now.</exception>
     public async Task<ReferenceMismatch?> CompareAsync(
-        Operation operation, bool isQuiet, ReadOptions options, CancellationToken cancellation)
+        DecodedOperation operation, bool isQuiet, ReadOptions options, CancellationToken cancellation)
     {
         if (operation.Origin == context.Site || !AreRecorded(operation)) return null;
         ReferenceMismatch? missing = null;
@@ -128,11 +128,11 @@ internal sealed class NumberedReferences(ReplicationContext context, ReplicaRead
         return missing;
     }
 
-    private string Differs(Operation operation, Referent referent, Likeness theirs) =>
+    private string Differs(DecodedOperation operation, Referent referent, Likeness theirs) =>
         Reason(operation, referent, "another one under that number")
         + (theirs.IsByKey ? "" : ". If they are the same, a profile's \"naturalKey\" says by which fields");
 
-    private string Reason(Operation operation, Referent referent, string found)
+    private string Reason(DecodedOperation operation, Referent referent, string found)
     {
         var (path, place) = (referent.Key.DisplayPath(), referent.Field == None ? "the path" : $"'{referent.Field}'");
         var advice = $"say {referent.Key.Advice("add-site", context.Site)} at {operation.Origin} first";
@@ -142,11 +142,11 @@ internal sealed class NumberedReferences(ReplicationContext context, ReplicaRead
 
     // ---- finding the numbers ----
 
-    private List<Referent> InPath(Operation operation, bool withParents)
+    private List<Referent> InPath(DecodedOperation operation, bool withParents)
     {
-        var (referents, service, profile) = (new List<Referent>(), operation.Replicant.Service, context.ProfileOf(operation.Replicant));
-        var path = operation.Target.Split('?')[0].TrimEnd('/');
-        var match = profile.Paths.Match(Encoding.ASCII.GetBytes(path));
+        var (referents, service, profile) = (new List<Referent>(), operation.Replicant.Service, operation.Profile);
+        var path = operation.Path.TrimEnd('/');
+        var match = operation.MatchedPath.MatchOf(Encoding.ASCII.GetBytes(path));
         var action = Encoding.ASCII.GetString(match.Action);
         if (action.LastIndexOf('/') is > 0 and var last && IdShape.Of(action.AsSpan(last + 1)) == IdKind.Number)
         {
@@ -167,9 +167,9 @@ internal sealed class NumberedReferences(ReplicationContext context, ReplicaRead
         return referents;
     }
 
-    private async Task<List<DeclaredReference>> InBodyAsync(Operation operation, BlobLease lease, CancellationToken cancellation)
+    private async Task<List<DeclaredReference>> InBodyAsync(DecodedOperation operation, BlobLease lease, CancellationToken cancellation)
     {
-        if (context.ResourceOf(operation) is not { References.IsEmpty: false } resource || !NumberReader.Reads(operation.MediaType()))
+        if (operation.ResourceProfile is not { References.IsEmpty: false } resource || !NumberReader.Reads(operation.MediaType()))
             return [];
         var numbers = new NumberReader(resource.References, operation.MediaType());
         numbers.Feed(operation.Body.Span);
@@ -180,7 +180,7 @@ internal sealed class NumberedReferences(ReplicationContext context, ReplicaRead
     }
 
     // A kind whose path has a variable that the request does not give cannot be read.
-    private void Add(List<Referent> referents, Operation operation, string service, string resource, string number, string field)
+    private void Add(List<Referent> referents, DecodedOperation operation, string service, string resource, string number, string field)
     {
         var own = operation.Replicant.Service;
         if (service == Profile.AnyService) service = own;
@@ -189,7 +189,7 @@ internal sealed class NumberedReferences(ReplicationContext context, ReplicaRead
         if (service != own && !IdShape.IsCounted(number)) return;
         var profile = context.Profiles.For(service);
         if (!IsServedHere(operation, service) || profile.Resources.GetValueOrDefault(resource) is not { } kind) return;
-        var match = service == own ? profile.Paths.Match(Encoding.ASCII.GetBytes(operation.Target.Split('?')[0])) : default;
+        var match = service == own ? operation.Match : default;
         if (ResourcePaths.AboveItemsNear(kind, match) is not { Length: > 0 } above) return;
         var key = new ReplicantKey(service, above, number);
         referents.RemoveAll(one => one.Key == key);
@@ -198,16 +198,16 @@ internal sealed class NumberedReferences(ReplicationContext context, ReplicaRead
 
     // ---- reading ----
 
-    private bool IsServedHere(Operation operation, string service) =>
+    private bool IsServedHere(DecodedOperation operation, string service) =>
         service == operation.Replicant.Service || context.Mesh.Sites.Any(site => site.IsSelf && site.Services.ContainsKey(service));
 
     // An operator's copy has no user's credential.
     private Task<ServiceReply> ReadAsync(
-        Operation operation, Referent referent, CancellationToken cancellation, ReadOptions options = ReadOptions.None)
+        DecodedOperation operation, Referent referent, CancellationToken cancellation, ReadOptions options = ReadOptions.None)
     {
         var (key, path) = (referent.Key, referent.Key.ItemPath());
         if (!IdShape.IsCounted(key.MetaId)) path = translation.Translate(path, context.ProfileOf(key), key.Service, Direction.ToLocal);
-        if (InstanceClient.IsSiteOperation(operation)) options = ReadOptions.WithFallback;
+        if (operation.IsSiteOperation) options = ReadOptions.WithFallback;
         return reader.GetAsync(operation with { Replicant = key }, path, options, cancellation);
     }
 

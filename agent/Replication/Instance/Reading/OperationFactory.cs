@@ -24,10 +24,10 @@ internal sealed class OperationFactory(ReplicationContext context, RandomBytes r
     /// A GET of a replicant on behalf of a principal. It is never proposed. It is an operation because probes send it to other agents in
     /// that form, and because copies and moves are derived from it.
     /// </summary>
-    public Operation Read(Principal principal, ReplicantKey key, string resource)
+    public DecodedOperation Read(Principal principal, ReplicantKey key, string resource)
     {
         var id = NewId();
-        return new Operation
+        return context.Decode(new Operation
         {
             Id = id,
             Kind = OperationKind.Update,
@@ -43,9 +43,9 @@ internal sealed class OperationFactory(ReplicationContext context, RandomBytes r
             UserGroups = principal.Groups,
             Credentials = principal.CredentialsFor(id),
             AtUnixMs = NowUnixMs,
-        };
+        });
     }
 
     /// <inheritdoc cref="Read(Principal, ReplicantKey, string)"/>
-    public Operation Read(Principal principal, ReplicantRecord record) => Read(principal, record.Key, record.Resource);
+    public DecodedOperation Read(Principal principal, ReplicantRecord record) => Read(principal, record.Key, record.Resource);
 }

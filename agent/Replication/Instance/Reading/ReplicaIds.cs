@@ -20,10 +20,14 @@ internal sealed class ReplicaIds(ReplicationContext context, IdTranslation trans
         (resource is not { IdChosenBy: IdChooser.Client } || resource.Id?.Segments[^1] is "id" or "uuid") && IdShape.IsUnique(id);
 
     /// <summary>The operation's target with this site's ids.</summary>
-    public string LocalTarget(Operation operation) =>
-        translation.Translate(operation.Target, context.ProfileOf(operation.Replicant), operation.Replicant.Service, Direction.ToLocal);
+    public string LocalTarget(DecodedOperation operation) =>
+        translation.Translate(operation.Target, operation.Profile, operation.Replicant.Service, Direction.ToLocal, operation.MatchedPath);
 
-    public string LocalPath(Operation operation) => LocalTarget(operation).Split('?')[0];
+    public string LocalPath(DecodedOperation operation) => LocalTarget(operation).Split('?')[0];
+
+    /// <summary>The path above the operation's item, with this site's ids.</summary>
+    public string LocalCollection(DecodedOperation operation) => translation.Translate(
+        operation.Replicant.Collection, operation.Profile, operation.Replicant.Service, Direction.ToLocal, operation.MatchedPath);
 
     /// <summary>A path of a replicant's service with this site's ids.</summary>
     public string LocalPathOf(ReplicantKey key, string path) =>
@@ -39,19 +43,19 @@ internal sealed class ReplicaIds(ReplicationContext context, IdTranslation trans
     public bool NoteCreated(ReplicantKey created, string localId) => translation.NoteCreated(created, localId);
 
     /// <summary>A body of an operation with this site's ids.</summary>
-    public ReadOnlyMemory<byte> ToLocal(Operation operation, ReadOnlyMemory<byte> body)
+    public ReadOnlyMemory<byte> ToLocal(DecodedOperation operation, ReadOnlyMemory<byte> body)
     {
         if (!operation.IsJson()) return body;
-        var key = operation.Replicant;
-        return translation.Translate(body, operation.Target, context.ProfileOf(key), key.Service, Direction.ToLocal);
+        var service = operation.Replicant.Service;
+        return translation.Translate(body, operation.Target, operation.Profile, service, Direction.ToLocal, operation.MatchedPath);
     }
 
     /// <summary>A translator that puts this site's ids into an operation's streamed body; null when none is needed.</summary>
-    public JsonTranslator? LocalTranslator(Operation operation)
+    public JsonTranslator? LocalTranslator(DecodedOperation operation)
     {
         if (!operation.IsJson()) return null;
-        var key = operation.Replicant;
-        return translation.TranslatorFor(operation.Target, context.ProfileOf(key), key.Service, Direction.ToLocal);
+        var service = operation.Replicant.Service;
+        return translation.TranslatorFor(operation.Target, operation.Profile, service, Direction.ToLocal, operation.MatchedPath);
     }
 
     /// <summary>A representation that was read at a path of this site, with meta-ids.</summary>
@@ -63,34 +67,34 @@ internal sealed class ReplicaIds(ReplicationContext context, IdTranslation trans
         translation.MetaIdOf(key, resource, localId) is { } metaId && metaId != key.MetaId;
 
     /// <summary>The natural key of what a create makes, and the target that lists its candidates here; null when there is no key.</summary>
-    public (NaturalKey Key, string Target)? NaturalKeyOf(Operation create)
+    public (NaturalKey Key, string Target)? NaturalKeyOf(DecodedOperation create)
     {
-        if (context.ResourceOf(create) is not { } resource || NaturalKey.Of(resource, ToLocal(create, create.Body).Span) is not { } key)
+        if (create.ResourceProfile is not { } resource || NaturalKey.Of(resource, ToLocal(create, create.Body).Span) is not { } key)
             return null;
         var path = Encoding.ASCII.GetBytes(LocalPath(create));
-        return (key, key.Target(context.ProfileOf(create.Replicant).Paths.Match(path), path));
+        return (key, key.Target(create.MatchedPath.MatchOf(path), path));
     }
 
     /// <summary>Whether an operation is a change whose response has the id of the replica from then on.</summary>
-    public bool MayChangeId(Operation operation) =>
-        operation is { Kind: OperationKind.Update, Method: "POST" } && context.ResourceOf(operation) is { ChangesId: true };
+    public bool MayChangeId(DecodedOperation operation) =>
+        operation is { Kind: OperationKind.Update, Method: "POST" } && operation.ResourceProfile is { ChangesId: true };
 
     /// <summary>The local id in the response to a create. It is a guess where neither the profile nor <c>Location</c> gives it.</summary>
     /// <returns>Empty when the operation is no POST that creates. Any other create has its id in its path.</returns>
-    public string LocalIdIn(Operation operation, BufferedResponse response)
+    public string LocalIdIn(DecodedOperation operation, BufferedResponse response)
     {
         if (MayChangeId(operation) && response.Status < 400)
-            return JsonFields.Read(context.ResourceOf(operation)!.NewId!, response.Body.Span) is { } made && IsId(made) ? made : "";
+            return JsonFields.Read(operation.ResourceProfile!.NewId!, response.Body.Span) is { } made && IsId(made) ? made : "";
         if (operation is not { Kind: OperationKind.Create, Method: "POST" } || response.Status >= 400) return "";
-        if (context.ResourceOf(operation) is not { } resource) return "";
+        if (operation.ResourceProfile is not { } resource) return "";
         var reader = new BodyIdReader(resource);
         reader.Feed(response.Body.Span);
-        var service = context.ProfileOf(operation.Replicant).Named(operation.Replicant.Service);
+        var service = operation.Profile.Named(operation.Replicant.Service);
         var location = Encoding.Latin1.GetBytes(response.Header("Location"));
         var found = CreatedId.Find(service, Encoding.ASCII.GetBytes(LocalPath(operation)), location, reader);
         var (id, key) = (found?.Id ?? "", operation.Replicant);
         if (found is { Kind: AddressKind.ById } || (key.MetaId.Length > 0 && resource.IdChosenBy == IdChooser.Client)) return id;
-        var aboveItem = LocalPathOf(key, key.Collection);
+        var aboveItem = LocalCollection(operation);
         var others = PathCandidates.Of(resource, aboveItem, response.Header("Location"), response.Body);
         if (id.Length == 0)
         {

@@ -63,23 +63,25 @@ internal sealed class ReplicaReader(ReplicationContext context, InstanceClient c
     /// <param name="receive">Gets the body of a 200 piece by piece; with null, the body is buffered in the reply.</param>
     /// <param name="transfer">Counts the bytes that <paramref name="receive"/> gets.</param>
     public Task<ServiceReply> GetAsync(
-        Operation onBehalfOf,
+        DecodedOperation onBehalfOf,
         string target,
         ReadOptions options,
         CancellationToken cancellation,
         Func<ReadOnlyMemory<byte>, ValueTask>? receive = null,
         Transfer? transfer = null)
     {
+        var profile = onBehalfOf.Profile;
         target = WithLocalParents(onBehalfOf.Replicant, target);
-        target = ResourcePaths.ReadPathOf(context.ProfileOf(onBehalfOf.Replicant).Paths.Match(Encoding.UTF8.GetBytes(target))) ?? target;
-        var profile = context.ProfileOf(onBehalfOf.Replicant);
+        if (profile.Paths.Has(PathFeatures.ReadAt))
+            target = ResourcePaths.ReadPathOf(onBehalfOf.MatchedPath.MatchOf(Encoding.UTF8.GetBytes(target))) ?? target;
+
         var own = options.HasFlag(ReadOptions.WithHeaders)
             ? HeaderLines.Where(onBehalfOf.Headers.Span, name => IsOwn(name) && profile.Rules.FrontProxy?.IsUserHeader(name) != true)
             : [];
         var takesOutline = options.HasFlag(ReadOptions.Outline);
-        var accept = options.HasFlag(ReadOptions.InBodyEncoding) && context.BinaryFormatOf(onBehalfOf) is { } format
+        var accept = options.HasFlag(ReadOptions.InBodyEncoding) && onBehalfOf.BinaryFormat is { } format
             ? Encoding.ASCII.GetBytes($"Accept: {format.MediaType}, application/json\r\n")
-            : context.ResourceOf(onBehalfOf) is { IsVerbatim: true } kind ? Encoding.ASCII.GetBytes($"Accept: {kind.Verbatim}\r\n")
+            : onBehalfOf.ResourceProfile is { IsVerbatim: true } kind ? Encoding.ASCII.GetBytes($"Accept: {kind.Verbatim}\r\n")
             : AcceptJson;
         var method = options.HasFlag(ReadOptions.HeadOnly) ? "HEAD" : "GET";
         var reading = ReadAs(onBehalfOf, [.. own, .. accept]);
@@ -87,7 +89,7 @@ internal sealed class ReplicaReader(ReplicationContext context, InstanceClient c
             ? OrAsAgentAsync()
             : reading;
 
-        Task<ServiceReply> ReadAs(Operation reader, byte[] added) => client.SendAsync(
+        Task<ServiceReply> ReadAs(DecodedOperation reader, byte[] added) => client.SendAsync(
             reader,
             options.HasFlag(ReadOptions.WithFallback),
             caller => Task.FromResult((
@@ -119,7 +121,7 @@ internal sealed class ReplicaReader(ReplicationContext context, InstanceClient c
     /// <param name="isExcluded">Ids that do not count.</param>
     /// <param name="stopsAtFirst">Whether one match is enough.</param>
     public async Task<KeyMatches> FindByKeyAsync(
-        Operation onBehalfOf,
+        DecodedOperation onBehalfOf,
         (NaturalKey Key, string Target) search,
         ReadOptions options,
         CancellationToken cancellation,
@@ -139,7 +141,7 @@ internal sealed class ReplicaReader(ReplicationContext context, InstanceClient c
             listed += found.Count;
             isUnderstood &= found.IsWhole && found.Ids.Count < NaturalKeySearch.IdsMax;
 
-            var next = NextPage.Of(context.RulesOf(onBehalfOf).Fields, target, list.Header("Link"), list.Body);
+            var next = NextPage.Of(onBehalfOf.Rules.Fields, target, list.Header("Link"), list.Body);
             if (next.Target is null || next.Target == target) return new(ids, true, isUnderstood && !(next.Total > listed), reply);
             target = next.Target;
         }

@@ -12,7 +12,7 @@ internal sealed class ServedVersions(ReplicationContext context, ReplicaReader r
 {
     /// <summary>A replicant's own collection if it is served, else that of the preferred version; null when neither is.</summary>
     public async Task<string?> ServedCollectionAsync(
-        Operation onBehalfOf, ReplicantKey key, ReadOptions options, CancellationToken cancellation)
+        DecodedOperation onBehalfOf, ReplicantKey key, ReadOptions options, CancellationToken cancellation)
     {
         if (context.ProfileOf(key).Rules.Discovery is not { } discovery || VersionIn(key, discovery.VersionVariable) is not { } version)
             return key.Collection;

@@ -7,7 +7,6 @@ using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Json;
-using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Instance.Revisions;
 
@@ -50,13 +49,13 @@ internal sealed class OwnRevision
     }
 
     /// <summary>Whether a request names a revision where a profile says. A large body is taken to name one.</summary>
-    public static bool IsIn(RevisionProfile profile, Operation operation, bool hasFields) =>
+    public static bool IsIn(RevisionProfile profile, DecodedOperation operation, bool hasFields) =>
         profile.Headers.Any(name => operation.Header(name) is not ("" or "*"))
         || (operation.Target.Split('?', 2) is [_, var query] && Forms.Has(query, profile.Parameters))
         || (hasFields && !profile.Fields.IsEmpty && (!operation.BodyHash.IsEmpty || IsInBody(profile, operation)));
 
     /// <summary>Whether a body in memory has a revision in a place that can be edited.</summary>
-    public static bool IsInBody(RevisionProfile profile, Operation operation) =>
+    public static bool IsInBody(RevisionProfile profile, DecodedOperation operation) =>
         PlacesIn(profile, operation, operation.Body.Span) is { } places
             ? places.Count > 0
             : operation.MediaType() == Forms.Encoded && Forms.Has(Encoding.Latin1.GetString(operation.Body.Span), FormNames(profile));
@@ -66,7 +65,7 @@ internal sealed class OwnRevision
         target.Split('?', 2) is [var path, var query] ? $"{path}?{Forms.With(query, _profile.Parameters, _text)}" : target;
 
     /// <summary>Header lines with this revision in the headers that the client has sent, and in the client's form.</summary>
-    public byte[] InHeaders(byte[] lines, Operation operation)
+    public byte[] InHeaders(byte[] lines, DecodedOperation operation)
     {
         foreach (var name in _profile.Headers)
         {
@@ -78,7 +77,7 @@ internal sealed class OwnRevision
     }
 
     /// <summary>A body with this revision in the fields that it has.</summary>
-    public ReadOnlyMemory<byte> InBody(Operation operation, ReadOnlyMemory<byte> body) =>
+    public ReadOnlyMemory<byte> InBody(DecodedOperation operation, ReadOnlyMemory<byte> body) =>
         PlacesIn(_profile, operation, body.Span) is { } places ? ValuePlaces.Replace(body.Span, places, _ => _json)
         : operation.MediaType() == Forms.Encoded
             ? Encoding.Latin1.GetBytes(Forms.With(Encoding.Latin1.GetString(body.Span), FormNames(_profile), _text))
@@ -111,7 +110,7 @@ internal sealed class OwnRevision
     }
 
     // Some services read JSON whatever the media type says.
-    private static List<ValuePlace>? PlacesIn(RevisionProfile profile, Operation operation, ReadOnlySpan<byte> body) =>
+    private static List<ValuePlace>? PlacesIn(RevisionProfile profile, DecodedOperation operation, ReadOnlySpan<byte> body) =>
         body.TrimStart(" \t\r\n"u8) is [(byte)'{' or (byte)'[', ..] ? ValuePlaces.In(body, profile.Fields, operation.IsJsonPatch()) : null;
 
     private static ImmutableArray<string> FormNames(RevisionProfile profile) => [.. profile.Fields.Select(Forms.NameOf)];

@@ -17,27 +17,27 @@ internal static class RevisionRules
     private static readonly string[] Endings = ["rev", "revision", "version", "etag"];
 
     /// <summary>Where a change has the deciding site's revision; null when it has none that the profile names.</summary>
-    public static RevisionProfile? RevisionIn(this ReplicationContext context, Operation operation) =>
-        operation.Kind != OperationKind.Create && context.ResourceOf(operation)?.Revision is { } profile
-        && OwnRevision.IsIn(profile, operation, context.HasRevisionFields(operation))
+    public static RevisionProfile? NamedRevision(this DecodedOperation operation) =>
+        operation.Kind != OperationKind.Create && operation.ResourceProfile?.Revision is { } profile
+        && OwnRevision.IsIn(profile, operation, operation.HasRevisionFields())
             ? profile
             : null;
 
     /// <summary>Whether a body may name a revision. What is PUT below an item is a user's data, such as an attachment.</summary>
-    public static bool HasRevisionFields(this ReplicationContext context, Operation operation) =>
-        operation.Method != "PUT" || context.KindOfBody(operation) is not null;
+    public static bool HasRevisionFields(this DecodedOperation operation) =>
+        operation.Method != "PUT" || operation.KindOfBody is not null;
 
     /// <summary>Whether a refusal may mean that the service insists on a conditional header, which following sites leave out.</summary>
-    public static bool MayDemandTag(this ReplicationContext context, Operation operation, int status) =>
+    public static bool MayDemandTag(this DecodedOperation operation, int status) =>
         status is 400 or 409 or 412 or 428
         && (operation.Header("If-None-Match") == "*" || operation.Header(OwnRevision.IfMatch) == "*"
-            || (operation.Header(OwnRevision.IfMatch).Length > 0 && context.RevisionIn(operation)?.Headers.IsEmpty != false));
+            || (operation.Header(OwnRevision.IfMatch).Length > 0 && operation.NamedRevision()?.Headers.IsEmpty != false));
 
     /// <summary>Why no other site could put its revision into a change; null when each can, or the change names none.</summary>
-    public static string? WhyRevisionDoesNotFit(this ReplicationContext context, Operation operation)
+    public static string? WhyRevisionDoesNotFit(this DecodedOperation operation)
     {
-        if (context.ResourceOf(operation)?.Revision is not { Fields: [var field, ..] } profile) return null;
-        if (operation.BodySize == 0 || !context.HasRevisionFields(operation)) return null;
+        if (operation.ResourceProfile?.Revision is not { Fields: [var field, ..] } profile) return null;
+        if (operation.BodySize == 0 || !operation.HasRevisionFields()) return null;
         var isEncoded = operation.Header("Content-Encoding") is not ("" or "identity");
         var isUnfit = isEncoded || (operation.BodyHash.IsEmpty
             ? !OwnRevision.IsInBody(profile, operation) && JsonTree.TryParse(operation.Body.Span) is null && Mentions(operation, profile)
@@ -48,14 +48,14 @@ internal static class RevisionRules
     }
 
     /// <summary>The members of <c>revision</c> that a change seems to need, and that its profile lacks; empty for none.</summary>
-    public static string LackedRevision(this ReplicationContext context, Operation operation)
+    public static string LackedRevision(this DecodedOperation operation)
     {
-        var resource = context.ResourceOf(operation);
-        if (resource is { Traits.HasVersionInBody: true } || context.RevisionIn(operation) is not null) return "";
-        var body = context.HasRevisionFields(operation) ? JsonTree.TryParse(operation.Body.Span) as JsonObject : null;
+        var resource = operation.ResourceProfile;
+        if (resource is { Traits.HasVersionInBody: true } || operation.NamedRevision() is not null) return "";
+        var body = operation.HasRevisionFields() ? JsonTree.TryParse(operation.Body.Span) as JsonObject : null;
         var fields = body?.Select(static member => member.Key).Except(resource?.SiteSpecific.Select(static field => field.Text) ?? []);
         var parameters = operation.Target.Split('?', 2) is [_, var query] ? query.Split('&').Select(Forms.NameOf) : [];
-        var headers = HeaderLines.Names(operation.Headers.Span).Where(name => !OperationHeaders.IsForAgents(name));
+        var headers = operation.DecodedHeaders.Names.Where(name => !OperationHeaders.IsForAgents(name));
         string?[] members =
         [
             Member("field", fields?.FirstOrDefault(IsUsual)),
@@ -69,14 +69,14 @@ internal static class RevisionRules
 
     /// <summary>Explains a following site's refusal that may come of another site's revision; null when it cannot.</summary>
     /// <remarks>The advice comes first, because a warning is cut short.</remarks>
-    public static string? ExplainByRevision(this ReplicationContext context, Operation operation, BufferedResponse refusal)
+    public static string? ExplainByRevision(this DecodedOperation operation, BufferedResponse refusal)
     {
         // A create's conflict is one of names, unless it is a copy that brings another site's revision along.
-        var lacking = context.LackedRevision(operation);
+        var lacking = operation.LackedRevision();
         var isOfRevision = operation.Kind == OperationKind.Create
             ? refusal.Status == 428 || (refusal.Status == 409 && lacking.Contains("rev", StringComparison.OrdinalIgnoreCase))
             : refusal.Status is 409 or 412 or 428 || (refusal.Status is 404 or 410 && operation.Kind == OperationKind.Delete);
-        var resource = context.ResourceOf(operation);
+        var resource = operation.ResourceProfile;
         if (!isOfRevision || resource is { Traits.HasVersionInBody: true }) return null;
 
         var message = ResponseText.MessageIn(Excerpts.Of(refusal)).Trim();
@@ -87,7 +87,7 @@ internal static class RevisionRules
         return resource?.Revision is null ? $"{message}; if revisions differ between sites, the profile lacks \"revision\"{kind}" : null;
     }
 
-    private static bool Mentions(Operation operation, RevisionProfile profile) =>
+    private static bool Mentions(DecodedOperation operation, RevisionProfile profile) =>
         profile.Fields.Any(field => operation.Body.Span.IndexOf(Encoding.UTF8.GetBytes(field.Segments[^1])) >= 0);
 
     // An API's version is no revision.

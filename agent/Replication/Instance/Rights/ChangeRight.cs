@@ -6,7 +6,6 @@ using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto;
-using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Instance.Rights;
 
@@ -21,7 +20,7 @@ namespace Cheops.Agent.Replication.Instance.Rights;
 internal sealed class ChangeRight(ReplicationContext context, InstanceClient client, ReplicaReader reader, DryRunCatalog catalog)
 {
     /// <summary>Whether the service has a dry run for a change of an operation's resource.</summary>
-    public async Task<bool> CanAskAsync(Operation operation, CancellationToken cancellation)
+    public async Task<bool> CanAskAsync(DecodedOperation operation, CancellationToken cancellation)
     {
         var path = operation.Replicant.ItemPath();
         foreach (var isFresh in (bool[])[false, true])
@@ -41,10 +40,10 @@ internal sealed class ChangeRight(ReplicationContext context, InstanceClient cli
     /// <param name="cancellation">Aborts the requests.</param>
     /// <exception cref="IOException">The service does not respond now, or has no dry run for the resource.</exception>
     public async Task<BufferedResponse?> FindRefusalAsync(
-        Operation user, string path, BufferedResponse shown, CancellationToken cancellation)
+        DecodedOperation user, string path, BufferedResponse shown, CancellationToken cancellation)
     {
         if (!await CanAskAsync(user, cancellation)) throw new IOException($"the service at {context.Site} has no dry run for {path}");
-        var (support, mark) = (await catalog.SupportOfAsync(user), context.ProfileOf(user.Replicant).Trial!.Mark);
+        var (support, mark) = (await catalog.SupportOfAsync(user), user.Profile.Trial!.Mark);
         var target = $"{reader.WithLocalParents(user.Replicant, path)}?{mark.Name}={mark.Value}";
 
         // A role may allow one of the two methods only.

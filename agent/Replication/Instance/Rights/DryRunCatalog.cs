@@ -4,7 +4,6 @@ using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
 using Cheops.Proto;
-using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Instance.Rights;
 
@@ -22,9 +21,9 @@ internal sealed class DryRunCatalog(ReplicationContext context, ReplicaReader re
     /// <summary>The dry runs of an operation's service.</summary>
     /// <param name="operation">Supplies the service and the user.</param>
     /// <param name="isFresh">Whether the document must have been read a moment ago, as for a kind that may be new.</param>
-    public Task<DryRunSupport> SupportOfAsync(Operation operation, bool isFresh = false)
+    public Task<DryRunSupport> SupportOfAsync(DecodedOperation operation, bool isFresh = false)
     {
-        if (context.ProfileOf(operation.Replicant).Trial is not { } profile) return Task.FromResult(DryRunSupport.None);
+        if (operation.Profile.Trial is not { } profile) return Task.FromResult(DryRunSupport.None);
         var (service, time) = (operation.Replicant.Service, context.Time);
         lock (_gate)
         {
@@ -55,7 +54,7 @@ internal sealed class DryRunCatalog(ReplicationContext context, ReplicaReader re
         }
     }
 
-    private async Task<DryRunSupport> ReadSupportAsync(Operation onBehalfOf, TrialProfile profile)
+    private async Task<DryRunSupport> ReadSupportAsync(DecodedOperation onBehalfOf, TrialProfile profile)
     {
         await Scheduling.Yield();
         var document = new ArrayBufferWriter<byte>();

@@ -1,10 +1,8 @@
 using System.Text;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Progress;
-using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Instance.Credentials;
 using Cheops.Agent.Replication.Model;
-using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Instance.Sending;
 
@@ -32,9 +30,9 @@ internal sealed record InstanceRequest(string Service, string Method, ReadOnlyMe
     /// <param name="method">The method.</param>
     /// <param name="target">The target, without the user's credentials.</param>
     /// <param name="added">The request's own header lines.</param>
-    public static InstanceRequest For(Operation onBehalfOf, Caller caller, string method, string target, ReadOnlySpan<byte> added)
+    public static InstanceRequest For(DecodedOperation onBehalfOf, Caller caller, string method, string target, ReadOnlySpan<byte> added)
     {
-        byte[] headers = [.. HeaderLines.Pick(onBehalfOf.Headers, OperationHeaders.Address), .. added, .. caller.Headers.Span];
+        byte[] headers = [.. onBehalfOf.DecodedHeaders.Address, .. added, .. caller.Headers.Span];
         var withCredentials = Encoding.ASCII.GetBytes(QueryCredentials.Add(target, caller.Query));
         return new(onBehalfOf.Replicant.Service, method, withCredentials, headers) { AsFrontProxy = caller.AsFrontProxy };
     }

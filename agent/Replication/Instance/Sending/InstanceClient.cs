@@ -1,11 +1,9 @@
-using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
-using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Instance.Credentials;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Traces;
@@ -38,60 +36,25 @@ internal sealed class InstanceClient(
     private const string SiteCredentialRefused = "it does not take this site's own credential";
     private const string StillInFlight = "an earlier request for it has no response, and the service may still execute that";
 
-    private static readonly string[] SiteOperationHeaders = ["Host", "Accept", "Content-Type"];
-
     private readonly CredentialFallback _fallback = new(context.Site, credentials, context.Profiles, context.Time);
-    private readonly ConcurrentDictionary<OperationId, FallbackOptions> _fallbackOptions = new();
-    private readonly ConcurrentDictionary<OperationId, ResponseSpools> _spools = new();
-    private readonly ConcurrentDictionary<OperationId, BufferedResponse> _responses = new();
 
     /// <summary>Makes the spans of operations; null while tracing is off.</summary>
     public OperationSpans? Spans { get; } = context.Tracer is { } tracer ? new(tracer) : null;
 
     public RequestsInFlight InFlight { get; } = new(context);
 
-    /// <summary>Whether an operation is an operator's or the agent's own. A client's operation has the client's address.</summary>
-    public static bool IsSiteOperation(Operation operation) =>
-        operation.User.Length == 0 && operation.Credentials.IsEmpty
-        && HeaderLines.Names(operation.Headers.Span).All(name =>
-            OperationHeaders.IsForAgents(name) || SiteOperationHeaders.Contains(name, StringComparer.OrdinalIgnoreCase));
-
-    /// <summary>Sets the fallbacks for all requests of an operation's attempt, reads included, until they are cleared.</summary>
-    public void SetFallback(OperationId operation, FallbackOptions options) => _fallbackOptions[operation] = options;
-
-    public void ClearFallback(OperationId operation) => _fallbackOptions.TryRemove(operation, out _);
-
-    /// <summary>Notes that a client waits for an operation, until that is cleared.</summary>
-    /// <param name="operation">The operation.</param>
-    /// <param name="spools">Keeps a large response whole for the client; null for nowhere.</param>
-    /// <param name="response">The response, where the request was sent before it became an operation; else null.</param>
-    public void SetClient(OperationId operation, ResponseSpools? spools, BufferedResponse? response)
-    {
-        if (spools is not null) _spools[operation] = spools;
-        if (response is not null) _responses[operation] = response;
-    }
-
-    public void ClearClient(OperationId operation)
-    {
-        _spools.TryRemove(operation, out _);
-        _responses.TryRemove(operation, out _);
-    }
-
-    /// <summary>The response that <see cref="SetClient"/> was given; null for none.</summary>
-    public BufferedResponse? EarlierResponseTo(OperationId operation) => _responses.GetValueOrDefault(operation);
-
     /// <summary>Why this site executes nothing for an operation, by <c>CHEOPS_ALLOW</c>; null when it does.</summary>
-    public string? WhyNotAllowed(Operation operation) => !context.Mesh.Policy.Narrows ? null : context.Mesh.WhyNot(
+    public string? WhyNotAllowed(DecodedOperation operation) => !context.Mesh.Policy.Narrows ? null : context.Mesh.WhyNot(
         Access.Write, operation.Replicant.Service, Via.To(OperationHeaders.ViaOf(operation), operation.Origin), context.Site);
 
     /// <summary>Sends a request. The reply's detail explains a 401 for which no fallback helped.</summary>
-    /// <param name="operation">Supplies the user.</param>
+    /// <param name="operation">Supplies the user and the <see cref="CallOptions"/>.</param>
     /// <param name="mayFallBack">Whether another credential may be tried after a 401.</param>
     /// <param name="build">Builds the request for each credential. The body that it returns is disposed of here.</param>
     /// <param name="cancellation">Aborts the requests.</param>
     /// <param name="receive">Gets the body of a 200 piece by piece; with null, the body is buffered in the reply.</param>
     public async Task<ServiceReply> SendAsync(
-        Operation operation,
+        DecodedOperation operation,
         bool mayFallBack,
         Func<Caller, Task<(InstanceRequest Request, IAsyncDisposable? Body)>> build,
         CancellationToken cancellation,
@@ -104,32 +67,19 @@ internal sealed class InstanceClient(
             if (over.IsCanceled) return new(ReplyKind.Unreachable, null, StillInFlight);
         }
 
-        var (user, name) = (CallerOf(operation), operation.Replicant.Service);
-        var ofCopy = operation.IsCopy() ? context.ResourceOf(operation)?.Copy.Headers : null;
-        var proxy = context.RulesOf(operation).FrontProxy;
-        var acting = HeaderLines.Where(operation.Headers.Span, header => ActingHeaders.Has(header) && proxy?.IsUserHeader(header) != true);
-        byte[] lines = [.. acting, .. Encoding.ASCII.GetBytes(ofCopy ?? "")];
+        var user = CallerOf(operation);
+        var ofCopy = operation.IsCopy() ? operation.ResourceProfile?.Copy.Headers : null;
+        byte[] lines = [.. operation.DecodedHeaders.Acting, .. Encoding.ASCII.GetBytes(ofCopy ?? "")];
         if (lines.Length > 0) build = WithHeaders(build, lines);
         var reply = await SendAsAsync(operation, user, build, receive, cancellation);
 
         // A share or a repair is written on everybody's behalf, so it must not stand in anybody's way.
-        if (reply.Response is { Status: 409 } stop && context.RulesOf(operation).Writes.OverruleOwnWrites(stop.Body.Span) is { } word)
+        if (reply.Response is { Status: 409 } stop && operation.Rules.Writes.OverruleOwnWrites(stop.Body.Span) is { } word)
             return await SendAsAsync(operation, user, WithParameter(build, word), receive, cancellation);
 
-        // Some services hide a resource from a stranger instead of asking for a credential.
-        if (reply.Response is { Status: 403 or 404 } && mayFallBack && HasSiteCredential(name) && IsSiteOperation(operation))
-            return await SendAsSiteAsync(operation, reply, build, receive, cancellation);
-        if (reply.Response is not { Status: 401 } || user.AsFrontProxy || !mayFallBack) return reply;
-        if (IsSiteOperation(operation)) return await SendAsSiteAsync(operation, reply, build, receive, cancellation);
-
-        var options = _fallbackOptions.GetValueOrDefault(operation.Id);
-        var (found, reason) = await _fallback.FindAsync(operation, user, options, CallerOf, cancellation);
-        if (found is not { } fallback) return reply with { Detail = reason };
-        reply = await SendAsAsync(operation, fallback, build, receive, cancellation);
-        return reply.Response is not { Status: 401 } ? reply : reply with
-        {
-            Detail = fallback.IsOwn ? SiteCredentialRefused : context.RulesOf(operation).Identity!.DelegationAdvice,
-        };
+        return mayFallBack && reply.Response is { Status: 401 or 403 or 404 }
+            ? await FallBackAsync(operation, user, reply, build, receive, cancellation)
+            : reply;
     }
 
     /// <summary>Whether the service gets two operations from one user, with the same rights.</summary>
@@ -138,6 +88,29 @@ internal sealed class InstanceClient(
         && Principal.AssertedIn(one, profile).IsSameAs(Principal.AssertedIn(other, profile))
         && (CallerOf(one), CallerOf(other)) is var (first, second) && first.Headers.Span.SequenceEqual(second.Headers.Span)
         && first.Query.AsSpan().SequenceEqual(second.Query.AsSpan());
+
+    private async Task<ServiceReply> FallBackAsync(
+        DecodedOperation operation,
+        Caller user,
+        ServiceReply reply,
+        Func<Caller, Task<(InstanceRequest Request, IAsyncDisposable? Body)>> build,
+        Func<ReadOnlyMemory<byte>, ValueTask>? receive,
+        CancellationToken cancellation)
+    {
+        // Some services hide a resource from a stranger instead of asking for a credential.
+        if (reply.Response is { Status: 403 or 404 } && HasSiteCredential(operation.Replicant.Service) && operation.IsSiteOperation)
+            return await SendAsSiteAsync(operation, reply, build, receive, cancellation);
+        if (reply.Response is not { Status: 401 } || user.AsFrontProxy) return reply;
+        if (operation.IsSiteOperation) return await SendAsSiteAsync(operation, reply, build, receive, cancellation);
+
+        var (found, reason) = await _fallback.FindAsync(operation, user, operation.Options.Fallback, CallerOf, cancellation);
+        if (found is not { } fallback) return reply with { Detail = reason };
+        reply = await SendAsAsync(operation, fallback, build, receive, cancellation);
+        return reply.Response is not { Status: 401 } ? reply : reply with
+        {
+            Detail = fallback.IsOwn ? SiteCredentialRefused : operation.Rules.Identity!.DelegationAdvice,
+        };
+    }
 
     // Of two parameters with one name, the first counts.
     private static Func<Caller, Task<(InstanceRequest, IAsyncDisposable?)>> WithParameter(
@@ -160,7 +133,7 @@ internal sealed class InstanceClient(
 
     // The site acts as a member of the resource's project, so that the resource keeps its owner.
     private async Task<ServiceReply> SendAsSiteAsync(
-        Operation operation,
+        DecodedOperation operation,
         ServiceReply reply,
         Func<Caller, Task<(InstanceRequest Request, IAsyncDisposable? Body)>> build,
         Func<ReadOnlyMemory<byte>, ValueTask>? receive,
@@ -168,7 +141,7 @@ internal sealed class InstanceClient(
     {
         var name = operation.Replicant.Service;
         if (!credentials.Has(name)) return reply with { Detail = credentials.WhyNone(name) };
-        var project = credentials.KnowsUsers(name) ? ProjectResolver.ProjectOf(context.Profiles.For(name), operation) : "";
+        var project = credentials.KnowsUsers(name) ? ProjectResolver.ProjectOf(operation) : "";
         ReadOnlyMemory<byte> credential = default;
 
         // A cached credential may have been revoked, so it is renewed once. The refusal of a fresh one needs a person.
@@ -193,7 +166,7 @@ internal sealed class InstanceClient(
     }
 
     private async Task<ServiceReply> SendAsAsync(
-        Operation operation,
+        DecodedOperation operation,
         Caller caller,
         Func<Caller, Task<(InstanceRequest Request, IAsyncDisposable? Body)>> build,
         Func<ReadOnlyMemory<byte>, ValueTask>? receive,
@@ -205,11 +178,11 @@ internal sealed class InstanceClient(
 
         // A change is executed whatever the size of its response, so that response must never count as lost.
         if (request.Method != "GET")
-            request = request with { TakesOutline = true, Spools = request.Spools ?? _spools.GetValueOrDefault(operation.Id) };
+            request = request with { TakesOutline = true, Spools = request.Spools ?? operation.Options.Spools };
         await using (body)
         {
             if (caller.AsFrontProxy && !request.IsOneRequest) return Refusal("the operation is no valid HTTP request");
-            if (needsSlash || TrailingSlash.IsInProfile(context.Profiles.For(request.Service), request.Target.Span))
+            if (needsSlash || TrailingSlash.IsInProfile(operation, request.Target.Span))
                 request = TrailingSlash.AddTo(request);
             var trace = Spans is null ? OperationTrace.PassedOnFrom(operation) : OperationSpans.ContextOf(operation);
             using var visit = workflows?.Enter(operation, trace?.Parent ?? default, ref request);
@@ -229,7 +202,8 @@ internal sealed class InstanceClient(
     }
 
     // The client's own workflow may have the same trace, so both headers say which workflow the request is of, if any.
-    private OperationSpans.CallSpan? Trace(Operation operation, OperationTrace trace, Workflow? workflow, ref InstanceRequest request)
+    private OperationSpans.CallSpan? Trace(
+        DecodedOperation operation, OperationTrace trace, Workflow? workflow, ref InstanceRequest request)
     {
         var call = Spans?.BeginCall(operation, workflow);
         if (call is null && Spans is not null) return null;

@@ -31,12 +31,12 @@ internal sealed class OperationWorkflows(ReplicationContext context, WorkflowTab
     private readonly ScopeCache _scopes = new();
 
     /// <summary>Puts a request into its workflow, until the result is disposed of; null when it needs none.</summary>
-    public Visit? Enter(Operation operation, TraceParent trace, ref InstanceRequest request)
+    public Visit? Enter(DecodedOperation operation, TraceParent trace, ref InstanceRequest request)
     {
         var (service, profile) = (request.Service, context.Profiles.For(request.Service));
         var loans = request.Method is "GET" or "HEAD" ? [] : _lending.Of(TargetParts.PathOf(request.Target.Span), service, profile);
         var scope = OperationHeaders.ScopeOf(operation) is { Length: > 0 } text && _scopes.TryParse(text, out var recorded, out _)
-            ? OtherBindings.At(recorded, service, context.ResourceOf(operation), context.Site)
+            ? OtherBindings.At(recorded, service, operation.ResourceProfile, context.Site)
             : null;
         if (scope is null && loans.IsEmpty) return null;
 
@@ -54,10 +54,10 @@ internal sealed class OperationWorkflows(ReplicationContext context, WorkflowTab
     }
 
     /// <summary>Notes what a new replica has borrowed. Not every response has a <c>Location</c>, and a response may be lost.</summary>
-    public void NoteCreated(Operation create, string localId)
+    public void NoteCreated(DecodedOperation create, string localId)
     {
         if (OperationHeaders.ScopeOf(create).Length > 0 && table.Find(IdOf(create)) is { } workflow
-            && context.ResourceOf(create) is { } kind && ReplicaAddress.Parse(localId).Id is { Length: > 0 } id)
+            && create.ResourceProfile is { } kind && ReplicaAddress.Parse(localId).Id is { Length: > 0 } id)
         {
             _lending.Made(workflow, create.Replicant.Service, kind, Uri.EscapeDataString(id));
         }
@@ -76,7 +76,7 @@ internal sealed class OperationWorkflows(ReplicationContext context, WorkflowTab
         return bindings.Count == 0 ? "" : new Scope([.. bindings]).ToString();
     }
 
-    private WorkflowId IdOf(Operation operation) => WorkflowId.FromBytes(
+    private WorkflowId IdOf(DecodedOperation operation) => WorkflowId.FromBytes(
         SHA256.HashData(Encoding.UTF8.GetBytes($"{operation.Id} {context.Site} {OperationHeaders.ScopeOf(operation)}")));
 
     private void See(Workflow workflow, InstanceRequest request, BufferedResponse response)

@@ -1,7 +1,7 @@
 using System.Buffers;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
-using Cheops.Agent.Replication.Bodies;
+using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Json;
 using Cheops.Proto;
 using Cheops.Store.Bodies;

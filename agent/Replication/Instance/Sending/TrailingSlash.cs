@@ -1,6 +1,7 @@
 using System.Text;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Http;
 
 namespace Cheops.Agent.Replication.Instance.Sending;
@@ -9,9 +10,9 @@ namespace Cheops.Agent.Replication.Instance.Sending;
 internal static class TrailingSlash
 {
     /// <summary>Whether the profile writes a target's path with a trailing slash that the target lacks.</summary>
-    public static bool IsInProfile(ServiceProfile profile, ReadOnlySpan<byte> target) =>
-        TargetParts.PathOf(target) is [.., not (byte)'/'] path
-        && profile.Paths.Match(path) is { Kind: PathKind.Item or PathKind.Collection, Template.Text: [.., '/'] };
+    public static bool IsInProfile(DecodedOperation operation, ReadOnlySpan<byte> target) =>
+        operation.Profile.Paths.Has(PathFeatures.TrailingSlash) && TargetParts.PathOf(target) is [.., not (byte)'/'] path
+        && operation.MatchedPath.MatchOf(path) is { Kind: PathKind.Item or PathKind.Collection, Template.Text: [.., '/'] };
 
     /// <summary>Whether a response only redirects to the same path with a trailing slash. The request was then not executed.</summary>
     public static bool IsAskedFor(BufferedResponse? response, ReadOnlySpan<byte> target) =>

@@ -14,7 +14,7 @@ internal abstract record Fact
     public string Site { get; init; } = "";
 
     /// <summary>The request that it holds for others to send; null for none, or none any more.</summary>
-    public Operation? Request { get; init; }
+    public Operation? Request { get; init => field = value?.AsRecorded(); }
 }
 
 /// <summary>Who has made a change, for people.</summary>

@@ -1,6 +1,5 @@
 using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Execution.Jobs;
-using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Model;
@@ -33,6 +32,9 @@ internal sealed class ChangeAttempt
     public RecordSlot Slot { get; }
 
     public Change Change { get; }
+
+    /// <summary>The change's request; null when it has none.</summary>
+    public DecodedOperation? Request => field ??= Change.Request is { } request ? _parts.Context.Decode(request) : null;
 
     public RetryState Retry { get; }
 
@@ -70,7 +72,7 @@ internal sealed class ChangeAttempt
         && ((_prerequisites.Passed != _passedBefore && Change.Kind != ChangeKind.Action && Age.TotalMilliseconds < Bounds.FollowPauseMinMs)
             || _prerequisites.MayExplain(refusal, Slot, Change)));
 
-    public MergeExecution ExecutionOf(Operation request, Func<ExecutionJob, ExecutionJob>? edit = null)
+    public MergeExecution ExecutionOf(DecodedOperation request, Func<ExecutionJob, ExecutionJob>? edit = null)
     {
         var store = _parts.Store;
         var job = new ExecutionJob(store.Id, request, store.ViewOf(Slot, Change), Replicant, Decides: false, Retry.MayBeExecuted)
@@ -85,15 +87,12 @@ internal sealed class ChangeAttempt
     }
 
     /// <summary>Sends a request as it came. Null when it is to be tried again.</summary>
-    public Task<ExecutionOutcome?> SendAsync(Operation request, Func<ExecutionJob, ExecutionJob>? edit = null) =>
+    public Task<ExecutionOutcome?> SendAsync(DecodedOperation request, Func<ExecutionJob, ExecutionJob>? edit = null) =>
         _parts.Shared.Executor.AttemptAsync(ExecutionOf(request, edit), Retry);
 
     /// <summary>Lets the requests that this site makes for a user fall back to other credentials, as the executor's do.</summary>
-    public Permit AllowFallback(Operation request)
-    {
-        _parts.Instance.Client.SetFallback(request.Id, new(_mayUseSiteCredential, () => ExecutionOf(request).ReadSuccessorsAsync()));
-        return new(() => _parts.Instance.Client.ClearFallback(request.Id));
-    }
+    public DecodedOperation AllowFallback(DecodedOperation request) =>
+        request.WithFallback(new(_mayUseSiteCredential, () => ExecutionOf(request).ReadSuccessorsAsync()));
 
     /// <summary>Records that the site has passed the change.</summary>
     /// <returns>True, which says that the step is over.</returns>

@@ -32,9 +32,8 @@ internal sealed class Deletions(StepParts parts)
 
     /// <summary>Keeps the documents that another site's deletion is about to destroy here, and that its user has not seen.</summary>
     /// <exception cref="IOException">They cannot be read or stored now.</exception>
-    public async Task KeepUnseenAsync(RecordSlot slot, Change deletion)
+    public async Task KeepUnseenAsync(RecordSlot slot, Change deletion, DecodedOperation reader)
     {
-        var reader = parts.Documents.Admit(deletion.Request!, slot.Key);
         foreach (var content in _store.Read(() => ContentsOf(reader)))
         {
             var document = await ReadAsync(content);
@@ -177,7 +176,7 @@ internal sealed class Deletions(StepParts parts)
     {
         if (parts.Context.ResourceOf(deletion) is not { Contains.Length: > 0 }) return [];
 
-        var container = new OperationDependencies(parts.Context.ProfileOf(deletion.Replicant), deletion);
+        var container = new OperationDependencies(parts.Context.Decode(deletion));
         return [.. _store.Slots.Where(slot => container.Holds(slot.Key) && slot.Record.LiveReplicaOf(_site) is not null)];
     }
 

@@ -31,13 +31,14 @@ internal sealed class EffectRecorder(StepParts parts, Deletions deletions, Actio
     {
         var request = slot.Intent!.Request;
         var reason = $"it may have run at {_site}, and no other site runs it";
-        if (isInDoubt) _store.Edit(slot.Key, edit => edit.Add(StepParts.ActionNote(request, parts.AuthorOf(request), reason)));
+        if (isInDoubt)
+            _store.Edit(slot.Key, edit => edit.Add(StepParts.ActionNote(parts.Context.Decode(request), parts.AuthorOf(request), reason)));
         release(request);
         _store.SaveUnderWay(slot, null, slot.Begun);
     });
 
     /// <summary>The form of a request as it concerns a slot. A POST below a replicant is an action there.</summary>
-    public Task<RequestForm> FormOfAsync(RecordSlot slot, Operation request) => parts.Documents.FormOfAsync(
+    public Task<RequestForm> FormOfAsync(RecordSlot slot, DecodedOperation request) => parts.Documents.FormOfAsync(
         request.Replicant != slot.Key && _store.ReplicantOf(slot) is { } above
             ? request with
             {
@@ -91,7 +92,8 @@ internal sealed class EffectRecorder(StepParts parts, Deletions deletions, Actio
     /// <param name="form">Its form for that slot.</param>
     /// <param name="outcome">Its outcome.</param>
     /// <param name="effect">What it has done to the slot's replica, unless it has made or deleted that.</param>
-    public async Task RecordAsync(RecordSlot slot, Operation request, RequestForm form, ExecutionOutcome outcome, RequestEffect? effect)
+    public async Task RecordAsync(
+        RecordSlot slot, DecodedOperation request, RequestForm form, ExecutionOutcome outcome, RequestEffect? effect)
     {
         var hasMade = ReplicaAddress.Parse(outcome.Result.LocalId) is { Id.Length: > 0 } made
             && (!made.IsUncertain || outcome.Result.Status == 201);
@@ -166,7 +168,7 @@ internal sealed class EffectRecorder(StepParts parts, Deletions deletions, Actio
             edit.Make(parts.OwnChange(ChangeKind.Reassertion, null) with { Values = [.. present] });
     });
 
-    private async Task RecordCreateAsync(RecordSlot slot, Operation request, ExecutionOutcome outcome)
+    private async Task RecordCreateAsync(RecordSlot slot, DecodedOperation request, ExecutionOutcome outcome)
     {
         var key = outcome.MetaId.Length > 0 ? request.Replicant with { MetaId = outcome.MetaId } : request.Replicant;
         var replicant =

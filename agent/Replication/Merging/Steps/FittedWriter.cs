@@ -1,9 +1,9 @@
 using Cheops.Agent.Replication.Documents;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance.Reading;
-using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;
+using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Documents;
 using Cheops.Proto.Operations;
 
@@ -17,7 +17,8 @@ namespace Cheops.Agent.Replication.Merging.Steps;
 /// <param name="slot">The replicant's slot, whose turn the caller holds.</param>
 /// <param name="replicant">The replicant.</param>
 /// <param name="allowFallback">Lets a request fall back to other credentials; null for none.</param>
-internal sealed class FittedWriter(StepParts parts, RecordSlot slot, ReplicantRecord replicant, Func<Operation, Permit>? allowFallback)
+internal sealed class FittedWriter(
+    StepParts parts, RecordSlot slot, ReplicantRecord replicant, Func<DecodedOperation, DecodedOperation>? allowFallback)
 {
     private readonly RecordStore _store = parts.Store;
 
@@ -42,13 +43,13 @@ internal sealed class FittedWriter(StepParts parts, RecordSlot slot, ReplicantRe
 
         return shares.TrueForAll(share => ReferenceEquals(share.Request, request))
             ? await parts.Writer.WriteAsync(form, replicant, read, write)
-            : await WriteSharesAsync(write, shares, request);
+            : await WriteSharesAsync(write, shares);
     });
 
     private (List<Share> Shares, Field? Forbidden) Divide(RequestForm form, Operation request, List<Field> values)
     {
         var profile = parts.Context.ProfileOf(slot.Key);
-        var authors = new ValueAuthors(slot.Record, parts.Site, sent => new(profile, form.Shape, sent, sent.Body));
+        var authors = new ValueAuthors(slot.Record, parts.Site, sent => new(profile, form.Shape, parts.Context.Decode(sent), sent.Body));
         var shares = new List<Share>();
         foreach (var ofChange in values.GroupBy(authors.Of, ReferenceEqualityComparer.Instance))
         {
@@ -65,7 +66,7 @@ internal sealed class FittedWriter(StepParts parts, RecordSlot slot, ReplicantRe
     private bool IsSameUser(Operation one, Operation other) => one.Id == other.Id || parts.Instance.Client.IsSameUser(one, other);
 
     // One user's values may be valid only after another's, so the refused ones are tried again as long as any are accepted.
-    private async Task<WriteResult?> WriteSharesAsync(ValueWrite write, List<Share> shares, Operation request)
+    private async Task<WriteResult?> WriteSharesAsync(ValueWrite write, List<Share> shares)
     {
         WriteResult? refusal = null;
         for (var before = int.MaxValue; shares.Count < before;)
@@ -76,9 +77,7 @@ internal sealed class FittedWriter(StepParts parts, RecordSlot slot, ReplicantRe
                 var others = shares.Where(other => !ReferenceEquals(other, share)).SelectMany(static other => other.Values).ToList();
                 var part = _store.Read(() => WritePlans.Without(slot.Record, parts.Site, write, others, share.Manager));
                 var result = await AsUserAsync(
-                    share.Request,
-                    async (form, read) => await parts.Writer.WriteAsync(form, replicant, read, part),
-                    isAllowed: share.Request.Id == request.Id);
+                    share.Request, async (form, read) => await parts.Writer.WriteAsync(form, replicant, read, part));
                 if (result is null) return null;
 
                 if (result.IsDone) shares.Remove(share);
@@ -89,11 +88,10 @@ internal sealed class FittedWriter(StepParts parts, RecordSlot slot, ReplicantRe
         return shares.Count == 0 ? new() : refusal;
     }
 
-    private async Task<WriteResult?> AsUserAsync(
-        Operation request, Func<RequestForm, ReplicaRead, Task<WriteResult?>> write, bool isAllowed = false)
+    private async Task<WriteResult?> AsUserAsync(Operation recorded, Func<RequestForm, ReplicaRead, Task<WriteResult?>> write)
     {
-        request = parts.Documents.Admit(request, slot.Key);
-        using var fallback = isAllowed ? null : allowFallback?.Invoke(request);
+        var request = parts.Documents.Admit(recorded, slot.Key);
+        request = allowFallback?.Invoke(request) ?? request;
         var read = (await parts.Documents.ReadAsync(replicant, request)).Final();
         if (read.IsAnother) return null;
         if (read.Document is null) return read.Reply.Response is { Status: >= 400 } refusal ? new(refusal) : new(null, "its whole content");

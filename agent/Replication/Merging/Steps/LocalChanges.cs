@@ -2,7 +2,6 @@ using System.Text;
 using Cheops.Agent.Replication.Documents;
 using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Instance.Reading;
-using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Model;
@@ -22,12 +21,12 @@ internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder)
     private readonly string _site = parts.Site;
 
     /// <summary>The slot whose turn a request needs. A POST below a replicant that no profile describes may be an action on it.</summary>
-    public ReplicantKey SubjectOf(Operation request)
+    public ReplicantKey SubjectOf(DecodedOperation request)
     {
         var key = request.Replicant;
         if (key.MetaId.Length > 0) return key;
 
-        return parts.Context.ResourceOf(request) is { Collection.IsConvention: true }
+        return request.ResourceProfile is { Collection.IsConvention: true }
             && parts.Shared.Index.FindAbove(key.Service, Encoding.ASCII.GetBytes(key.Collection))?.Record is { } above
             && above.Group == _store.Id
                 ? above.Key
@@ -36,7 +35,7 @@ internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder)
 
     /// <summary>Executes and records a request. The caller holds the slot's turn.</summary>
     /// <exception cref="GroupException">The disk does not take it.</exception>
-    public async Task<ExecutionOutcome> MakeAsync(RecordSlot slot, Operation request)
+    public async Task<ExecutionOutcome> MakeAsync(RecordSlot slot, DecodedOperation request)
     {
         using var documents = parts.Context.Documents.Open();
         Document? before = null;
@@ -59,7 +58,7 @@ internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder)
 
             if (hasReplica && (request.Kind == OperationKind.Update || request.Replicant != slot.Key))
             {
-                var options = InstanceClient.IsSiteOperation(request) ? ReadOptions.WithFallback : ReadOptions.None;
+                var options = request.IsSiteOperation ? ReadOptions.WithFallback : ReadOptions.None;
                 var read = await parts.Documents.ReadAsync(replicant!, request, options);
 
                 // The service refuses a bad credential in its own words.
@@ -88,11 +87,11 @@ internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder)
     /// <param name="slot">A slot with an intent.</param>
     /// <param name="reader">A request with a newer credential; null for none.</param>
     /// <exception cref="IOException">The service cannot be asked now.</exception>
-    public async Task SettleAsync(RecordSlot slot, Operation? reader = null)
+    public async Task SettleAsync(RecordSlot slot, DecodedOperation? reader = null)
     {
         await parts.Instance.Client.InFlight.EarlierRunOverAsync();
         var (intent, replicant) = (slot.Intent!, _store.ReplicantOf(slot));
-        var request = intent.Request with { IsOriginProven = true };
+        var request = parts.Context.Decode(intent.Request) with { IsOriginProven = true };
         var form = await recorder.FormOfAsync(slot, request);
         var before = form.Shape.Read(intent.Before);
         ReplicaRead? read = null;
@@ -140,7 +139,7 @@ internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder)
 
     private static bool IsVerifiedByRead(RequestForm form, Document? before) => form.EditsItem && before is not null;
 
-    private async Task<ExecutionOutcome> SendAsync(RecordSlot slot, Operation request, Document? before)
+    private async Task<ExecutionOutcome> SendAsync(RecordSlot slot, DecodedOperation request, Document? before)
     {
         var isVerifiedByRead = EditsItem(request) && before is not null;
         var outcome = await parts.Shared.Executor.RunAsync(ExecutionOf(slot, request, mayBeExecuted: false, isVerifiedByRead));
@@ -180,21 +179,21 @@ internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder)
         return outcome;
     }
 
-    private bool EditsItem(Operation request) =>
-        request.Method is "PUT" or "PATCH" && RequestForm.BelowOf(parts.Context.ProfileOf(request.Replicant), request).Length == 0;
+    private bool EditsItem(DecodedOperation request) =>
+        request.Method is "PUT" or "PATCH" && RequestForm.BelowOf(request.Profile, request).Length == 0;
 
     // A create in doubt may have made the resource, and a change of that would reach no other site.
     private bool IsAwaited(RecordSlot slot) => _store.Read(() => slot.Record.ProgressOf(_site) is var progress
         && slot.Record.Edits.Any(change => change.Kind <= ChangeKind.Copy && (!progress.Passed.Covers(change.Dot)
             || progress.UnappliedOf(change.Dot) is { Kind: UnappliedState.InDoubt or UnappliedState.Retried })));
 
-    private MergeExecution ExecutionOf(RecordSlot slot, Operation request, bool mayBeExecuted, bool isVerifiedByRead = false)
+    private MergeExecution ExecutionOf(RecordSlot slot, DecodedOperation request, bool mayBeExecuted, bool isVerifiedByRead = false)
     {
         var replicant = request.Kind == OperationKind.Create ? null : _store.ReplicantOf(slot);
         return new(parts, slot, new ExecutionJob(_store.Id, request, new(request, 0, _site, _store.Sites), replicant, true, mayBeExecuted)
         {
             IsVerifiedByRead = isVerifiedByRead,
-            MayUseSiteCredential = InstanceClient.IsSiteOperation(request),
+            MayUseSiteCredential = request.IsSiteOperation,
             IsForgotten = mayBeExecuted && !_store.Read(() => _store.HasHeardAll),
             BodyHolders = _store.Remaining,
         });

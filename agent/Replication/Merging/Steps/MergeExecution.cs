@@ -30,7 +30,7 @@ internal sealed class MergeExecution(StepParts parts, RecordSlot slot, Execution
 
     public Task<ExecutionJob> NextAttemptAsync() => Task.FromResult(job);
 
-    public Task<bool> IsBlockedByPredecessorAsync(Operation operation, BufferedResponse refusal) =>
+    public Task<bool> IsBlockedByPredecessorAsync(DecodedOperation operation, BufferedResponse refusal) =>
         Task.FromResult(IsBlocked?.Invoke(refusal) == true);
 
     public bool IsBehindNestedOperation() => false;
@@ -40,7 +40,7 @@ internal sealed class MergeExecution(StepParts parts, RecordSlot slot, Execution
     public Task<IReadOnlyList<Operation>> ReadSuccessorsAsync() => Task.FromResult(parts.Store.Read<IReadOnlyList<Operation>>(() =>
     [
         .. slot.Record.Chains.SelectMany(static chain => chain.TakeLast(Bounds.MergeReplacedKept).Reverse())
-            .Select(static change => change.Request).OfType<Operation>(),
+            .Select(static change => change.Request).OfType<DecodedOperation>(),
     ]));
 
     public void OnRetry()

@@ -58,7 +58,9 @@ internal sealed class Prerequisites(StepParts parts)
     /// <summary>The container, the resource that is referred to, or what keeps its order with a deletion.</summary>
     public RecordSlot? Before(RecordSlot slot, Change change)
     {
-        if (change.Request is not { } request) return null;
+        if (change.Request is null) return null;
+
+        var request = parts.Context.Decode(change.Request);
 
         // A change that is tried again has lost its place, and may hold up an earlier one of its slot.
         if (!slot.Record.ProgressOf(parts.Site).Passed.Covers(change.Dot)
@@ -69,7 +71,7 @@ internal sealed class Prerequisites(StepParts parts)
 
         if (_working.Count == 1 && _working[slot.Key.MetaId].Count == 1) return null;
 
-        var own = DependenciesOf(request);
+        var own = new OperationDependencies(request);
         var named = own.NamedIds.SelectMany(id => _working.GetValueOrDefault(id) ?? []);
         return named.FirstOrDefault(IsNeeded) ?? PreviousCreate(slot, change)
             ?? Below().FirstOrDefault(other => !other.IsStalled && IsContent(other));
@@ -88,9 +90,9 @@ internal sealed class Prerequisites(StepParts parts)
     /// <param name="key">The slot of the request.</param>
     /// <param name="request">The request.</param>
     /// <param name="isEarlier">Whether a change precedes the request.</param>
-    public (RecordSlot Slot, OperationView Change)? AcrossDeletion(ReplicantKey key, Operation request, Func<Dot, bool> isEarlier)
+    public (RecordSlot Slot, OperationView Change)? AcrossDeletion(ReplicantKey key, DecodedOperation request, Func<Dot, bool> isEarlier)
     {
-        var (order, seen) = (new DeletionOrder(parts.Context.ProfileOf(key), request), 0);
+        var (order, seen) = (new DeletionOrder(request), 0);
         foreach (var other in request.Kind == OperationKind.Delete ? _unfinished : _deleting)
         {
             if (other.Key == key || other.Key.Service != key.Service) continue;
@@ -149,5 +151,5 @@ internal sealed class Prerequisites(StepParts parts)
             ? first
             : null;
 
-    private OperationDependencies DependenciesOf(Operation request) => new(parts.Context.ProfileOf(request.Replicant), request);
+    private OperationDependencies DependenciesOf(Operation request) => new(parts.Context.Decode(request));
 }

@@ -56,7 +56,7 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
         try
         {
             outcome = attempt.Replica is not null || !attempt.Retry.MayBeExecuted ? null : await parts.Shared.Executor.FindOutcomeAsync(
-                attempt.ExecutionOf(change.Request!, static job => job with { Replicant = null }));
+                attempt.ExecutionOf(attempt.Request!, static job => job with { Replicant = null }));
         }
         catch (IOException e) when (attempt.Age.TotalMilliseconds > 2 * Bounds.FollowRefusedMs)
         {
@@ -72,7 +72,7 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
         {
             if (outcome is { Kind: OutcomeKind.Done }) Tie(edit, change, outcome.Result.LocalId, outcome.Result.Identity);
             if (outcome is { Kind: OutcomeKind.InDoubt })
-                edit.Add(StepParts.ActionNote(change.Request!, change.Author, $"it was deleted, and may have left a resource at {_site}"));
+                edit.Add(StepParts.ActionNote(attempt.Request!, change.Author, $"it was deleted, and may have left a resource at {_site}"));
         });
     }
 
@@ -122,7 +122,7 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
         }
 
         if (tied is not null) return attempt.Pass(edit => Tie(edit, change, tied, made.Identities.GetValueOrDefault(_site, "")));
-        if (change.Request is not { } request) return attempt.Skip(ServiceResult.NoReplica, $"{_site} has got no copy of it");
+        if (attempt.Request is not { } request) return attempt.Skip(ServiceResult.NoReplica, $"{_site} has got no copy of it");
 
         // By a clock that is ahead of this site's, the replica would seem older than its create, and a lookup would not take it.
         var author = change.Author with { AtUnixMs = Math.Min(change.Author.AtUnixMs, parts.Instance.Operations.NowUnixMs) };
@@ -158,7 +158,7 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
 
     private async Task<bool> ActAsync(ChangeAttempt attempt)
     {
-        var (change, request) = (attempt.Change, attempt.Change.Request!);
+        var (change, request) = (attempt.Change, attempt.Request!);
         if ((!change.Creates.IsEmpty && !attempt.IsOfReplica) || attempt.MayRevive)
             return attempt.Skip(0, "it was deleted before this could be carried out");
         if (request.IsRepair() && request.RepairsAt(_site) && attempt.IsConcurrent)
@@ -195,10 +195,10 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
         // The replica also stands for a create that the deletion did not know.
         if (_store.Read(() => slot.Record.LiveReplicaOf(_site)) is not null && !attempt.Replica!.Replicant.IsTerminating)
             return await values.RebaseAsync(attempt, isNeeded: true);
-        if (change.Request is not { } request) return attempt.Pass(static edit => edit.Replica = null);
+        if (attempt.Request is not { } request) return attempt.Pass(static edit => edit.Replica = null);
 
         using var contents = await parts.HoldContentsAsync(request);
-        using (attempt.AllowFallback(request)) await deletions.KeepUnseenAsync(slot, change);
+        await deletions.KeepUnseenAsync(slot, change, attempt.AllowFallback(parts.Documents.Admit(request, slot.Key)));
         var outcome = await attempt.SendAsync(request);
         if (outcome is { Kind: OutcomeKind.Done }) await deletions.EndOtherGroupsAsync(slot, request);
         return attempt.End(outcome, edit => deletions.Drop(edit, request, outcome!.IsTerminating));

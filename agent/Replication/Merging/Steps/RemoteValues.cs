@@ -22,7 +22,7 @@ internal sealed class RemoteValues(StepParts parts)
 
     public async Task<bool> WriteAsync(ChangeAttempt attempt)
     {
-        var (slot, change, retry, request) = (attempt.Slot, attempt.Change, attempt.Retry, attempt.Change.Request!);
+        var (slot, change, retry, request) = (attempt.Slot, attempt.Change, attempt.Retry, attempt.Request!);
 
         // As at its own site, a change of a replica that is being deleted runs once: it may be the one that lets the deletion end.
         if (attempt is { IsTerminating: true, IsOfReplica: true, MayRevive: false, Retry.MayBeExecuted: false }
@@ -92,7 +92,9 @@ internal sealed class RemoteValues(StepParts parts)
         if (!isNeeded || isToCome) return attempt.Pass(edit => Merged(attempt, edit));
 
         await _store.SyncAsync();
-        var request = latest!.Request ?? change.Request ?? parts.Documents.AsOperator(attempt.Replicant!);
+        var request = latest!.Request is { } create
+            ? parts.Context.Decode(create)
+            : attempt.Request ?? parts.Documents.AsOperator(attempt.Replicant!);
         if (latest.Values.FirstOrDefault(static value => value.IsOpaque) is { } data)
         {
             var isShown = _store.Read(() => new MergedDocument(slot.Record).Shows(latest, data));

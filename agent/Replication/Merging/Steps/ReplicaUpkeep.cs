@@ -1,6 +1,7 @@
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;
+using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Proto.Operations;
@@ -121,7 +122,7 @@ internal sealed class ReplicaUpkeep(StepParts parts)
             edit.Make(parts.OwnChange(ChangeKind.Deletion, null) with { Creates = [.. creates.Select(static one => one.Dot)] });
     });
 
-    private Operation? UserOf(RecordSlot slot) =>
+    private DecodedOperation? UserOf(RecordSlot slot) =>
         _store.Read(() => NewestIn(slot.Record)) is { } request ? parts.Documents.Admit(request, slot.Key) : null;
 
     private static Operation? NewestIn(MergeRecord record) => record.Chains.Select(static chain => chain[^1])

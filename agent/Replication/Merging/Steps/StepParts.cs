@@ -42,10 +42,10 @@ internal sealed record StepParts(ProtocolParts Shared, RecordStore Store, Replic
     };
 
     /// <summary>Keeps changes off what a request deletes with a container: it would destroy them unrecorded. Null for others.</summary>
-    public async Task<Permit?> HoldContentsAsync(Operation request)
+    public async Task<Permit?> HoldContentsAsync(DecodedOperation request)
     {
-        if (request.Kind != OperationKind.Delete || Context.ResourceOf(request) is not { Contains.Length: > 0 }) return null;
-        var container = new OperationDependencies(Context.ProfileOf(request.Replicant), request);
+        if (request.Kind != OperationKind.Delete || request.ResourceProfile is not { Contains.Length: > 0 }) return null;
+        var container = new OperationDependencies(request);
         return await Store.HoldAsync(key => key != request.Replicant && container.Holds(key));
     }
 
@@ -75,7 +75,7 @@ internal sealed record StepParts(ProtocolParts Shared, RecordStore Store, Replic
     }
 
     /// <summary>A conflict that keeps a request.</summary>
-    public static ConflictNote ActionNote(Operation request, Author author, string reason)
+    public static ConflictNote ActionNote(DecodedOperation request, Author author, string reason)
     {
         var body = request.Body.Length <= Bounds.ResponseExcerptSizeMax && request.IsJson()
             ? Encoding.UTF8.GetString(request.Body.Span)

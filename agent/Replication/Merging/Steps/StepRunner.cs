@@ -7,7 +7,6 @@ using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
 using Cheops.Proto;
-using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Merging.Steps;
 
@@ -46,7 +45,7 @@ internal sealed class StepRunner(StepParts parts, LocalChanges local, RemoteChan
 
     /// <summary>Lets a client's deletion wait for the changes that have arrived. The other sites will carry those out before it.</summary>
     /// <returns>The client's refusal; null when the deletion may be made.</returns>
-    public async Task<ExecutionOutcome?> PassDeletionAsync(Operation deletion, CancellationToken cancellation)
+    public async Task<ExecutionOutcome?> PassDeletionAsync(DecodedOperation deletion, CancellationToken cancellation)
     {
         var arrived = _store.Read(() => _store.Seen);
         using var patience = parts.Context.DeadlineIn(Timeouts.MergeDeletionMs, cancellation);

@@ -9,7 +9,10 @@ namespace Cheops.Agent.Replication.Merging.Storage;
 /// <param name="Request">The request.</param>
 /// <param name="Before">The replica as it was read before; null when that is no document.</param>
 /// <param name="Status">The status by which the service has accepted it; 0 while that is not known.</param>
-internal sealed record Intent(Operation Request, JsonNode? Before, int Status = 0);
+internal sealed record Intent(Operation Request, JsonNode? Before, int Status = 0)
+{
+    public Operation Request { get; } = Request.AsRecorded();
+}
 
 /// <summary>A record with all that concerns this site alone. The group's lock guards it.</summary>
 internal sealed class RecordSlot

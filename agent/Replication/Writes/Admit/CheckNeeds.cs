@@ -104,7 +104,7 @@ internal sealed class CheckNeeds(
     }
 
     // Empty when the service has no dry run or refuses the request. A failure would make 'deep' copy nothing, so it ends the request.
-    private async Task<ReadOnlyMemory<byte>> DryRunAsync(Operation operation, bool isDeep)
+    private async Task<ReadOnlyMemory<byte>> DryRunAsync(DecodedOperation operation, bool isDeep)
     {
         var response = await dryRuns.RunAsync(operation, asSent: true, isDeep ? Bounds.SlowProbeTimeMaxMs : Timeouts.PreflightMs);
         if (isDeep && (response is null ? await dryRuns.IsOfferedAsync(operation) : ServiceStatus.IsBusy(response.Status)))

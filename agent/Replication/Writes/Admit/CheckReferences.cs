@@ -22,7 +22,7 @@ internal sealed class CheckReferences(
     {
         var sites = write.Group.Sites;
         if (sites.Length == 1) return null;
-        Operation? recorded;
+        DecodedOperation? recorded;
         try
         {
             recorded = await references.RecordAsync(write.Operation, write.Lease, write.Replicant is null, IsShared, write.Cancellation);

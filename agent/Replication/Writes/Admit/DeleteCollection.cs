@@ -106,7 +106,7 @@ internal sealed class DeleteCollection(
     private async Task<OperationView?> FindOvertakenAsync(WriteContext write, ISiteGroup group)
     {
         var deleted = write.Members.Select(static member => member.Record!.Key).ToHashSet();
-        var orders = deleted.Select(key => new DeletionOrder(write.Request.Profile, write.Operation with { Replicant = key })).ToList();
+        var orders = deleted.Select(key => new DeletionOrder(write.Operation with { Replicant = key })).ToList();
         using var patience = context.GroupDeadlineIn(group.Merges ? Timeouts.MergeDeletionMs : Bounds.DeletionWaitMaxMs, context.Closing);
         foreach (var open in group.Open(IsLeft).Where(one => deleted.Contains(one.Key) || orders.Exists(order => order.Follows(one, null))))
         {
@@ -131,7 +131,7 @@ internal sealed class DeleteCollection(
     }
 
     // Null when the read shows neither.
-    private async Task<bool?> IsGoneAsync(Operation operation, ReplicantRecord record)
+    private async Task<bool?> IsGoneAsync(DecodedOperation operation, ReplicantRecord record)
     {
         if (!record.LocalIds.TryGetValue(context.Site, out var localId)) return true;
         var query = new ContentQuery(operation with { Replicant = record.Key }, localId, ReadOptions.ForAgent);

@@ -32,7 +32,7 @@ internal sealed class NoOpWriteFilter(
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
         var (site, operation, key, record) = (context.Site, write.Operation, write.Operation.Replicant, write.Replicant!);
-        if (!record.LocalIds.TryGetValue(site, out var localId) || !operation.BodyHash.IsEmpty || !context.IsMerged(operation)) return null;
+        if (!record.LocalIds.TryGetValue(site, out var localId) || !operation.BodyHash.IsEmpty || !operation.IsMerged) return null;
         var (changes, fingerprint) = (recent.Of(key), recent.FingerprintOf(operation));
         if (!changes.Any(change => change.Fingerprint == fingerprint)) return null;
 
@@ -67,16 +67,16 @@ internal sealed class NoOpWriteFilter(
 
     private bool HasDryRuns(ReplicantKey key) => context.ProfileOf(key).Trial is not null;
 
-    private async Task<ReadOnlyMemory<byte>?> ReadAsync(Operation operation, string path) =>
+    private async Task<ReadOnlyMemory<byte>?> ReadAsync(DecodedOperation operation, string path) =>
         (await instance.Reader.GetAsync(operation, path, ReadOptions.None, context.Closing)).Response is { Status: 200 } item
             ? item.Body
             : Absent.Bytes;
 
     // Without a dry run, the replica must have everything that the write says. A PUT may also remove what later changes have added.
-    private async Task<bool> ChangesNothingHereAsync(Operation operation, ReadOnlyMemory<byte> replica, bool isLastChange) =>
+    private async Task<bool> ChangesNothingHereAsync(DecodedOperation operation, ReadOnlyMemory<byte> replica, bool isLastChange) =>
         HasDryRuns(operation.Replicant)
             ? await dryRuns.RunAsync(operation, asSent: true) is { Status: 200 } result && AreEqual(null, replica, result.Body)
-            : (isLastChange || operation.Method != "PUT") && context.Covers(operation, replica, requests.Desired(operation)) == true;
+            : (isLastChange || operation.Method != "PUT") && operation.IsCoveredBy(replica, requests.Desired(operation)) == true;
 
     private static bool AreEqual(ResourceProfile? resource, ReadOnlyMemory<byte> first, ReadOnlyMemory<byte> second) =>
         ResourceDiff.Differences(resource, first, second, isWhole: true) is { IsEmpty: true };

@@ -95,7 +95,7 @@ internal sealed class OperationCapture(ReplicationContext context, SealedCredent
         if (!body.IsEmpty && method == "POST" && isJson) body = GeneratedPasswords.Put(shape.Resource, body, instance.Operations.Random);
 
         var target = instance.Translation.Translate(sentTarget, request.Profile, request.Service, Direction.ToMeta);
-        var operation = new Operation
+        var operation = context.Decode(new Operation
         {
             Id = id,
             Kind = shape.Kind!.Value,
@@ -116,7 +116,7 @@ internal sealed class OperationCapture(ReplicationContext context, SealedCredent
             UserGroups = request.User?.Groups ?? [],
             Credentials = sealedCredentials,
             AtUnixMs = instance.Operations.NowUnixMs,
-        };
+        });
         if (request.Workflow?.Scope is { } scope && OtherBindings.MayMatter(scope, request.Service))
             operation = operation.Within(scope.ToString());
         if (operation.ExceededLimit() is { } limit) return ReplicationProblems.NotReplicable($"{method} {shape.Collection}: {limit}");
@@ -125,7 +125,7 @@ internal sealed class OperationCapture(ReplicationContext context, SealedCredent
     }
 
     /// <summary>Gives a write's operation a new id, and credentials for other sites than it was captured for.</summary>
-    public async Task<Operation> ReissueAsync(WriteContext write, ImmutableArray<string> sites)
+    public async Task<DecodedOperation> ReissueAsync(WriteContext write, ImmutableArray<string> sites)
     {
         var id = instance.Operations.NewId();
         return write.Operation = write.Operation with { Id = id, Credentials = await SealAsync(write, sites, id) };

@@ -12,7 +12,7 @@ internal sealed class RefuseRenaming : IWriteStep
     public ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
         var (operation, key, field) = (write.Operation, write.Operation.Replicant, write.Shape.Resource.RenamedBy!);
-        if (operation.Kind == OperationKind.Delete || write.Request.Profile.Paths.Match(write.Request.Exchange.Path).Action.Length > 0)
+        if (operation.Kind == OperationKind.Delete || write.Request.Match.Action.Length > 0)
             return default;
         if (JsonFields.Read(field, operation.Body.Span) is not { Length: > 0 } name || name == key.MetaId || name == "null") return default;
         return new(ReplicationProblems.NotReplicable(

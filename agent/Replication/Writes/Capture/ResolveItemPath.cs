@@ -36,7 +36,7 @@ internal sealed class ResolveItemPath(ReplicationContext context, LocalInstance 
         }
 
         var aboveItem = (isCreate ? ResourcePaths.AboveItem(MatchOf(write), values) : null) ?? key.Collection;
-        var (path, rest) = (operation.Target.Split('?')[0], operation.Target[operation.Target.Split('?')[0].Length..]);
+        var (path, rest) = (operation.Path, operation.Query);
         var slash = path.TrimEnd('/').LastIndexOf('/');
         write.Operation = operation with
         {
@@ -46,12 +46,12 @@ internal sealed class ResolveItemPath(ReplicationContext context, LocalInstance 
         return null;
     }
 
-    private static PathMatch MatchOf(WriteContext write) => write.Request.Profile.Paths.Match(write.Request.Exchange.Path);
+    private static PathMatch MatchOf(WriteContext write) => write.Request.Match;
 
     private Problem? UseMetaPath(WriteContext write, ReplicantRecord record)
     {
         var (operation, key) = (write.Operation, record.Key);
-        var path = operation.Target.Split('?')[0];
+        var path = operation.Path;
         var below = Encoding.ASCII.GetString(MatchOf(write).Action).TrimEnd('/') + (path.EndsWith('/') ? "/" : "");
         if (path.Length <= below.Length || !path.EndsWith(below, StringComparison.Ordinal)) return null;
         var item = path[..^below.Length];
@@ -82,7 +82,7 @@ internal sealed class ResolveItemPath(ReplicationContext context, LocalInstance 
         return record.LocalIds.Values.Select(record.Key.ItemPath).Distinct().ToArray() is [var only] ? only : null;
     }
 
-    private async Task<(string Value, WriteOutcome? Failure)> ValueOfAsync(Operation operation, string name, VariableSource source)
+    private async Task<(string Value, WriteOutcome? Failure)> ValueOfAsync(DecodedOperation operation, string name, VariableSource source)
     {
         var body = operation.Body;
         if (source.Read.Length > 0)

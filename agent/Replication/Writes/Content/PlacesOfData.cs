@@ -22,7 +22,7 @@ internal sealed class PlacesOfData(ReplicationContext context, LocalInstance ins
         var (operation, kind) = (write.Operation, write.Shape.Resource);
         var schemes = SchemesIn(operation.Body.Span);
         if (schemes.Count == 0) return null;
-        var action = Encoding.ASCII.GetString(write.Request.Profile.Paths.Match(write.Request.Exchange.Path).Action).TrimEnd('/');
+        var action = Encoding.ASCII.GetString(write.Request.Match.Action).TrimEnd('/');
 
         // Each site's service fetches from the web itself.
         if (action.Length > 0)

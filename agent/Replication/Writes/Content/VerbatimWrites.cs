@@ -25,7 +25,7 @@ internal sealed class VerbatimWrites(VerbatimParts parts, IWriteStep openGroup, 
     {
         var (kind, key, method) = (write.Shape.Resource, write.Operation.Replicant, write.Operation.Method);
         var (isPut, isUploaded) = (method == "PUT", write.Request.Profile.UploadsOf(kind) is not null);
-        var isOfItem = write.Request.Profile.Paths.Match(write.Request.Exchange.Path).Kind == PathKind.Item;
+        var isOfItem = write.Request.Match.Kind == PathKind.Item;
         if (!isOfItem || (isPut ? isUploaded : method != "DELETE"))
         {
             var how = isUploaded ? "uploaded" : "put";

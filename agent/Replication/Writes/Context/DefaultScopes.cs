@@ -32,7 +32,7 @@ internal sealed class DefaultScopes(
     {
         if (request.Workflow is not null || scopesOf(request.Service).IsEmpty) return false;
         var head = request.Exchange.Request;
-        var match = request.Profile.Paths.Match(request.Exchange.Path);
+        var match = request.Match;
         return match.Resource is { Visibility: Visibility.Global, IsPart: false, IsOfParent: false, Instead: "", Upload: null }
             && OperationRules.MayCreate(
                 match, head.MethodBytes, head.TryGet(KnownField.ContentType, out var type) ? head.Value(type) : default);
@@ -91,7 +91,7 @@ internal sealed class DefaultScopes(
     // A variable of the path names the place, unless the request creates the place itself.
     private static (string[] Names, bool CreatesPlace) PlaceIn(in PlannedRequest request)
     {
-        var match = request.Profile.Paths.Match(request.Exchange.Path);
+        var match = request.Match;
         foreach (var resource in request.Profile.Resources.Values)
         {
             if (resource.Contains.Length > 0 && match.Variable(resource.Contains) is { IsEmpty: false } name)

@@ -32,11 +32,11 @@ internal sealed record RequestShape(ResourceProfile Resource, string Collection,
     {
         var head = request.Exchange.Request;
         var path = request.Exchange.ResourcePath;
-        var match = request.Profile.Paths.Match(path);
+        var match = request.Exchange.ResourceMatchIn(request.Profile);
         var contentType = head.TryGet(KnownField.ContentType, out var type) ? head.Value(type) : default;
         var rule = OperationRules.Of(match, head.MethodBytes, contentType, out var refusal);
         if (request.Exchange.About is not null && rule is not null
-            && request.Profile.Paths.Match(request.Exchange.Path).Resource!.Instead is { Length: > 0 } instead)
+            && request.Match.Resource!.Instead is { Length: > 0 } instead)
         {
             return NotReplicable(head, Encoding.ASCII.GetString(request.Exchange.Path), instead);
         }

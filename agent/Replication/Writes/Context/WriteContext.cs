@@ -43,7 +43,7 @@ internal sealed class WriteContext(PlannedRequest request, AllPlan plan, Operato
 {
     private readonly List<byte[]> _warnings = [];
     private WriteContext? _parent;
-    private Operation? _operation;
+    private DecodedOperation? _operation;
     private DeadlineScope? _deadline;
 
     public PlannedRequest Request => request;
@@ -93,7 +93,7 @@ internal sealed class WriteContext(PlannedRequest request, AllPlan plan, Operato
     public RequestShape Shape { get; set; } = null!;
 
     /// <summary>The operation as it is to be proposed, or was proposed last.</summary>
-    public Operation Operation
+    public DecodedOperation Operation
     {
         get => _operation!;
         set => (_operation, (_parent ?? this).LastOperationId) = (value, value.Id);
@@ -197,7 +197,7 @@ internal sealed class WriteContext(PlannedRequest request, AllPlan plan, Operato
         (Sites, Plan) = (moved.Sites, new AllPlan(Plan.Operator, [.. moved.Sites.Select(site => new SitePlan(site, site == self))], moved));
 
     /// <summary>A write of its own, with its own deadline, that deletes one replicant of this write's collection.</summary>
-    public WriteContext ForMember(Replicant member, OperatorPolicy byPolicy, Operation deletion) =>
+    public WriteContext ForMember(Replicant member, OperatorPolicy byPolicy, DecodedOperation deletion) =>
         new(request, new AllPlan(byPolicy.Operator, [], member), byPolicy, lease)
         {
             _parent = this,

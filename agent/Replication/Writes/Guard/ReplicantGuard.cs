@@ -54,7 +54,7 @@ internal sealed class ReplicantGuard(WriteParts parts) : IWriteGuard
         if (MayBeOtherPath(request, plan))
         {
             parts.Index.Store.Hints.Complete(parts.Index.Store);
-            if (request.Profile.Paths.Match(exchange.Path).Kind == PathKind.None && _unknown.WhyNotUndescribed(request) is { } undescribed)
+            if (request.Match.Kind == PathKind.None && _unknown.WhyNotUndescribed(request) is { } undescribed)
                 return (plan, undescribed);
             if (await _spellings.RespellAsync(request) && parts.Index.Find(request.Service, exchange.ResourcePath) is { } respelled)
             {
@@ -68,7 +68,7 @@ internal sealed class ReplicantGuard(WriteParts parts) : IWriteGuard
         {
             try
             {
-                var isGuess = request.Profile.Paths.Match(exchange.Path).Kind == PathKind.Convention;
+                var isGuess = request.Match.Kind == PathKind.Convention;
                 WarnOfBatch(request, isGuess ? await exchange.PeekBodyAsync(Bounds.BodyMemorySizeMax) : Absent.Bytes);
             }
             catch (IOException e)
@@ -120,7 +120,7 @@ internal sealed class ReplicantGuard(WriteParts parts) : IWriteGuard
     {
         if (parts.Index.FindParent(request.Service, request.Exchange.Path) is not { } parent) return null;
         if (parent.Sites.All(Composition.SitesOf(plan).Contains)) return AtSitesOf(parent);
-        WarnOfOthers(request, plan, request.Profile.Paths.Match(request.Exchange.Path).Resource!);
+        WarnOfOthers(request, plan, request.Match.Resource!);
         return null;
     }
 
@@ -149,7 +149,7 @@ internal sealed class ReplicantGuard(WriteParts parts) : IWriteGuard
     private void WarnOfBatch(in PlannedRequest request, ReadOnlyMemory<byte>? body)
     {
         var (service, collection) = (request.Service, Encoding.ASCII.GetString(CollectionOfBatch(request)));
-        var resource = request.Profile.Paths.Match(request.Exchange.Path).Resource!;
+        var resource = request.Match.Resource!;
         var mayChangeReplica = collection.Length == request.Exchange.Path.TrimEnd((byte)'/').Length
             ? PathCandidates.IdInRequest(resource, body.GetValueOrDefault().Span) is { } id && IsReplica(id)
             : body is { Length: <= Bounds.BodyMemorySizeMax } whole ? PathCandidates.ValuesIn(whole.Span).Any(IsReplica)

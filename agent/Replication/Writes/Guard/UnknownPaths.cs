@@ -99,7 +99,7 @@ internal sealed class UnknownPaths(WriteParts parts)
     }
 
     private static bool HasNameForId(in PlannedRequest request) =>
-        request.Profile.Paths.Match(request.Exchange.Path) is { Kind: PathKind.Item or PathKind.Action } match
+        request.Match is { Kind: PathKind.Item or PathKind.Action } match
         && match.Resource is { IdChosenBy: IdChooser.Service, IsVerbatim: false, Upload: null }
         && IdShape.Of(Encoding.ASCII.GetString(match.Id)) == IdKind.Name;
 

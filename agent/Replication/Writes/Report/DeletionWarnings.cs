@@ -21,7 +21,7 @@ internal sealed class DeletionWarnings(ReplicationContext context, ResourceIndex
         var sites = deletion.Sites.RemoveAll(site => !deletion.IsLeftAt(site) || context.Mesh.Sites.Named(site)?.State != SiteState.Up);
         if (sites.IsEmpty || write.Group.OpenCount > Bounds.NestedEarlierMax) return null;
 
-        var (order, awaited) = (new DeletionOrder(write.Request.Profile, write.Operation), new List<OperationView>());
+        var (order, awaited) = (new DeletionOrder(write.Operation), new List<OperationView>());
         foreach (var earlier in write.Group.Open(open => open.Position < deletion.Position && sites.Any(site => HoldsUp(open, site))))
         {
             if (order.Follows(earlier, await ReadAsync(write.Group, earlier))) awaited.Add(earlier);
@@ -56,7 +56,7 @@ internal sealed class DeletionWarnings(ReplicationContext context, ResourceIndex
     }
 
     // Only a user who may read a resource is told its name.
-    private async Task<string> NameAsync(Operation deletion, OperationView earlier)
+    private async Task<string> NameAsync(DecodedOperation deletion, OperationView earlier)
     {
         var (key, plain) = (earlier.Key, $"operation {earlier.Id}");
         var named = $"{ReplicaWarnings.NameOf(key)} ({plain})";

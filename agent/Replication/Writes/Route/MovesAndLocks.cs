@@ -33,7 +33,7 @@ internal sealed class MovesAndLocks(ResourceIndex index)
         // No site translates the header, so the path must be the same at all of them.
         var destination = DestinationOf(head);
         var staysInside = replicant is not null && replicant.LocalIds.Values.All(id => id == replicant.Key.MetaId)
-            && request.Profile.Paths.Match(request.Exchange.Path).Kind == PathKind.Action
+            && request.Match.Kind == PathKind.Action
             && request.Profile.Paths.Match(destination).Kind == PathKind.Action
             && index.Find(service, destination)?.Record?.Key == replicant.Key;
         return staysInside ? null : Refusal(request, $"a replicant keeps its path, and what is at the new one would be none. {Instead}");

@@ -11,7 +11,7 @@ namespace Cheops.Agent.Replication.Writes.Route;
 internal sealed class OwnResources(ReplicationContext context, ReplicaReader reader, Reconciler reconciler)
 {
     /// <summary>Whether this site has a resource under an operation's name; null when its service does not say.</summary>
-    public async Task<bool?> ExistsAsync(Operation operation) =>
+    public async Task<bool?> ExistsAsync(DecodedOperation operation) =>
         (await reader.GetAsync(operation, operation.Replicant.ItemPath(), ReadOptions.Outline, context.Closing)).Response?.Status switch
         {
             200 => true,
@@ -22,7 +22,7 @@ internal sealed class OwnResources(ReplicationContext context, ReplicaReader rea
     /// <summary>Why this site, which has no replica, does not decide an operation. Null for a create of an equal replica.</summary>
     /// <param name="operation">The operation.</param>
     /// <param name="record">The replicant; null when none has the name any more.</param>
-    public async Task<Problem?> WhyNotDecidedAsync(Operation operation, ReplicantRecord? record)
+    public async Task<Problem?> WhyNotDecidedAsync(DecodedOperation operation, ReplicantRecord? record)
     {
         var (site, key) = (context.Site, operation.Replicant);
         var holders = record is null ? "" : string.Join(" or ", record.LocalIds.Keys);

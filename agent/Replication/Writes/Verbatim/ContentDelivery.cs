@@ -99,7 +99,7 @@ internal sealed class ContentDelivery(VerbatimParts parts, WriteContext write)
     }
 
     /// <summary>An operation of the write's client on another resource than the write's own.</summary>
-    public Operation NewOperation(ResourceProfile kind, ReplicantKey key) =>
+    public DecodedOperation NewOperation(ResourceProfile kind, ReplicantKey key) =>
         parts.Instance.Operations.Read(Principal.ClientOf(write.Request, write.Group.Sites, parts.Credentials), key, kind.Name) with
         {
             Operator = (byte)write.Plan.Operator,
@@ -107,7 +107,7 @@ internal sealed class ContentDelivery(VerbatimParts parts, WriteContext write)
 
     /// <summary>Has an operation decided.</summary>
     /// <returns>The outcome that ends the write; null when it is accepted.</returns>
-    public async Task<WriteOutcome?> SubmitAsync(Operation operation)
+    public async Task<WriteOutcome?> SubmitAsync(DecodedOperation operation)
     {
         if (operation.ExceededLimit() is { } limit) return ReplicationProblems.NotReplicable($"{operation.Target}: {limit}");
         using var deadline = _context.GroupDeadlineIn(Bounds.OperationWaitMaxMs);

@@ -1,3 +1,4 @@
+using Cheops.Agent.Hosting;
 using Cheops.Agent.Replication.Consensus.Groups;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Model;
@@ -187,7 +188,9 @@ public sealed class DamageTests : MergingSites
         Assert.Contains(Incidents, one => one.Contains("the table of replicants refuses it", StringComparison.Ordinal));
     }
 
-    private Operation CreateIn(string collection) => new()
+    private DecodedOperation CreateIn(string collection) => new(RecordedCreateIn(collection), ProfileLoader.Combine([], out _));
+
+    private Operation RecordedCreateIn(string collection) => new()
     {
         Id = new(7),
         Kind = OperationKind.Create,

@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Replication.Documents;
+using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Tests.Unit.Replication.Merging;
@@ -29,7 +30,8 @@ public sealed class MergeFittingTests
             Headers = Encoding.ASCII.GetBytes($"Content-Type: {Apply}\r\n"),
             Body = """{"data":{"a":"2","b":"1"}}"""u8.ToArray(),
         };
-        _form = new(profile, DocumentShape.Of(profile.Paths.Match(Encoding.ASCII.GetBytes(Collection)).Resource!), request, request.Body);
+        var decoded = new DecodedOperation(request, ProfileLoader.Combine([BuiltInProfiles.Find("kubernetes")!], out _));
+        _form = new(profile, DocumentShape.Of(profile.Paths.Match(Encoding.ASCII.GetBytes(Collection)).Resource!), decoded, request.Body);
     }
 
     [Fact]

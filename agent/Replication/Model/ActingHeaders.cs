@@ -1,6 +1,4 @@
-using Cheops.Agent.Replication.Model;
-
-namespace Cheops.Agent.Replication.Instance.Credentials;
+namespace Cheops.Agent.Replication.Model;
 
 /// <summary>
 /// Tells by their names the headers with which a client acts as another user or within a tenant, such as <c>Impersonate-User</c> and

@@ -3,7 +3,7 @@ using Cheops.Proto;
 using Cheops.Proto.Http;
 using Cheops.Store.Bodies;
 
-namespace Cheops.Agent.Replication.Bodies;
+namespace Cheops.Agent.Replication.Model;
 
 /// <summary>Holds the large responses to one client's write on disk, until the client has its response.</summary>
 /// <remarks>The execution of an operation may outlast the client's wait. So a spool is its writer's until it is whole.</remarks>

@@ -1,0 +1,23 @@
+namespace Cheops.Agent.Profiles;
+
+/// <summary>What few kinds of resource have. Code that looks for one of these matches no path of a service whose kinds lack it.</summary>
+[Flags]
+internal enum PathFeatures
+{
+    None = 0,
+
+    /// <summary>A kind takes every path that no template fits (<see cref="PathKind.Convention"/>).</summary>
+    Convention = 1,
+
+    /// <inheritdoc cref="ResourceProfile.HasSeveralPaths"/>
+    SeveralPaths = 2,
+
+    /// <summary>A template ends in a slash.</summary>
+    TrailingSlash = 4,
+
+    /// <inheritdoc cref="ResourceProfile.ReadAt"/>
+    ReadAt = 8,
+
+    /// <inheritdoc cref="ResourceProfile.RecordedAs"/>
+    RecordedAs = 16,
+}
