@@ -1,7 +1,6 @@
 using Cheops.Agent.Calls;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
-using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Reads;
 using Cheops.Agent.Replication.Writes;
 using Cheops.Agent.Replication.Writes.Context;
@@ -36,13 +35,11 @@ internal sealed class ReplicatedRequests(WriteParts parts, WritePipeline pipelin
             && parts.Index.FindAbove(request.Service, request.Exchange.Path) is { } above && above.Sites.SequenceEqual(sites)
             && parts.Policies.Of(above.Operator).Protocol != parts.Policies.Of(all.Operator).Protocol)
         {
-            if (all.Operator != ReplicationOperator.Strong) all = all with { Operator = above.Operator };
-            else warning = "with '&&', this keeps no order with the changes of the replicant of '&~' above it. If it is an action on "
-                + "that, the replicas may differ now: check them, and send actions with '&~'";
+            warning = parts.Policies.Of(all.Operator).WarningBelowOtherProtocol;
+            if (warning is null) all = all with { Operator = above.Operator };
         }
 
-        var policy = parts.Policies.Of(all.Operator);
-        var write = new WriteContext(request, all, policy, new BlobLease(parts.Blobs)) { Sites = sites };
+        var write = pipeline.NewWrite(request, all, sites, request.Mode == ScopeMode.Only ? SiteSource.Only : SiteSource.Plan);
         if (warning is not null) write.Warn(warning);
         await pipeline.HandleAsync(write);
     }

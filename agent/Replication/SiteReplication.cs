@@ -23,7 +23,6 @@ using Cheops.Agent.Replication.Shares;
 using Cheops.Agent.Replication.Status;
 using Cheops.Agent.Replication.Strong;
 using Cheops.Agent.Replication.Writes;
-using Cheops.Agent.Replication.Writes.Admit;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Replication.Writes.Guard;
 using Cheops.Agent.Replication.Writes.Place;
@@ -46,7 +45,6 @@ internal sealed class SiteReplication : IAsyncDisposable
     private readonly RemoteReplicantLocator _locator;
     private readonly CurrentReplicas _current;
     private readonly WriteParts _writes;
-    private readonly CheckNeeds _needs;
     private readonly LoanBook _lent;
     private readonly Housekeeping _housekeeping;
     private readonly ReportCollector? _reports;
@@ -127,42 +125,15 @@ internal sealed class SiteReplication : IAsyncDisposable
         var retrier = new FailedReplicaRetrier(context, groups, Index, changes, reconciler, instance.Origins);
         var findings = new DriftFindings(context, groups, Index, checks);
 
-        // Operators, writes and reads.
+        // Operators and reads.
         var divider = new ShareDivider(context, groups, instance.Operations);
         var reporter = new LocalShareReporter(context, groups, Index, instance, divider);
-        var credentials = instance.Credentials;
-        _current = new CurrentReplicas(context, groups, Protocol, Index, Ids);
-        var only = new OnlyWrites(differences, differenceCalls, versions);
-        _writes = new WriteParts
-        {
-            Context = context,
-            Groups = groups,
-            Index = Index,
-            Instance = instance,
-            Credentials = credentials,
-            Requests = requests,
-            Sender = sender,
-            DryRuns = dryRuns,
-            Preflight = preflight,
-            Probe = probe,
-            Reconciler = reconciler,
-            Retrier = retrier,
-            Runs = waits.Watch,
-            Changes = changes,
-            Conflicts = conflicts,
-            SiteBound = new SiteBoundValues(context),
-            Deletions = new RecentDeletions(context, Index, instance),
-            Blobs = parts.Blobs,
-            Versions = versions,
-            RouteOnly = only.Route,
-            ChangeOnly = only,
-            SpareOwnFields = new CommonWrites(differences, dryRuns),
-            Policies = new OperatorPolicies(
-                new OperatorPolicy(ReplicationOperator.Eventual, Protocol) { MayBeOptimistic = true },
-                new StrongPolicy(context, Protocol, _current, instance.Reader),
-                new MergePolicy(context, Merging, parts.Tokens),
-                new DividedPolicy(context, Protocol, Index, dryRuns, reporter)),
-        };
+        _current = new CurrentReplicas(context, Protocol, Index, Ids);
+        var policies = new OperatorPolicies(
+            new OperatorPolicy(ReplicationOperator.Eventual, Protocol),
+            new StrongPolicy(context, Protocol, _current, instance.Reader),
+            new MergePolicy(context, Merging, parts.Tokens),
+            new DividedPolicy(context, Protocol, Index, dryRuns, reporter));
         (_lent, AtRisk) = (parts.Lent, new AtRisk(context, Index, parts.Loans));
         var loans = new LoanExchange(context, parts.Loans, parts.Lent);
         _locator = new RemoteReplicantLocator(context, groups, Index);
@@ -188,7 +159,6 @@ internal sealed class SiteReplication : IAsyncDisposable
         var needs = new NeedFinder(context, groups, Index, instance, probe, preflight, checks);
         var withdrawal = new NeedWithdrawal(context, groups, administration, Index, instance, needs);
         var carrier = new NeedCarrier(context, groups, instance, needs, siteCommands, withdrawal);
-        _needs = new CheckNeeds(context, instance, credentials, dryRuns, needs, carrier);
         Api = new ReplicationApi(
             parts.Site,
             () => Task.WhenAll(Protocol.Groups.Select(group => context.AwaitReportsAsync(group))),
@@ -207,10 +177,40 @@ internal sealed class SiteReplication : IAsyncDisposable
             new ConflictCommands(context, groups, Index, Merging),
             new GroupCommands(context, groups, administration, Status, Vitals, parts.RemoveFromMesh));
 
+        // Writes come last, because 'deep' brings needs along by the commands' means.
+        _writes = new WriteParts
+        {
+            Context = context,
+            Groups = groups,
+            Index = Index,
+            Instance = instance,
+            Credentials = instance.Credentials,
+            Requests = requests,
+            Sender = sender,
+            DryRuns = dryRuns,
+            Preflight = preflight,
+            Probe = probe,
+            Reconciler = reconciler,
+            Retrier = retrier,
+            Runs = waits.Watch,
+            Changes = changes,
+            Conflicts = conflicts,
+            SiteBound = new SiteBoundValues(context),
+            Deletions = new RecentDeletions(context, Index, instance),
+            NeedFinder = needs,
+            NeedCarrier = carrier,
+            Blobs = parts.Blobs,
+            Versions = versions,
+            RouteOnly = new OnlyRouting(context, groups, versions, policies),
+            ChangeOnly = new OnlyWrites(differences, differenceCalls),
+            SpareOwnFields = new CommonWrites(differences, dryRuns),
+            Policies = policies,
+        };
+
         _housekeeping = new Housekeeping(
             context,
             [Merging, Protocol],
-            credentials.RememberKeys,
+            instance.Credentials.RememberKeys,
             versions.Tick,
             silent.Tick,
             deletions.Tick,
@@ -228,7 +228,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             reporter.Tick);
     }
 
-    public IReplicationProtocol Protocol { get; }
+    public IOrderedProtocol Protocol { get; }
 
     /// <summary>The protocol of <c>&amp;~</c>. <see cref="Protocol"/> serves all other operators.</summary>
     public MergeProtocol Merging { get; }
@@ -326,7 +326,7 @@ internal sealed class SiteReplication : IAsyncDisposable
 
     private WritePipeline PipelineOver(ICollaboration oneSite, SiteClient siteClient, IBodyStore bodies) =>
         new(_writes, VerbatimOver(siteClient), new WriteResponder(_context, Ids, _writes.Sender, oneSite, GateOver(siteClient)),
-            _needs, bodies);
+            bodies);
 
     private VerbatimParts VerbatimOver(SiteClient siteClient) =>
         new(_context, _writes.Groups, Index, _writes.Instance, _writes.Credentials, _writes.Blobs, siteClient);

@@ -75,7 +75,7 @@ internal sealed class SiteReplicationParts
     public Action? NoteReported { get; init; }
 
     /// <summary>Makes the protocol that orders the operations.</summary>
-    public required Func<ProtocolParts, IReplicationProtocol> Protocol { get; init; }
+    public required Func<ProtocolParts, IOrderedProtocol> Protocol { get; init; }
 
     /// <summary>After how long a silence the other sites take over a site's shares; null for never.</summary>
     public TimeSpan? TakeOverAfter { get; init; }

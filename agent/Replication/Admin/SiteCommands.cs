@@ -431,12 +431,12 @@ internal sealed class SiteCommands(
         Operation? reader = null)
     {
         // Without the group, this site can still part from the others. It tells them when they allow each other again.
-        if (options == MoveOptions.None && IsShutOutOf(from, from.Merges ? record.Key.Service : null)
-            && (!to.Contains(_site) || (to.Length == 1 && (from.Merges || !await HasMajorityAsync(from)))))
+        var needsMajority = from.Traits.NeedsMajority;
+        if (options == MoveOptions.None && IsShutOutOf(from, needsMajority ? null : record.Key.Service)
+            && (!to.Contains(_site) || (to.Length == 1 && (!needsMajority || !await HasMajorityAsync(from)))))
         {
             index.Kept.Add(record);
-            if (from.Merges) from.Release(record.Key);
-            else index.Unverified.Add(new(record.Key, record.Group, record.Resource, "", Suspicion.Released));
+            if (!from.TryRelease(record.Key)) index.Unverified.Add(new(record.Key, record.Group, record.Resource, "", Suspicion.Released));
             index.DropReplica(record.Group, record.Key, _site, static _ => false);
             await groups.CheckpointAsync();
             var id = record.AddressAt(_site)?.Id ?? record.Key.MetaId;
@@ -444,7 +444,7 @@ internal sealed class SiteCommands(
         }
 
         // All sites of a handover take part in it, so the removed ones stay behind.
-        if (from.Merges) to = to.RemoveRange(from.Sites.RemoveRange(from.RemainingSites));
+        if (from.Traits.MovesByHandover) to = to.RemoveRange(from.Sites.RemoveRange(from.RemainingSites));
         try
         {
             await moves.MoveAsync(record, to, options, reader, cancellation);

@@ -12,7 +12,7 @@ namespace Cheops.Agent.Replication.Consensus;
 /// <remarks>Views are taken under the group's lock, and no state object leaves.</remarks>
 internal sealed class RaftGroup(
     string self, GroupRunner runner, MoveRpc moves, SiteReturns returns, FormerGroups former, Func<GroupRunner, RaftGroup> groupOf)
-    : ISiteGroup
+    : IOrderedGroup
 {
     /// <inheritdoc/>
     public GroupId Id { get; } = runner.Founding.Id;

@@ -12,7 +12,7 @@ using Cheops.Raft;
 namespace Cheops.Agent.Replication.Consensus;
 
 /// <summary>Orders the operations of each set of sites with a Raft group of those sites, and with a witness for a pair.</summary>
-internal sealed class RaftProtocol : IReplicationProtocol
+internal sealed class RaftProtocol : IOrderedProtocol
 {
     private readonly GroupRunnerParts _parts;
     private readonly Func<Func<GroupFounding, IGroupMachine>, ValueTask<IGroupHost>> _openHost;
@@ -72,10 +72,10 @@ internal sealed class RaftProtocol : IReplicationProtocol
     private IEnumerable<GroupRunner> LedHere => Runners.Where(runner => (runner.Group!.Status.Leader ?? _parts.Site) == _parts.Site);
 
     /// <inheritdoc/>
-    public ISiteGroup? Find(GroupId id) => Runners.Find(id) is { } runner ? GroupOf(runner) : null;
+    public IOrderedGroup? Find(GroupId id) => Runners.Find(id) is { } runner ? GroupOf(runner) : null;
 
     /// <inheritdoc/>
-    public async Task<ISiteGroup> OpenAsync(ImmutableArray<string> sites, CancellationToken cancellation) =>
+    public async Task<IOrderedGroup> OpenAsync(ImmutableArray<string> sites, CancellationToken cancellation) =>
         GroupOf(await Runners.FoundAsync(sites, cancellation));
 
     /// <inheritdoc/>

@@ -22,7 +22,10 @@ internal sealed class CommonWrites(DifferenceParts parts, DryRuns dryRuns) : IWr
 {
     private readonly ReplicationContext _context = parts.Context;
 
-    /// <inheritdoc/>
+    public bool KeepsDocuments => true;
+
+    public bool AppliesTo(WriteContext write) => write.Replicant is not null && write.Operation.Kind == OperationKind.Update;
+
     public ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
         var (change, record) = (write.Operation, write.Replicant!);

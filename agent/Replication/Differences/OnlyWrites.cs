@@ -1,6 +1,4 @@
-using System.Text;
 using Cheops.Agent.Calls;
-using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Documents;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance.Credentials;
@@ -14,7 +12,6 @@ using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
-using Cheops.Proto.Problems;
 
 namespace Cheops.Agent.Replication.Differences;
 
@@ -22,48 +19,14 @@ namespace Cheops.Agent.Replication.Differences;
 /// Carries out a change with <c>only(Site)</c>. It is no operation of a group: that site reads its replica, stores what it has read,
 /// sends the request, and takes the difference for its own. After a crash, reading again finds the difference.
 /// </summary>
-internal sealed class OnlyWrites(DifferenceParts parts, DifferenceCalls calls, PeerVersions versions) : IWriteStep
+internal sealed class OnlyWrites(DifferenceParts parts, DifferenceCalls calls) : IWriteStep
 {
     private readonly ReplicationContext _context = parts.Context;
 
-    /// <summary>Refuses what no site can keep, and hands the write to its site. The body is still unread.</summary>
-    public WriteOutcome? Route(WriteContext write)
-    {
-        var (site, record) = (write.Sites[0], write.Replicant);
-        if (site != _context.Site && versions.Of(site) is > 0 and var version && !PeerFeatures.Includes(version, PeerFeature.OwnFields))
-            return Upgrade([site]);
-        var (shape, problem) = RequestShape.Of(write.Request, write.Plan.Replicant);
-        if (shape is { Kind: null } || (site != _context.Site && record is null)) return new WriteOutcome.Forward(site);
-        if (shape is null) return problem;
+    public bool KeepsDocuments => true;
 
-        var reason = record is null
-                ? shape.Kind == OperationKind.Create && shape.MetaId.Length == 0
-                    ? $"it creates nothing. Create the resource with all its sites as the scope, or with {site} to have it there alone"
-                    : $"this is no replicant at {site}. Replicate it first, or use the scope {site} for a resource of that site alone"
-            : shape.Kind == OperationKind.Delete
-                ? "it deletes nothing. Leave the scope out to delete it everywhere, or say "
-                    + record.Key.Advice("remove-site", site, "--delete-replica")
-            : record.Operator == Operation.Divided
-                ? $"{record.Key.MetaId} is divided between its sites. {record.Key.Advice("divide")} sets each site's share"
-            : record.Operator == Operation.Strong
-                ? $"{record.Key.MetaId} behaves as one copy (&&). {record.Key.Advice("mode", "&")} lets its replicas differ"
-            : !record.LocalIds.ContainsKey(site)
-                ? $"{site} has no replica of {record.Key.MetaId}. {record.Key.Advice("add-site", site)} gives it one"
-            : site != _context.Site && IsNamedByOwnNumber(write, record, site)
-                ? $"this number may name another resource at {site}. Name it by its meta-id, {record.Key.MetaId}"
-            : null;
-        if (reason is not null) return Refuse(site, reason);
-        if (parts.Groups.Find(record!.Group)?.MembersLacking(PeerFeature.OwnFields) is { } lacking
-            && Array.FindAll(lacking, record.LocalIds.ContainsKey) is [_, ..] old)
-        {
-            return Upgrade(old);
-        }
+    public bool AppliesTo(WriteContext write) => write.Source == SiteSource.Only;
 
-        write.Shape = shape;
-        return site == _context.Site ? null : new WriteOutcome.Forward(site);
-    }
-
-    /// <inheritdoc/>
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
         var (site, record) = (_context.Site, write.Replicant!);
@@ -163,15 +126,7 @@ internal sealed class OnlyWrites(DifferenceParts parts, DifferenceCalls calls, P
         return null;
     }
 
-    // The request is handed on as it came.
-    private bool IsNamedByOwnNumber(WriteContext write, ReplicantRecord record, string site) =>
-        record.LocalIds.TryGetValue(_context.Site, out var own) && own != record.LocalIds[site]
-        && !Encoding.ASCII.GetString(write.Request.Exchange.Path).Split('/').Contains(Uri.EscapeDataString(record.Key.MetaId));
-
-    private static Problem Upgrade(string[] sites) =>
-        ReplicationProblems.UpgradeFirst($"{string.Join(" and ", sites)} would not keep a site's own fields: upgrade it first");
-
-    private static WriteOutcome.Reject Refuse(string site, string reason, int status = 422) =>
+    public static WriteOutcome.Reject Refuse(string site, string reason, int status = 422) =>
         new(ReplicationProblems.NotReplicable($"only({site}) changes fields of an existing replica, and {reason}") with
         {
             Status = status,

@@ -114,7 +114,7 @@ internal sealed class HandoverDriver
         {
             // A second Stop would undo a site's calling off.
             open.IsBeginning = false;
-            if (handover.Source != handover.Target && _groups.Find(handover.Target) is { Merges: true } target)
+            if (handover.Source != handover.Target && _groups.Find(handover.Target) is { Traits.MovesByHandover: true } target)
                 await target.ReadmitAsync(_context.Closing);
             await AllTakeAsync(open, HandoverStep.Stop);
         }

@@ -42,6 +42,15 @@ internal sealed class MergeGroup : ISiteGroup
         Roster = new(parts.Context, Store, Peers, _mirror.Invalidate);
     }
 
+    public static GroupTraits MergingTraits { get; } = new()
+    {
+        NeedsMajority = false,
+        HasOneOrder = false,
+        RecordsIdleChanges = false,
+        MayRetryLate = true,
+        MovesByHandover = true,
+    };
+
     public RecordStore Store => _parts.Store;
 
     public ConflictBook Conflicts { get; }
@@ -67,7 +76,9 @@ internal sealed class MergeGroup : ISiteGroup
 
     public bool IsReady => true;
 
-    public bool Merges => true;
+    public GroupTraits Traits => MergingTraits;
+
+    public int DeletionWaitMs => Timeouts.MergeDeletionMs;
 
     public string? Coordinator => null;
 
@@ -214,7 +225,11 @@ internal sealed class MergeGroup : ISiteGroup
         return Store.SyncAsync();
     }
 
-    public void Release(ReplicantKey key) => Store.Edit(key, static edit => edit.Replica = null);
+    public bool TryRelease(ReplicantKey key)
+    {
+        Store.Edit(key, static edit => edit.Replica = null);
+        return true;
+    }
 
     public Task ConfirmAsync(ReplicantKey key, string identity, bool isContainer, CancellationToken cancellation)
     {

@@ -1,8 +1,13 @@
+using System.Collections.Immutable;
+using Cheops.Agent.Calls;
 using Cheops.Agent.Identity;
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Replication.Instance.Credentials;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Writes.Admit;
 using Cheops.Agent.Replication.Writes.Context;
-using Cheops.Proto;
-using Cheops.Proto.Operations;
+using Cheops.Agent.Replication.Writes.Report;
+using Cheops.Agent.Replication.Writes.Route;
 using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Replication.Merging;
@@ -11,38 +16,34 @@ namespace Cheops.Agent.Replication.Merging;
 internal sealed class MergePolicy(ReplicationContext context, MergeProtocol protocol, TokenUsers? tokens)
     : OperatorPolicy(ReplicationOperator.Mergeable, protocol)
 {
-    public override bool IsLocalFirst => true;
+    private readonly ControllerRouting _controllers = new(context.Site, protocol);
 
-    public override bool MayFilterNoOp(WriteContext write) => false;
+    public override int? ReplicaWaitMs => null;
 
-    public override WriteOutcome? Route(WriteContext write)
-    {
-        var request = write.Request;
-        if (request.Exchange.ResourceMatchIn(request.Profile).Resource is { IsVerbatim: true } or { Upload: not null })
-            return ReplicationProblems.NotReplicable("what is stored byte for byte needs one order at all sites: replicate it with '&'");
+    public override bool GuessesActions => true;
 
-        // What a site's controllers write stays at their site.
-        if (request.Workflow is not null || !request.Profile.IsOfSite(request.User?.Name) || write.Replicant is not { } record) return null;
+    public override IWriteStep? Rules { get; } = tokens is null ? null : new NameAuthor(context, tokens);
 
-        var isDeletion = RequestShape.Of(request, write.Plan.Replicant).Shape is { Kind: OperationKind.Delete };
-        return new WriteOutcome.Forward(context.Site)
-        {
-            Then = () =>
-            {
-                if (isDeletion && request.Exchange.Status < 300)
-                    ((MergeProtocol)Protocol).FindGroup(record.Group)?.Deletions.NoteDeleted(record);
-            },
-        };
-    }
+    public override WritePhases PhasesFrom(WritePhases common) => common
+        .Before<ForwardToMember>(new RefuseVerbatim())
+        .Before<ForwardToMember>(_controllers)
+        .Without<BlockedSiteRouting>()
+        .Without<LookUpNeeds>()
+        .Without<ChooseOptimism>()
+        .Without<AwaitNeedsOfItem>()
+        .Without<PreflightReferences>()
+        .Without<NoOpWriteFilter>()
+        .Without<PreflightCreate>()
+        .Without<AwaitNeedsOfOthers>()
+        .Without<AwaitReplicas>()
 
-    /// <summary>Finds the user's name, which a conflict is to show.</summary>
-    public override async ValueTask<WriteOutcome?> AdmitAsync(WriteContext write)
-    {
-        if (tokens is null || write.Operation.Credentials.IsEmpty) return null;
+        // Only a write that makes a replicant of an existing resource asks the other sites.
+        .Narrowing<AdoptExisting>(static write => write.Plan.Replicant is null);
 
-        using var deadline = context.DeadlineIn(Bounds.MergeAuthorWaitMaxMs);
-        var name = await tokens.FindNameAsync(write.Request.Profile.Rules.Identity, write.Request.Exchange.Request, deadline.Token);
-        if (name.Length > 0 && write.Operation.By(name) is var named && named.ExceededLimit() is null) write.Operation = named;
-        return null;
-    }
+    public override ValueTask WakeAsync(IMesh mesh, ImmutableArray<string> sites) => default;
+
+    /// <summary>Only a site whose key was never heard is woken.</summary>
+    public override ValueTask AwaitKeysAsync(
+        IMesh mesh, SealedCredentials credentials, PlannedRequest request, ImmutableArray<string> sites) =>
+        mesh.WakeAllAsync(sites.RemoveAll(credentials.HasKeyOf));
 }

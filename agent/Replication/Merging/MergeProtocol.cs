@@ -71,6 +71,8 @@ internal sealed class MergeProtocol : IReplicationProtocol
 
     public int ConflictCount => All.Sum(static group => group.Conflicts.All.Count);
 
+    public GroupTraits Traits => MergeGroup.MergingTraits;
+
     public bool Serves(byte replicationOperator) => replicationOperator == Operation.Mergeable;
 
     public ISiteGroup? Find(GroupId id) => FindGroup(id);

@@ -18,6 +18,9 @@ internal interface IReplicationProtocol : IAsyncDisposable
 
     IGroupAdministration Administration { get; }
 
+    /// <summary>The traits of each of its groups.</summary>
+    GroupTraits Traits => GroupTraits.Default;
+
     /// <summary>Whether its groups have the replicants of an operator.</summary>
     bool Serves(byte replicationOperator) => replicationOperator != Operation.Mergeable;
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Model;
@@ -53,8 +54,10 @@ internal interface ISiteGroup : IOperationBacklog
     /// <summary>False for a moment after the start, while the group can be read but takes no operations.</summary>
     bool IsReady { get; }
 
-    /// <summary>Whether changes merge. A retry then writes only what still wins, and so may come at any time.</summary>
-    bool Merges => false;
+    GroupTraits Traits => GroupTraits.Default;
+
+    /// <summary>How long a deletion outside the group waits for this site to execute the group's earlier changes.</summary>
+    int DeletionWaitMs => Bounds.DeletionWaitMaxMs;
 
     /// <summary>What each response about a replicant is to warn of.</summary>
     IEnumerable<string> WarningsOf(ReplicantKey key) => [];
@@ -102,12 +105,6 @@ internal interface ISiteGroup : IOperationBacklog
         return true;
     }
 
-    /// <summary>Gives a read its place after the decided operations on a replicant, and waits until those are done here.</summary>
-    Task<ReplicaHold> HoldAsync(ReplicantKey key, CancellationToken cancellation) => throw new NotSupportedException();
-
-    /// <summary>Why a site's replica may differ from what the operations so far have made; null when nothing says so.</summary>
-    string? WhyUnfit(ReplicantKey key, string site) => null;
-
     /// <summary>Whether the group's sites have executed what the groups that a replicant has come from have ordered on it.</summary>
     bool AreFormerGroupsDone(ReplicantKey key) => true;
 
@@ -124,8 +121,8 @@ internal interface ISiteGroup : IOperationBacklog
     /// <param name="cancellation">Ends the wait.</param>
     Task ReportLapseAsync(Operation read, ServiceResult found, CancellationToken cancellation);
 
-    /// <summary>Makes this site's replica its own resource. Only a group that <see cref="Merges"/> can record that alone.</summary>
-    void Release(ReplicantKey key) => throw new NotSupportedException();
+    /// <summary>Makes this site's replica its own resource. False where the group cannot record that without other sites.</summary>
+    bool TryRelease(ReplicantKey key) => false;
 
     /// <summary>Records how an operation goes on at a site where it has failed or is in doubt.</summary>
     Task ResolveAsync(OperationResolution resolution, CancellationToken cancellation);

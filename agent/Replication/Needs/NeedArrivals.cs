@@ -93,5 +93,5 @@ internal sealed class NeedArrivals
     // Repeating an older change would undo the later ones, or leave them out.
     private bool IsLatest(ISiteGroup group, OperationView failed) => _index.Find(group.Id, failed.Key) is { } record
         && record.LocalIds.ContainsKey(_context.Site) == (failed.Kind == OperationKind.Update)
-        && (group.Merges || (_recent.Of(failed.Key) is [.., var last] && last.Id == failed.Id));
+        && (group.Traits.MayRetryLate || (_recent.Of(failed.Key) is [.., var last] && last.Id == failed.Id));
 }

@@ -204,7 +204,7 @@ internal sealed class NeedCarrier(
 
         // A move runs without its user's credential, and the replica of a site in the group is a matter for a repair.
         if (found.Record is { } record && groups.Find(record.Group) is var group
-            && (plan.User.User.Length == 0 || group is not { Merges: false } || found.Lacking.Exists(group.Sites.Contains)))
+            && (plan.User.User.Length == 0 || group is not { Traits.MovesByHandover: false } || found.Lacking.Exists(group.Sites.Contains)))
         {
             return "it is a replicant already";
         }

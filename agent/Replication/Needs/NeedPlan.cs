@@ -27,6 +27,9 @@ internal sealed class NeedPlan(Principal user, ImmutableArray<string> sites)
     /// <summary>Whether an application is placed by <c>%</c>, so that only kinds come along which belong at each site.</summary>
     public bool IsPlacing { get; init; }
 
+    /// <summary>Whether the resource that was asked for is divided between the sites.</summary>
+    public bool IsForShares { get; init; }
+
     /// <summary>The resources that were asked for themselves. They come whatever their kind.</summary>
     public HashSet<ReplicantKey> Wanted { get; } = [];
 

@@ -46,7 +46,7 @@ internal sealed class FailedReplicaRetrier
 
         // A refusal does not show while it is retried, and its backoff must outlast that.
         var retried = Array.FindAll(_queue.Keys(), item =>
-            _groups.Find(item.Group) is { Merges: true } group && !group.BacklogOf(item.Key).IsSettled);
+            _groups.Find(item.Group) is { Traits.MayRetryLate: true } group && !group.BacklogOf(item.Key).IsSettled);
         _queue.Sync([.. refused, .. retried], Bounds.RepairPauseMinMs);
         _queue.Tick();
     }
@@ -72,7 +72,9 @@ internal sealed class FailedReplicaRetrier
         if (refused.IsEmpty || ResponsibleSite.ForRetry(_context.Mesh.Sites, record, refused[0].Origin) != _context.Site)
             return WorkResult.Retry;
 
-        var remedy = group.Merges ? RefusalRemedy.Retry : RepairPlanner.RemedyFor(refused, _recent.Of(item.Key).LastOrDefault()?.Id);
+        var remedy = group.Traits.MayRetryLate
+            ? RefusalRemedy.Retry
+            : RepairPlanner.RemedyFor(refused, _recent.Of(item.Key).LastOrDefault()?.Id);
         if (remedy == RefusalRemedy.Retry)
         {
             foreach (var site in group.Sites.Where(site => IsRetriableAt(refused[0], site)))

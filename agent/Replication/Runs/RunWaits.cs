@@ -108,7 +108,7 @@ internal sealed class RunWaits(ReplicationContext context, GroupRegistry groups,
             {
                 var group = groups.Find(awaited.Group);
                 var isCurrent = awaited.Group == ofOperation;
-                if (!isCurrent && group is { IsReady: true, Merges: false } && WhyNotStarted(group, awaited) is null)
+                if (!isCurrent && group is { IsReady: true, Traits.HasOneOrder: true } && WhyNotStarted(group, awaited) is null)
                 {
                     using var deadline = context.DeadlineIn(Timeouts.PreflightMs, context.Closing);
                     var barrier = group.BarrierAsync(deadline.Token);
@@ -120,7 +120,7 @@ internal sealed class RunWaits(ReplicationContext context, GroupRegistry groups,
                 run = _runs.Find(awaited.Key, awaited.Id);
 
                 // An ordered group shows that this site has left the create out. Of creates that merge, a replica stands for several.
-                if (run is null && isCurrent && !group!.Merges) continue;
+                if (run is null && isCurrent && group!.Traits.HasOneOrder) continue;
                 if (run is null && isCurrent && group!.BacklogOf(awaited.Key).OpenAt(_site) == 0
                     && index.Find(group.Id, awaited.Key) is { IsTerminating: false } record && record.LocalIds.ContainsKey(_site))
                 {
@@ -129,7 +129,7 @@ internal sealed class RunWaits(ReplicationContext context, GroupRegistry groups,
 
                 if (run is null)
                 {
-                    return Waiting(group is { Merges: true }
+                    return Waiting(group is { Traits.HasOneOrder: false }
                         ? "it has not reached this site. If it was deleted since, it never will: run it here by hand"
                         : "it has not reached this site yet");
                 }

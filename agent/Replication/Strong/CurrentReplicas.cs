@@ -12,8 +12,7 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Strong;
 
 /// <summary>Finds a replica that has every change which any client was told of: this site's after a barrier, or another site's.</summary>
-internal sealed class CurrentReplicas(
-    ReplicationContext context, GroupRegistry groups, IReplicationProtocol protocol, ResourceIndex index, IdTranslation translation)
+internal sealed class CurrentReplicas(ReplicationContext context, IOrderedProtocol protocol, ResourceIndex index, IdTranslation translation)
 {
     /// <summary>Passes the barrier of a replicant's group, and holds its replica. It follows moves among this site's groups.</summary>
     /// <param name="key">The replicant, which need not exist.</param>
@@ -47,10 +46,17 @@ internal sealed class CurrentReplicas(
         }
     }
 
+    /// <summary>Holds a replica at the place that its group has reached here, without a barrier; null for an unknown group.</summary>
+    public async Task<ReplicaHold?> HoldAsKnownAsync(GroupId group, ReplicantKey key, CancellationToken cancellation) =>
+        protocol.Find(group) is { } known ? await known.HoldAsync(key, cancellation) : null;
+
+    /// <summary>Whether this site's replica may differ from what the operations so far have made.</summary>
+    public bool IsUnfitHere(ReplicantRecord record) => protocol.Find(record.Group)?.WhyUnfit(record.Key, context.Site) is not null;
+
     /// <summary>The other sites that may have a current replica, nearest first.</summary>
     public List<string> Others(ReplicantKey key, ImmutableArray<string> sites)
     {
-        var (group, others) = (groups.Find(GroupId.Of(sites.AsSpan())), new List<string>());
+        var (group, others) = (protocol.Find(GroupId.Of(sites.AsSpan())), new List<string>());
         foreach (var site in context.Mesh.Sites.NearestFirst())
         {
             if (site is { IsSelf: false, State: SiteState.Up } && sites.Contains(site.Name) && group?.WhyUnfit(key, site.Name) is null)

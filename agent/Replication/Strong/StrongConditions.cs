@@ -108,7 +108,7 @@ internal sealed class StrongConditions(ReplicationContext context, CurrentReplic
     private async Task<string> VersionOfRevisionAsync(WriteContext write, DecodedOperation operation)
     {
         if (!operation.BodyHash.IsEmpty) return "";
-        using var hold = await write.Group.HoldAsync(operation.Replicant, write.Cancellation);
+        using var hold = await replicas.HoldAsKnownAsync(write.Group.Id, operation.Replicant, write.Cancellation);
         if (hold is not { WhyUnfit: null, Record: { } record } || !record.LocalIds.TryGetValue(context.Site, out var localId)) return "";
         var read = await reader.GetAsync(operation, record.Key.ItemPath(localId), ReadOptions.Outline, write.Cancellation);
         return read.Response is { Status: 200 } replica && hold.IsIntact && HasRevisionOf(operation, replica)

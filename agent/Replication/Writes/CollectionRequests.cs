@@ -3,7 +3,6 @@ using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Bodies;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
-using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Requests;
 using Cheops.Agent.Support;
@@ -54,14 +53,9 @@ internal sealed class CollectionRequests(
     {
         await Scheduling.Yield();
         var exchange = request.Exchange;
-        var resource = request.Match.Resource!;
         var isDeletion = exchange.Request.Method == HttpMethod.Delete;
         var members = isDeletion ? parts.Index.ListCollection(request.Service, exchange.Path) : [];
-        var shape = isDeletion
-            ? new RequestShape(resource, Encoding.ASCII.GetString(exchange.Path).TrimEnd('/'), "", OperationKind.Delete, IsIdempotent: true)
-            : RequestShape.Of(request, null).Shape;
-        var isDryRun = RequestMarks.AnyIn(resource, Encoding.ASCII.GetString(TargetParts.QueryOf(exchange.Target)));
-        if ((isDeletion && members.IsEmpty) || shape?.Kind is null || isDryRun)
+        if ((isDeletion && members.IsEmpty) || ShapeOf(request) is not { } shape)
         {
             await next.RunAsync(request with { Replicate = !members.IsEmpty }, plan);
             return;
@@ -80,16 +74,22 @@ internal sealed class CollectionRequests(
         // A collaboration above may spool the body already.
         var needsSpool = request.Kept is null && exchange.Request.Framing != BodyFraming.None;
         await using var spooled = needsSpool ? new ReplayableBody(exchange.Body, bodies) : null;
-        var (body, policy) = (request.Kept ?? spooled, parts.Policies.Of(Unplaced.Operator));
-        await pipeline.HandleAsync(new WriteContext(asUser with { Kept = body }, Unplaced, policy, new BlobLease(parts.Blobs))
-        {
-            Sites = [parts.Context.Site],
-            Source = isDeletion ? SiteSource.Collection : SiteSource.Unresolved,
-            Shape = shape,
-            Refusal = problem ?? placeProblem,
-            Members = members,
-            Original = request with { Kept = body },
-            DefaultPlan = name => place is null ? default : defaults.PlanFor(asUser, place, name),
-        });
+        var body = request.Kept ?? spooled;
+        var unplanned = new UnplannedWrite(request with { Kept = body }, problem ?? placeProblem, defaults, place);
+        var source = isDeletion ? SiteSource.Collection : SiteSource.Unresolved;
+        var write = pipeline.NewWrite(asUser with { Kept = body }, Unplaced, [parts.Context.Site], source, unplanned);
+        (write.Shape, write.Members) = (shape, members);
+        await pipeline.HandleAsync(write);
+    }
+
+    // Null for a request that is never replicated, such as a dry run.
+    private static RequestShape? ShapeOf(in PlannedRequest request)
+    {
+        var exchange = request.Exchange;
+        var resource = request.Match.Resource!;
+        if (RequestMarks.AnyIn(resource, Encoding.ASCII.GetString(TargetParts.QueryOf(exchange.Target)))) return null;
+        if (exchange.Request.Method == HttpMethod.Delete)
+            return new(resource, Encoding.ASCII.GetString(exchange.Path).TrimEnd('/'), "", OperationKind.Delete, IsIdempotent: true);
+        return RequestShape.Of(request, null).Shape is { Kind: not null } shape ? shape : null;
     }
 }

@@ -7,6 +7,7 @@ using Cheops.Agent.Replication.Instance.Credentials;
 using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Needs;
 using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Agent.Replication.Runs;
@@ -54,6 +55,10 @@ internal sealed record WriteParts
 
     public required SiteBoundValues SiteBound { get; init; }
 
+    public required NeedFinder NeedFinder { get; init; }
+
+    public required NeedCarrier NeedCarrier { get; init; }
+
     public required BlobStore Blobs { get; init; }
 
     public required PeerVersions Versions { get; init; }
@@ -61,7 +66,7 @@ internal sealed record WriteParts
     public required OperatorPolicies Policies { get; init; }
 
     /// <summary>Finds the site of a write with <c>only</c>, or refuses it.</summary>
-    public required Func<WriteContext, WriteOutcome?> RouteOnly { get; init; }
+    public required IWriteStep RouteOnly { get; init; }
 
     /// <summary>Changes this site's replica alone.</summary>
     public required IWriteStep ChangeOnly { get; init; }

@@ -1,6 +1,5 @@
 using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Bodies;
-using Cheops.Agent.Calls.Headers;
 using Cheops.Agent.Calls.Rewrites;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Planning;
@@ -36,11 +35,11 @@ internal sealed class WriteResponder(
             write.Lease.Complete();
 
             // The client's own request carries its workflow on, so it is preferred whenever its body can be sent again.
-            if (outcome is WriteOutcome.RunLocally local && write.Original is not { Kept: null or { NotKept: null } })
+            if (outcome is WriteOutcome.RunLocally local && write.Unplanned?.Original is not { Kept: null or { NotKept: null } })
             {
                 var reply = await sender.SendAsync(write.Operation, local.Replicant, write.Spools);
                 outcome = WriteOutcome.Of(reply, _site, write.Request.Service);
-                write.Hold?.Dispose();
+                write.ReleaseReplica();
             }
         }
         catch (Exception e) when (ProblemOf(e, write.LastOperationId, write.WaitMs) is { } problem)
@@ -64,7 +63,7 @@ internal sealed class WriteResponder(
                 forward.Then?.Invoke();
                 break;
             case WriteOutcome.RunLocally:
-                await oneSite.RunAsync(write.Original!.Value, new SitePlan(_site, IsLocal: true));
+                await oneSite.RunAsync(write.Unplanned!.Original, new SitePlan(_site, IsLocal: true));
                 break;
             case WriteOutcome.Reject reject:
                 await RejectAsync(write, reject.Problem);
@@ -85,7 +84,7 @@ internal sealed class WriteResponder(
     private ValueTask RejectAsync(WriteContext write, Problem problem)
     {
         if (write.MayBeExecuted) problem = problem with { RetrySafe = false };
-        if (write.EarlyResponse is null && (write.Result is null || !IsAdmitted(write.Progress)))
+        if (write.EarlyResponse is null && (!write.IsDecided || !IsAdmitted(write.Progress)))
         {
             if (write.Replicant is not null || write.Source is SiteSource.Owner or SiteSource.RecentDeletion or SiteSource.Collection)
                 return gate.RespondAsync(write.Request, problem);
@@ -110,7 +109,7 @@ internal sealed class WriteResponder(
             $"{site}={OperationView.NameOf(pending?.StepAt(site) == SiteStep.Pending ? SiteStep.Pending : SiteStep.Applied)}");
         exchange.ForAdmitted.Add("Cheops-Replicas"u8, string.Join("; ", states));
         if (pending is not null)
-            AddWarnings(exchange, ReplicaWarnings.Of(pending, context.Mesh.Sites, write.Group.BacklogOf(key).Queue, isOwn: false));
+            AddWarnings(exchange, ReplicaWarnings.OfSites(new(pending, write.Group.BacklogOf(key), context.Mesh.Sites) { IsOwn = false }));
         return RelayAsync(write, unchanged.Response, key);
     }
 
@@ -123,11 +122,13 @@ internal sealed class WriteResponder(
         exchange.ForAdmitted
             .Add("Cheops-Replicas"u8, shown.Describe())
             .Add("Cheops-Plan"u8, string.Join($" {ScopePrinter.PrintOperator(decided.Policy.Operator)} ", operation.Sites));
-        if (decided.RepairWarning is { } warning) AddWarnings(exchange, [WarningHeader.Unattributed(warning)]);
-        var backlog = submission.Group.BacklogOf(operation.Key);
-        AddWarnings(exchange, ReplicaWarnings.OfLapses(backlog));
-        AddWarnings(exchange, [.. submission.Group.WarningsOf(operation.Key).Select(WarningHeader.Unattributed)]);
-        AddWarnings(exchange, ReplicaWarnings.Of(shown, context.Mesh.Sites, backlog.Queue, isOwn: decided.Copy is null));
+        AddWarnings(exchange, ReplicaWarnings.Of(new(shown, submission.Group.BacklogOf(operation.Key), context.Mesh.Sites)
+        {
+            IsOwn = decided.Copy is null,
+            WasAwaited = decided.Policy.ReplicaWaitMs is not null,
+            RepairWarning = decided.RepairWarning,
+            GroupWarnings = submission.Group.WarningsOf(operation.Key),
+        }));
         if (IsAdmitted(operation)) exchange.Admit();
 
         if (operation is { Decision: Decision.NotExecuted, IsFinished: true } && ExpectedVersion.Of(write.Operation) is { } expected
@@ -168,7 +169,7 @@ internal sealed class WriteResponder(
         RetryAfter = default,
     };
 
-    private static void AddWarnings(Exchange exchange, IReadOnlyList<byte[]> warnings)
+    private static void AddWarnings(Exchange exchange, IEnumerable<byte[]> warnings)
     {
         foreach (var warning in warnings) exchange.ForAdmitted.Add("Warning"u8, warning);
     }

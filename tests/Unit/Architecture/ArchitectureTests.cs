@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
+using Cheops.Agent.Replication.Writes.Context;
 
 namespace Cheops.Tests.Unit.Architecture;
 
@@ -112,6 +113,29 @@ public sealed class ArchitectureTests
     public void One_place_responds_to_a_write() => Assert.Equal(
         ["Replication/Writes/WriteResponder"],
         CallersOf("Interception.Exchange.RespondAsync").Where(caller => IsIn(caller, "Replication/Writes")));
+
+    // Constants leave no trace in the assembly, so this reads the text. An unplanned write starts as one of '&'.
+    [Fact]
+    public void No_step_of_a_write_names_an_operator() => AssertNone(
+        from file in Files
+        where IsIn(file.Folder, "Replication/Writes")
+        from name in Matches(file.Text, @"\b((?:Operation|ReplicationOperator)\.(?:Strong|Mergeable|Divided))\b")
+        select $"{file.Folder}/{file.Name} names {name}");
+
+    // A policy leaves steps out of its lists. These two questions are asked of other policies than the write's own.
+    [Fact]
+    public void A_policy_has_no_flags_for_steps_to_ask() => Assert.Equal(
+        ["GuessesActions", "MayChangeAlone"],
+        typeof(OperatorPolicy).GetMethods()
+            .Where(method => method.DeclaringType == typeof(OperatorPolicy) && method.ReturnType == typeof(bool))
+            .Select(method => method.Name.Replace("get_", "", StringComparison.Ordinal))
+            .Order(StringComparer.Ordinal));
+
+    [Fact]
+    public void A_write_keeps_no_task_and_no_callback() => AssertNone(
+        from property in typeof(WriteContext).GetProperties()
+        where property.PropertyType.IsAssignableTo(typeof(Task)) || property.PropertyType.IsAssignableTo(typeof(Delegate))
+        select property.Name);
 
     [Fact]
     public void Only_the_reader_and_the_senders_call_the_instance() => Assert.Equal(

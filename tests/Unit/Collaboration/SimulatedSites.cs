@@ -146,7 +146,7 @@ internal sealed class SimulatedSites : IAsyncDisposable
     public Func<string, string, bool> Hears { get; set; } = static (_, _) => true;
 
     /// <summary>Makes each site's protocol; null for Raft.</summary>
-    public Func<ProtocolParts, IReplicationProtocol>? Protocol { get; set; }
+    public Func<ProtocolParts, IOrderedProtocol>? Protocol { get; set; }
 
     /// <summary>After how long a silence a site's share of what is divided is taken over, where they replicate from now on.</summary>
     public TimeSpan? TakeOverAfter { get; set; }

@@ -52,7 +52,7 @@ internal sealed class OrderedOperation(GroupId group, Operation request, Operati
 /// The least that a protocol must do. The site at which an operation enters decides it, and each site executes the shared list from its
 /// beginning, one operation at a time. Nothing is stored, moved or repaired.
 /// </summary>
-internal sealed class TrivialProtocol(SharedOrder order, ProtocolParts parts) : IReplicationProtocol
+internal sealed class TrivialProtocol(SharedOrder order, ProtocolParts parts) : IOrderedProtocol
 {
     private readonly string _site = parts.Context.Site;
     private Task _running = Task.CompletedTask;
@@ -64,10 +64,10 @@ internal sealed class TrivialProtocol(SharedOrder order, ProtocolParts parts) : 
     // No client's request may need it.
     public IGroupAdministration Administration => null!;
 
-    public ISiteGroup? Find(GroupId id) =>
+    public IOrderedGroup? Find(GroupId id) =>
         order.Groups.TryGetValue(id, out var sites) && sites.Contains(_site) ? new Group(order, id, sites) : null;
 
-    public Task<ISiteGroup> OpenAsync(ImmutableArray<string> sites, CancellationToken cancellation)
+    public Task<IOrderedGroup> OpenAsync(ImmutableArray<string> sites, CancellationToken cancellation)
     {
         var id = GroupId.Of(sites.AsSpan());
         order.Groups[id] = sites;
@@ -137,7 +137,7 @@ internal sealed class TrivialProtocol(SharedOrder order, ProtocolParts parts) : 
         }
     }
 
-    private sealed class Group(SharedOrder order, GroupId id, ImmutableArray<string> sites) : ISiteGroup
+    private sealed class Group(SharedOrder order, GroupId id, ImmutableArray<string> sites) : IOrderedGroup
     {
         public GroupId Id => id;
 
@@ -184,6 +184,11 @@ internal sealed class TrivialProtocol(SharedOrder order, ProtocolParts parts) : 
         }
 
         public Task BarrierAsync(CancellationToken cancellation) => Task.CompletedTask;
+
+        public Task<ReplicaHold> HoldAsync(ReplicantKey key, CancellationToken cancellation) =>
+            Task.FromResult(new ReplicaHold { WhyUnfit = WhyUnfit(key, "") });
+
+        public string WhyUnfit(ReplicantKey key, string site) => "this protocol keeps no track of replicas";
 
         public Task AdoptAsync(ReplicantRecord record, ImmutableArray<Operation> copies, CancellationToken cancellation) =>
             throw new NotSupportedException();

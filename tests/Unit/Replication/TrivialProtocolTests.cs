@@ -6,6 +6,7 @@ using Cheops.Agent.Replication;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes;
 using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Agent.Replication.Writes.Route;
 using Cheops.Proto;
 using Cheops.Proto.Scopes;
 using Cheops.Tests.Unit.Collaboration;
@@ -198,24 +199,35 @@ public sealed class TrivialProtocolTests : RecordedSites
     {
         public const string NoDeletions = "a ledger forgets nothing";
 
-        public override int ReplicaWaitMs => 10 * Bounds.ReplicaWaitMaxMs;
+        public override int? ReplicaWaitMs => 10 * Bounds.ReplicaWaitMaxMs;
 
-        public override WriteOutcome? Route(WriteContext write) =>
-            write.Request.Exchange.Request.Method == Proto.Http.HttpMethod.Delete ? ReplicationProblems.NotReplicable(NoDeletions) : null;
+        public override IWriteStep Rules { get; } = new WriteInCapitals();
 
-        public override ValueTask<WriteOutcome?> AdmitAsync(WriteContext write)
-        {
-            var body = JsonNode.Parse(write.Operation.Body.Span)!;
-            body["item"] = $"{body["item"]}".ToUpperInvariant();
-            write.Operation = write.Operation.WithBody(Encoding.UTF8.GetBytes(body.ToJsonString()));
-            return default;
-        }
+        public override WritePhases PhasesFrom(WritePhases common) => common.Before<ForwardToMember>(new RefuseDeletions());
 
         public override BufferedResponse Present(BufferedResponse response, Submission submission)
         {
             var body = JsonNode.Parse(response.Body.Span)!;
             body["position"] = submission.Operation.Position;
             return response with { Body = Encoding.UTF8.GetBytes(body.ToJsonString()) };
+        }
+    }
+
+    private sealed class RefuseDeletions : IWriteStep
+    {
+        public bool AppliesTo(WriteContext write) => write.Request.Exchange.Request.Method == Proto.Http.HttpMethod.Delete;
+
+        public ValueTask<WriteOutcome?> RunAsync(WriteContext write) => new(ReplicationProblems.NotReplicable(LedgerPolicy.NoDeletions));
+    }
+
+    private sealed class WriteInCapitals : IWriteStep
+    {
+        public ValueTask<WriteOutcome?> RunAsync(WriteContext write)
+        {
+            var body = JsonNode.Parse(write.Operation.Body.Span)!;
+            body["item"] = $"{body["item"]}".ToUpperInvariant();
+            write.Operation = write.Operation.WithBody(Encoding.UTF8.GetBytes(body.ToJsonString()));
+            return default;
         }
     }
 }

@@ -63,7 +63,7 @@ internal sealed class GroupReplicas(GroupFounding founding, GroupRunnerParts par
             ? $"{parts.Site} has changed it alone while it did not allow {operation.Origin}: retry executes this too, skip leaves it out"
             : null;
 
-    /// <inheritdoc cref="ISiteGroup.WhyUnfit"/>
+    /// <inheritdoc cref="IOrderedGroup.WhyUnfit"/>
     /// <remarks>It takes other groups' locks, so the caller holds none.</remarks>
     public string? WhyUnfit(ReplicantKey key, string site) => WhyUnfit(key, parts.Index.Find(founding.Id, key), site, mayBeAwaited: true);
 

@@ -106,7 +106,7 @@ internal sealed class GroupRunner : IGroupMachine
         ?? WhyHeld(Read(state => state.WaitsFor(operation)))
         ?? _parts.Limiters.Of(operation.Key.Service).WhyUnreachable;
 
-    /// <inheritdoc cref="ISiteGroup.HoldAsync"/>
+    /// <inheritdoc cref="IOrderedGroup.HoldAsync"/>
     public Task<ReplicaHold> HoldAsync(ReplicantKey key, CancellationToken cancellation) =>
         _dispatcher.Reads.HoldAsync(key, () => Position, cancellation);
 

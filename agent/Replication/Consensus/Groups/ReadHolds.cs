@@ -17,7 +17,7 @@ internal sealed class ReadHolds(
 {
     private readonly List<Hold> _holds = [];
 
-    /// <inheritdoc cref="ISiteGroup.HoldAsync"/>
+    /// <inheritdoc cref="IOrderedGroup.HoldAsync"/>
     public async Task<ReplicaHold> HoldAsync(ReplicantKey key, Func<long> position, CancellationToken cancellation)
     {
         Hold? hold = null;

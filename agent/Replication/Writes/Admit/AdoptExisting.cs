@@ -18,15 +18,14 @@ namespace Cheops.Agent.Replication.Writes.Admit;
 internal sealed class AdoptExisting(
     ReplicationContext context, ScopedRepair repair, LocalInstance instance, DryRuns dryRuns, DirectSender sender) : IWriteStep
 {
-    /// <inheritdoc/>
+    // For other changes of a replicant an extra round trip is not worth it. RepairMissing follows them where a site reports a loss.
+    public bool AppliesTo(WriteContext write) => write is { NamesItem: true, NamesSites: true, MayAdopt: true, IsDeletion: false }
+        && (write.Plan.Replicant is null || AppliesManifest(write))
+        && write.Group.Sites.Contains(context.Site) && !write.Operation.IsOptimistic();
+
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
         var (site, request, translation) = (context.Site, write.Request, instance.Translation);
-
-        // For other changes of a replicant an extra round trip is not worth it. RepairMissing follows them where a site reports a loss.
-        if (write.Plan.Replicant is not null && (!AppliesManifest(write) || write.Policy.IsLocalFirst)) return null;
-        if (!write.Group.Sites.Contains(site) || write.Operation.IsOptimistic()) return null;
-
         RepairResult result;
         var verdict = new WriteVerdict(context, instance, dryRuns, sender, write);
         try
@@ -44,7 +43,7 @@ internal sealed class AdoptExisting(
         if ((result.IsSiteLocal ? result.Problem!.Detail : result.Warning) is { Length: > 0 } warning) write.Warn(warning);
         if (result.IsSiteLocal) return new WriteOutcome.RunLocally();
         if (result.Problem is not null) return await verdict.FindRefusalAsync() ?? result.Problem;
-        write.CatchUp = result.CatchUp;
+        write.Adoption = result;
 
         // The request was captured as a create, or with a local id. It changes the new replicant now.
         if (write.Plan.Replicant is null && result.Record is { } record)

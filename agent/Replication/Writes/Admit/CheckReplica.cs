@@ -12,7 +12,8 @@ namespace Cheops.Agent.Replication.Writes.Admit;
 /// </summary>
 internal sealed class CheckReplica(string site, ResourceIndex index, OwnResources own) : IWriteStep
 {
-    /// <inheritdoc/>
+    public bool AppliesTo(WriteContext write) => write.Operation.Replicant.MetaId.Length > 0;
+
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
         var (operation, key, group) = (write.Operation, write.Operation.Replicant, write.Group);

@@ -5,6 +5,7 @@ using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Proto.Operations;
+using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Replication.Writes.Admit;
 
@@ -12,8 +13,11 @@ namespace Cheops.Agent.Replication.Writes.Admit;
 /// Marks a write as optimistic where a site is far: its questions to the other sites then leave beside its proposal, and not a round trip
 /// before it. If a site objects, nothing is executed, and the pipeline runs the write again.
 /// </summary>
+/// <remarks>A policy leaves this out unless its steps can run twice, and need no barrier.</remarks>
 internal sealed class ChooseOptimism(ReplicationContext context, ResourceIndex index, LocalInstance instance) : IWriteStep
 {
+    public bool AppliesTo(WriteContext write) => !write.WasObjected && !write.IsDeletion && write.Request.Mode != ScopeMode.Deep;
+
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
         var sites = write.Group.Sites;

@@ -28,11 +28,41 @@ internal sealed class NoOpWriteFilter(
     DryRuns dryRuns,
     ReplicaProbe probe) : IWriteStep
 {
-    /// <inheritdoc/>
+    public bool KeepsDocuments => true;
+
+    public bool AppliesTo(WriteContext write) => write.Replicant is not null && write.Operation.IsDeclarative();
+
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
         var (site, operation, key, record) = (context.Site, write.Operation, write.Operation.Replicant, write.Replicant!);
-        if (!record.LocalIds.TryGetValue(site, out var localId) || !operation.BodyHash.IsEmpty || !operation.IsMerged) return null;
+        if (!record.LocalIds.TryGetValue(site, out var localId) || FindRepetition(write) is not { } repetition) return null;
+
+        var (path, resource) = (key.ItemPath(localId), context.ResourceOf(operation));
+        if (await ReadAsync(operation, path) is not { } before) return null;
+        var (own, shown) = (instance.Contents.OwnFields, instance.Ids.ToMeta(key, path, before));
+        if ((own is null ? operation : own.FitUnchanging(operation, record, shown)) is not { } fitted) return null;
+        operation = fitted;
+        write.RepeatsRevertedChange = !await ChangesNothingHereAsync(operation, before, repetition.IsOfLastChange);
+        if (write.RepeatsRevertedChange) return null;
+        var identity = ResourceIdentity.Of(resource, before.Span);
+        if (ResourceIdentity.AreSame(record.Identities.GetValueOrDefault(site, ""), identity) == false) return null;
+        var described = operation.WithBody(own?.ToCommon(key, shown) ?? shown);
+        if (!await probe.AreAllEqualAsync(described, write.Group.Sites.Except(repetition.Lagging))) return null;
+
+        // The service gets the real request, so that the client has the application's own response. If another client has changed the
+        // replicant meanwhile, that request may have reverted the change at this site alone, and must become an operation after all.
+        var reply = await sender.ChangeReplicaAsync(operation, record, write.Spools);
+        if (reply.MayBeExecuted()) write.NoteMayBeExecuted();
+        if (reply.Response is not { Status: < 300 } response || IsOvertaken(write, repetition)) return null;
+        if (!HasDryRuns(key) && (await ReadAsync(operation, path) is not { } after || !AreEqual(resource, before, after))) return null;
+        return new WriteOutcome.Unchanged(response, repetition.Pending);
+    }
+
+    // Null unless the write repeats a recent change, and that is all which any site has left.
+    private Repetition? FindRepetition(WriteContext write)
+    {
+        var (operation, key) = (write.Operation, write.Operation.Replicant);
+        if (!operation.BodyHash.IsEmpty || !operation.IsMerged) return null;
         var (changes, fingerprint) = (recent.Of(key), recent.FingerprintOf(operation));
         if (!changes.Any(change => change.Fingerprint == fingerprint)) return null;
 
@@ -40,30 +70,13 @@ internal sealed class NoOpWriteFilter(
         var backlog = write.Group.BacklogOf(key);
         var lagging = backlog.LaggingSites.ToHashSet();
         var same = backlog.Queue.LastOrDefault(open => changes.Any(change => change.Id == open.Id && change.Fingerprint == fingerprint));
-        if (lagging.Contains(site) || lagging.Any(other => same?.StepAt(other) != SiteStep.Pending)) return null;
-
-        var (path, resource) = (key.ItemPath(localId), context.ResourceOf(operation));
-        if (await ReadAsync(operation, path) is not { } before) return null;
-        var (own, shown) = (instance.Contents.OwnFields, instance.Ids.ToMeta(key, path, before));
-        if ((own is null ? operation : own.FitUnchanging(operation, record, shown)) is not { } fitted) return null;
-        operation = fitted;
-        var isLastChange = changes[^1].Fingerprint == fingerprint;
-        write.RepeatsRevertedChange = !await ChangesNothingHereAsync(operation, before, isLastChange);
-        if (write.RepeatsRevertedChange) return null;
-        var identity = ResourceIdentity.Of(resource, before.Span);
-        if (ResourceIdentity.AreSame(record.Identities.GetValueOrDefault(site, ""), identity) == false) return null;
-        var described = operation.WithBody(own?.ToCommon(key, shown) ?? shown);
-        if (!await probe.AreAllEqualAsync(described, write.Group.Sites.Except(lagging))) return null;
-
-        // The service gets the real request, so that the client has the application's own response. If another client has changed the
-        // replicant meanwhile, that request may have reverted the change at this site alone, and must become an operation after all.
-        var reply = await sender.ChangeReplicaAsync(operation, record, write.Spools);
-        write.MayBeExecuted |= reply.MayBeExecuted();
-        if (reply.Response is not { Status: < 300 } response) return null;
-        if (!recent.Of(key).SequenceEqual(changes) || write.Group.BacklogOf(key).Queue.Length > backlog.Queue.Length) return null;
-        if (!HasDryRuns(key) && (await ReadAsync(operation, path) is not { } after || !AreEqual(resource, before, after))) return null;
-        return new WriteOutcome.Unchanged(response, lagging.Count > 0 ? same : null);
+        if (lagging.Contains(context.Site) || lagging.Any(other => same?.StepAt(other) != SiteStep.Pending)) return null;
+        return new(changes, changes[^1].Fingerprint == fingerprint, backlog.Queue.Length, lagging, lagging.Count > 0 ? same : null);
     }
+
+    private bool IsOvertaken(WriteContext write, Repetition repetition) =>
+        !recent.Of(write.Operation.Replicant).SequenceEqual(repetition.Changes)
+        || write.Group.BacklogOf(write.Operation.Replicant).Queue.Length > repetition.QueueLength;
 
     private bool HasDryRuns(ReplicantKey key) => context.ProfileOf(key).Trial is not null;
 
@@ -80,4 +93,9 @@ internal sealed class NoOpWriteFilter(
 
     private static bool AreEqual(ResourceProfile? resource, ReadOnlyMemory<byte> first, ReadOnlyMemory<byte> second) =>
         ResourceDiff.Differences(resource, first, second, isWhole: true) is { IsEmpty: true };
+
+    /// <summary>A replicant's recent changes and backlog, as a write that repeats one of the changes has found them.</summary>
+    /// <remarks><c>Pending</c> is the equal operation that the lagging sites have left; null when no site lags.</remarks>
+    private sealed record Repetition(
+        RecentChange[] Changes, bool IsOfLastChange, int QueueLength, HashSet<string> Lagging, OperationView? Pending);
 }

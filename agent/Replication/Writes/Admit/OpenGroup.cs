@@ -16,10 +16,10 @@ internal sealed class OpenGroup(ReplicationContext context, GroupRegistry groups
         write.Request.Exchange.WatchClient();
 
         // A large body waits on a slow line behind those of other clients, and so does its outcome.
-        write.WaitMs = write.Operation.Body.Length > Bounds.SmallWriteSizeMax && context.IsAnyFar(write.Sites)
+        var waitMs = write.Operation.Body.Length > Bounds.SmallWriteSizeMax && context.IsAnyFar(write.Sites)
             ? Bounds.OperationWaitMaxMs + Bounds.LinkAllowanceMaxMs
             : context.TimeoutMs(Bounds.OperationWaitMaxMs, LinkDelays.GroupRoundTrips, write.Sites);
-        write.StartDeadline(context.DeadlineIn(write.WaitMs));
+        write.StartDeadline(context.DeadlineIn(waitMs), waitMs);
         write.Group = write.Replicant is not { } record ? await write.Policy.Protocol.OpenAsync(write.Sites, write.Cancellation)
             : groups.Find(record.Group) is { IsReady: true } group ? group
             : throw new GroupException(

@@ -1,8 +1,8 @@
-using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Writes.Admit;
 
@@ -12,18 +12,17 @@ namespace Cheops.Agent.Replication.Writes.Admit;
 /// </summary>
 internal sealed class PreflightCreate(Preflight preflight, DryRuns dryRuns, Reconciler reconciler) : IWriteStep
 {
-    /// <inheritdoc/>
+    /// <summary>Whether a write is a create for sites that a scope has chosen.</summary>
+    /// <remarks>A part goes where its owner is, and a replacement where its predecessor was, whatever a site would say.</remarks>
+    public static bool IsScopedCreate(WriteContext write) =>
+        write is { Operation.Kind: OperationKind.Create, Source: SiteSource.Plan or SiteSource.DefaultScope };
+
+    public bool AppliesTo(WriteContext write) => IsScopedCreate(write) && !write.Operation.IsOptimistic();
+
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
         var sites = write.Group.Sites;
-
-        // An existing resource is adopted only under an explicit scope. A default scope must never turn one into a replicant.
-        // Where no read gives all of a resource, equal fields do not make two of them equal.
-        var adoptsEqual = write.Operation.Replicant.MetaId.Length > 0 && write.NamesSites && write.Policy.MayAdoptEqual(write)
-            && write.Shape.Resource.Copy.Refused.Length == 0 && write.Group.MembersLacking(PeerFeature.Adoption).Length == 0;
-        if (adoptsEqual) write.Operation = write.Operation.With(NameConflictPolicy.AdoptIfEqual);
-
-        if (write.Policy.IsLocalFirst || write.Operation.IsOptimistic()) return null;
+        var adoptsEqual = OperationHeaders.NameConflictPolicyOf(write.Operation) == NameConflictPolicy.AdoptIfEqual;
         if (await preflight.AskAsync(write.Operation, sites) is not { } refusal) return null;
         var problem = adoptsEqual && refusal is { Status: 409, HasAnotherId: false }
             ? await reconciler.WhyNotEqualAsync(write.Operation, sites)
@@ -32,8 +31,7 @@ internal sealed class PreflightCreate(Preflight preflight, DryRuns dryRuns, Reco
 
         // If this site's service would refuse too, the client gets the application's own words.
         if (await dryRuns.FindRefusalAsync(write.Operation, asSent: true) is { } own) return new WriteOutcome.Relay(own);
-        if ((write.Explain?.Invoke() ?? write.Unmet) is { } lookup && await lookup is { } unmet)
-            problem = problem with { Detail = $"{problem.Detail}. {unmet.Detail}" };
+        if (await write.Needs.ExplainRefusalAsync() is { } unmet) problem = problem with { Detail = $"{problem.Detail}. {unmet.Detail}" };
         return write.Source != SiteSource.DefaultScope ? problem : problem with
         {
             Detail = $"{problem.Detail}. The request has no scope, and by default such things are made at {string.Join(" & ", sites)}: "

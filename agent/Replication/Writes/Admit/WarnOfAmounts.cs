@@ -5,12 +5,13 @@ using Cheops.Agent.Translation.Json;
 namespace Cheops.Agent.Replication.Writes.Admit;
 
 /// <summary>Warns of amounts that people mean for a whole application, and that each site applies to its own share.</summary>
-internal static class WarnOfAmounts
+/// <param name="hasShares">Whether each resource is divided between its sites. Otherwise only a placed application is.</param>
+internal sealed class WarnOfAmounts(bool hasShares) : IWriteStep
 {
-    public static bool MayApply(WriteContext write) =>
-        !write.Shape.Resource.PerSite.IsEmpty && !write.WasObjected && (write.Policy.HasShares || write.Request.IsPlacing);
+    public bool AppliesTo(WriteContext write) =>
+        !write.Shape.Resource.PerSite.IsEmpty && !write.WasObjected && (hasShares || write.Request.IsPlacing);
 
-    public static void Run(WriteContext write)
+    public ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
         var (body, kind) = (JsonTree.TryParse(write.Operation.Body.Span), write.Shape.Resource);
 
@@ -18,8 +19,9 @@ internal static class WarnOfAmounts
         var fields = kind.PerSite.RemoveAll(field =>
             field.Segments.Aggregate(body, static (holder, name) => (holder as JsonObject)?[name]) is var value
             && value is not JsonObject { Count: > 0 } && JsonTree.NumberIn(value) is not > 0);
-        if (fields.IsEmpty) return;
+        if (fields.IsEmpty) return default;
         write.Warn($"{string.Join(" and ", fields)} of {kind.Name}/{write.Operation.Replicant.MetaId} "
             + $"{(fields.Length == 1 ? "counts" : "count")} at each of {string.Join(" and ", write.Sites)} by itself, not in all");
+        return default;
     }
 }

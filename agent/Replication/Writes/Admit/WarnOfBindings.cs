@@ -5,12 +5,12 @@ using Cheops.Agent.Replication.Writes.Context;
 namespace Cheops.Agent.Replication.Writes.Admit;
 
 /// <summary>Says at which of a write's sites the scope's bindings of other services do not hold.</summary>
-internal static class WarnOfBindings
+internal sealed class WarnOfBindings : IWriteStep
 {
-    public static bool MayApply(WriteContext write) =>
+    public bool AppliesTo(WriteContext write) =>
         write.Request.Workflow?.Scope is { } scope && OtherBindings.MayMatter(scope, write.Request.Service) && !write.WasObjected;
 
-    public static void Run(WriteContext write)
+    public ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
         var (scope, service, kind) = (write.Request.Workflow!.Scope, write.Request.Service, write.Shape.Resource);
         foreach (var site in write.Group.MembersLacking(PeerFeature.Loans))
@@ -27,5 +27,7 @@ internal static class WarnOfBindings
                     + $"since {made.Resource} are of use at their own site only");
             }
         }
+
+        return default;
     }
 }

@@ -62,7 +62,7 @@ internal sealed class WriteVerdict(
         var reply = await sender.SendAsync(write.Operation, null, write.Spools);
         if (reply.Response is not { } response || !ServiceStatus.IsSuccess(response.Status))
             return End(WriteOutcome.Of(reply, context.Site, write.Request.Service));
-        (write.EarlyResponse, write.Operation) = (response, write.Operation.DoneAt(context.Site));
+        write.NoteExecutedAt(context.Site, response);
         return true;
     }
 

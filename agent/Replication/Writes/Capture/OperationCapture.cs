@@ -5,7 +5,6 @@ using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Bodies;
 using Cheops.Agent.Calls.Headers;
 using Cheops.Agent.Interception;
-using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Instance;
@@ -61,34 +60,15 @@ internal sealed class OperationCapture(ReplicationContext context, SealedCredent
         var headers = HeadersOf(request);
         var (method, sentTarget) = (Encoding.ASCII.GetString(exchange.Request.MethodBytes), Encoding.ASCII.GetString(exchange.Target));
         var isJson = RequestBodies.IsJson(HeaderLines.MediaType(HeaderLines.ValueOf(headers.Span, "Content-Type")));
-        var hasBody = exchange.Body.Framing != BodyFraming.None;
-
-        var name = new BodyIdReader(shape.Resource);
-        var marks = shape.Kind == OperationKind.Create ? shape.Resource.Never.AddRange(shape.Resource.StaysHere) : shape.Resource.Never;
-        var markReader = new MarkReader(shape.Resource.Rules, marks);
-        var translator = hasBody && isJson
-            ? instance.Translation.TranslatorFor(sentTarget, request.Profile, request.Service, Direction.ToMeta)
-            : null;
-        var nameReader = shape.MetaId.Length == 0 ? name : null;
-        var (body, hash, size) = hasBody ? await ReadBodyAsync(write, nameReader, markReader, translator) : default;
-        write.IsSiteLocal = markReader.HasAny || RequestMarks.AnyIn(shape.Resource, marks, body);
+        var (hasBody, name) = (exchange.Body.Framing != BodyFraming.None, new BodyIdReader(shape.Resource));
+        var (body, hash, size) = await ExamineBodyAsync(write, name, hasBody, isJson);
 
         var key = new ReplicantKey(request.Service, shape.Collection, shape.MetaId);
         if (shape is { Kind: OperationKind.Create, MetaId: "", Resource.IdChosenBy: IdChooser.Client })
         {
-            if (name.ByProfile is { } given)
-            {
-                key = key with { MetaId = given };
-            }
-            else if (GenerateId(shape.Resource, name) is { } generated && hash.IsEmpty
-                && RequestBodies.WithId(shape.Resource, body, generated) is { } withId)
-            {
-                (body, key) = (withId, key with { MetaId = generated });
-            }
-            else if (name.NamePrefix.Length > 0 && !write.IsSiteLocal)
-            {
-                return ReplicationProblems.NotReplicable(NameNotGenerated);
-            }
+            var (metaId, named) = ChooseId(shape.Resource, name, body, isStored: !hash.IsEmpty);
+            if (metaId is not null) (key, body) = (key with { MetaId = metaId }, named);
+            else if (name.NamePrefix.Length > 0 && !write.IsSiteLocal) return ReplicationProblems.NotReplicable(NameNotGenerated);
         }
 
         // Services generate a password only for what a POST creates.
@@ -131,13 +111,21 @@ internal sealed class OperationCapture(ReplicationContext context, SealedCredent
         return write.Operation = write.Operation with { Id = id, Credentials = await SealAsync(write, sites, id) };
     }
 
-    // A site announces its sealing key over its link, and links are made on demand.
     private async Task<ImmutableArray<(string Site, ReadOnlyMemory<byte> Sealed)>> SealAsync(
         WriteContext write, ImmutableArray<string> sites, OperationId id)
     {
-        await context.Mesh.WakeAllAsync(write.Policy.IsLocalFirst ? sites.RemoveAll(credentials.HasKeyOf) : sites);
-        if (!write.Policy.IsLocalFirst) await credentials.AwaitKeysAsync(write.Request, sites);
+        await write.Policy.AwaitKeysAsync(context.Mesh, credentials, write.Request, sites);
         return credentials.For(write.Request, sites, id);
+    }
+
+    // The id that a create's body names, or a generated one with the body that has it. A stored body cannot be given one.
+    private (string? Id, ReadOnlyMemory<byte> Body) ChooseId(
+        ResourceProfile resource, BodyIdReader name, ReadOnlyMemory<byte> body, bool isStored)
+    {
+        if (name.ByProfile is { } given) return (given, body);
+        return GenerateId(resource, name) is { } generated && !isStored && RequestBodies.WithId(resource, body, generated) is { } withId
+            ? (generated, withId)
+            : (null, body);
     }
 
     // The agent generates an id that the client could have chosen and did not: a UUID, or a name after the client's prefix. All replicas
@@ -163,6 +151,22 @@ internal sealed class OperationCapture(ReplicationContext context, SealedCredent
     private static bool IsRecorded(string header) =>
         !header.Equals("Accept-Encoding", StringComparison.OrdinalIgnoreCase) && !header.Equals("Range", StringComparison.OrdinalIgnoreCase)
         && !SealedCredentials.IsCredential(header) && !ActingHeaders.Has(header);
+
+    // One pass over the body finds the resource's name, and the marks that keep the write at this site.
+    private async Task<(ReadOnlyMemory<byte> Body, ReadOnlyMemory<byte> Hash, long Size)> ExamineBodyAsync(
+        WriteContext write, BodyIdReader name, bool hasBody, bool isJson)
+    {
+        var (request, shape) = (write.Request, write.Shape);
+        var marks = shape.Kind == OperationKind.Create ? shape.Resource.Never.AddRange(shape.Resource.StaysHere) : shape.Resource.Never;
+        var markReader = new MarkReader(shape.Resource.Rules, marks);
+        var target = Encoding.ASCII.GetString(request.Exchange.Target);
+        var translator = hasBody && isJson
+            ? instance.Translation.TranslatorFor(target, request.Profile, request.Service, Direction.ToMeta)
+            : null;
+        var read = hasBody ? await ReadBodyAsync(write, shape.MetaId.Length == 0 ? name : null, markReader, translator) : default;
+        write.IsSiteLocal = markReader.HasAny || RequestMarks.AnyIn(shape.Resource, marks, read.Body);
+        return read;
+    }
 
     // The body is stored and hashed with meta-ids, so it is the same for every site. A large one is searched for marks as it streams.
     private async Task<(ReadOnlyMemory<byte> Body, ReadOnlyMemory<byte> Hash, long Size)> ReadBodyAsync(

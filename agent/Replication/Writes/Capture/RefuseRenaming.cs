@@ -8,7 +8,9 @@ namespace Cheops.Agent.Replication.Writes.Capture;
 /// <summary>Refuses a change that would give a replicant another path. Later changes by that path would reach one site alone.</summary>
 internal sealed class RefuseRenaming : IWriteStep
 {
-    /// <inheritdoc/>
+    public bool AppliesTo(WriteContext write) =>
+        write.Shape.Resource.RenamedBy is not null && (write.Source == SiteSource.Only || (write.NamesItem && write.Sites.Length > 1));
+
     public ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
         var (operation, key, field) = (write.Operation, write.Operation.Replicant, write.Shape.Resource.RenamedBy!);

@@ -19,7 +19,8 @@ namespace Cheops.Agent.Replication.Writes.Capture;
 /// </summary>
 internal sealed class ResolveItemPath(ReplicationContext context, LocalInstance instance) : IWriteStep
 {
-    /// <inheritdoc/>
+    public bool AppliesTo(WriteContext write) => write.Source is not (SiteSource.Collection or SiteSource.Only);
+
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
         var (operation, key) = (write.Operation, write.Operation.Replicant);

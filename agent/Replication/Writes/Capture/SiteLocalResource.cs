@@ -12,7 +12,8 @@ internal sealed class SiteLocalResource(ReplicationContext context, ReplicaReade
 {
     private readonly string _site = context.Site;
 
-    /// <inheritdoc/>
+    public bool AppliesTo(WriteContext write) => write.IsSiteLocal;
+
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
         // A client that asked for several sites must learn that it gets one. A dry run makes nothing anywhere.

@@ -11,7 +11,7 @@ internal sealed class Submit(OperationCapture capture) : IWriteStep
     {
         var operation = write.Operation with { Options = new() { Spools = write.Spools, EarlierResponse = write.EarlyResponse } };
         var submission = await write.Group.SubmitAsync(operation, sites => capture.ReissueAsync(write, sites), write.Cancellation);
-        (write.Group, write.Result) = (submission.Group, new WriteOutcome.Decided(submission, write.Policy));
+        write.NoteDecided(submission);
         return null;
     }
 }

@@ -16,7 +16,8 @@ namespace Cheops.Agent.Replication.Writes.Content;
 /// </summary>
 internal sealed class PlacesOfData(ReplicationContext context, LocalInstance instance) : IWriteStep
 {
-    /// <inheritdoc/>
+    public bool AppliesTo(WriteContext write) => !write.Shape.Resource.Places.IsEmpty;
+
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
         var (operation, kind) = (write.Operation, write.Shape.Resource);

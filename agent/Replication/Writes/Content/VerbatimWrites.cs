@@ -16,11 +16,12 @@ namespace Cheops.Agent.Replication.Writes.Content;
 /// Commits a PUT or a DELETE of a verbatim resource. A PUT replaces all of it, so nothing is adopted or repaired first: each site gets
 /// what the body refers to, and then the body.
 /// </summary>
-internal sealed class VerbatimWrites(VerbatimParts parts, IWriteStep openGroup, IWriteStep submit) : IWriteStep
+internal sealed class VerbatimWrites(VerbatimParts parts, IWriteStep openGroup, IWriteStep rules, IWriteStep submit) : IWriteStep
 {
     private readonly ReplicationContext _context = parts.Context;
 
-    /// <inheritdoc/>
+    public bool AppliesTo(WriteContext write) => write.Shape.Resource.IsVerbatim;
+
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
         var (kind, key, method) = (write.Shape.Resource, write.Operation.Replicant, write.Operation.Method);
@@ -34,7 +35,7 @@ internal sealed class VerbatimWrites(VerbatimParts parts, IWriteStep openGroup, 
 
         await openGroup.RunAsync(write);
         if (VerbatimProblems.UpgradeFirst(write.Group) is { } old) return old;
-        if (await write.Policy.AdmitAsync(write) is { } refusal) return refusal;
+        if (await rules.RunAsync(write) is { } refusal) return refusal;
         if (!isUploaded && await ProtectOwnResourcesAsync(write) is { } conflict) return conflict;
         var delivery = new ContentDelivery(parts, write);
         if (isPut && !kind.References.IsEmpty)
@@ -44,11 +45,11 @@ internal sealed class VerbatimWrites(VerbatimParts parts, IWriteStep openGroup, 
             if (await delivery.AwaitAllAsync() is { } missing) return missing;
 
             // The transfer does not count against the time for the decision.
-            write.StartDeadline(_context.GroupDeadlineIn(Bounds.OperationWaitMaxMs));
+            write.StartDeadline(_context.GroupDeadlineIn(Bounds.OperationWaitMaxMs), write.WaitMs);
         }
 
         await submit.RunAsync(write);
-        if (write.Progress.Decision != Decision.Accepted) return write.Result;
+        if (!write.IsAccepted) return write.Result;
         write.Progress = await delivery.AwaitAsync(write.Progress);
         if (VerbatimProblems.NotEverywhere(write.Progress) is { } problem) return problem;
         try

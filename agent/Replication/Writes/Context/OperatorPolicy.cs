@@ -1,14 +1,19 @@
+using System.Collections.Immutable;
+using Cheops.Agent.Calls;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Replication.Instance.Credentials;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Needs;
 using Cheops.Agent.Support;
+using Cheops.Proto.Operations;
 using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Replication.Writes.Context;
 
 /// <summary>
-/// Everything in which one replication operator's writes differ from another's. The pipeline and its steps ask the policy, and never
-/// test for an operator. The defaults are those of <c>&amp;</c>.
+/// Everything in which one replication operator's writes differ from another's: its lists of steps, and a few values. Steps never test
+/// for an operator. The defaults are those of <c>&amp;</c>.
 /// </summary>
 internal class OperatorPolicy(ReplicationOperator replicationOperator, IReplicationProtocol protocol)
 {
@@ -20,38 +25,47 @@ internal class OperatorPolicy(ReplicationOperator replicationOperator, IReplicat
     /// <summary>What each site of a new replicant must have announced; null for nothing.</summary>
     public virtual PeerFeature? Needs => PeerFeatures.NeededBy(Operator);
 
-    /// <summary>How long the response waits for the other sites that are up to execute the write.</summary>
-    public virtual int ReplicaWaitMs => Timeouts.ReplicaWaitMs;
+    /// <summary>How long the response waits for the other sites that are up to execute the write; null when it does not wait.</summary>
+    public virtual int? ReplicaWaitMs => Timeouts.ReplicaWaitMs;
 
     /// <summary>Whether a site that allows none of a replicant's other sites changes its replica alone.</summary>
     public virtual bool MayChangeAlone => true;
 
-    /// <summary>Whether a write asks no other site and waits for none, unless it makes a replicant of an existing resource.</summary>
-    public virtual bool IsLocalFirst => false;
+    /// <summary>Whether a POST without a scope right below a replicant, which no profile describes, is an action on it.</summary>
+    public virtual bool GuessesActions => false;
 
-    /// <summary>Whether each site has only a share of the resource.</summary>
-    public virtual bool HasShares => false;
+    /// <summary>
+    /// The warning for an undescribed write that keeps this operator below a replicant of another protocol. With null, such a write takes
+    /// that replicant's operator.
+    /// </summary>
+    public virtual string? WarningBelowOtherProtocol => null;
 
-    /// <summary>Whether a write may be proposed beside its preflight. That needs steps that can run twice, and no barrier.</summary>
-    public bool MayBeOptimistic { get; init; }
+    /// <summary>
+    /// The operator's own checks and changes of an operation, as soon as its group is open; null for none. They are apart from the lists,
+    /// because they also hold for verbatim resources, which pass no other step of <see cref="Phase.Admit"/>.
+    /// </summary>
+    public virtual IWriteStep? Rules => null;
 
-    /// <summary>Runs before any other step, while the body is unread.</summary>
-    public virtual WriteOutcome? Route(WriteContext write) => null;
+    /// <summary>The operator's lists of steps: the common ones, less what it leaves out, and with its own.</summary>
+    public virtual WritePhases PhasesFrom(WritePhases common) => common;
 
-    /// <summary>Runs for a body that is declared too large to be kept in memory, while it is unread.</summary>
-    public virtual WriteOutcome? RefuseLargeBody(WriteContext write) => null;
+    /// <summary>Wakes the idle sites of a write, before it is judged by what they allow.</summary>
+    public virtual ValueTask WakeAsync(IMesh mesh, ImmutableArray<string> sites) => mesh.WakeAllAsync(sites);
 
-    /// <summary>Runs before this site's service alone gets a write whose body marks it so, as that of a dry run does.</summary>
-    public virtual ValueTask<WriteOutcome?> BeforeLocalAsync(WriteContext write) => default;
+    /// <summary>Waits for the sites' sealing keys. A site announces its key over its link, and links are made on demand.</summary>
+    public virtual async ValueTask AwaitKeysAsync(
+        IMesh mesh, SealedCredentials credentials, PlannedRequest request, ImmutableArray<string> sites)
+    {
+        await mesh.WakeAllAsync(sites);
+        await credentials.AwaitKeysAsync(request, sites);
+    }
 
-    /// <summary>Runs once the group is known, before the other checks. It may change the operation.</summary>
-    public virtual ValueTask<WriteOutcome?> AdmitAsync(WriteContext write) => default;
+    /// <summary>An empty plan for what <c>deep</c> brings to some sites for a write.</summary>
+    public virtual NeedPlan NewNeedPlan(WriteContext write, Principal user, ImmutableArray<string> sites) =>
+        new(user, sites) { Operator = write.Operation.Operator, IsPlacing = write.Request.IsPlacing };
 
-    /// <summary>Whether a repeated write may bypass the group when it changes nothing at any site.</summary>
-    public virtual bool MayFilterNoOp(WriteContext write) => true;
-
-    /// <summary>Whether a create may take an equal resource of its name at another site for its replica.</summary>
-    public virtual bool MayAdoptEqual(WriteContext write) => true;
+    /// <summary>Why a replica of a replicant can have no fields of its own, for a person; null when it can.</summary>
+    public virtual string? WhyNoOwnFields(ReplicantKey key) => null;
 
     /// <summary>The response that the client gets of the deciding site's.</summary>
     public virtual BufferedResponse Present(BufferedResponse response, Submission submission) => response;
@@ -62,6 +76,8 @@ internal class OperatorPolicy(ReplicationOperator replicationOperator, IReplicat
 /// <param name="others">The other policies.</param>
 internal sealed class OperatorPolicies(OperatorPolicy plain, params OperatorPolicy[] others)
 {
+    public IEnumerable<OperatorPolicy> All => [plain, .. others];
+
     public OperatorPolicy Of(ReplicationOperator replicationOperator)
     {
         foreach (var policy in others)

@@ -53,8 +53,16 @@ internal sealed record RequestShape(ResourceProfile Resource, string Collection,
         if (match.Kind == PathKind.Collection || (match.Kind == PathKind.Convention && head.Method == HttpMethod.Post))
             return (new RequestShape(match.Resource!, text, "", OperationKind.Create, false), null);
 
+        return OfItem(request, match, text, known, rule.Idempotent);
+    }
+
+    // The path names an item, or something below one.
+    private static (RequestShape?, Problem?) OfItem(
+        in PlannedRequest request, in PathMatch match, string path, Replicant? known, bool isIdempotent)
+    {
+        var head = request.Exchange.Request;
         var action = Encoding.ASCII.GetString(match.Action).TrimEnd('/');
-        var item = text[..^action.Length];
+        var item = path[..^action.Length];
         var slash = item.LastIndexOf('/');
         if ((known?.MetaId ?? DecodeId(item[(slash + 1)..])) is not { } id)
             return NotReplicable(head, item, "its id has bytes that are no UTF-8, or control characters; a replicant's id is text");
@@ -63,7 +71,7 @@ internal sealed record RequestShape(ResourceProfile Resource, string Collection,
             : head.Method == HttpMethod.Delete ? OperationKind.Delete
             : known is null && MayCreateAtPath(head) ? OperationKind.Create
             : OperationKind.Update;
-        return (new RequestShape(match.Resource!, known?.Record?.Key.Collection ?? item[..slash], id, operation, rule.Idempotent), null);
+        return (new RequestShape(match.Resource!, known?.Record?.Key.Collection ?? item[..slash], id, operation, isIdempotent), null);
     }
 
     // The last two are WebDAV's, and make a collection.

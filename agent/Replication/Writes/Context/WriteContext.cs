@@ -7,9 +7,9 @@ using Cheops.Agent.Interception;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Agent.Support;
 using Cheops.Proto.Operations;
-using Cheops.Proto.Problems;
 
 namespace Cheops.Agent.Replication.Writes.Context;
 
@@ -18,6 +18,9 @@ internal enum SiteSource
 {
     /// <summary>The plan: the scope names them, or the path names a replicant.</summary>
     Plan,
+
+    /// <summary>The scope names one site with <c>only</c>, whose replica alone is changed.</summary>
+    Only,
 
     /// <summary>Not known before the body is read: a create without a scope.</summary>
     Unresolved,
@@ -39,12 +42,19 @@ internal enum SiteSource
 }
 
 /// <summary>One write on its way through the pipeline. Each step finds here what the steps before it have found out.</summary>
-internal sealed class WriteContext(PlannedRequest request, AllPlan plan, OperatorPolicy policy, BlobLease lease) : IDisposable
+internal sealed class WriteContext(
+    PlannedRequest request, AllPlan plan, ImmutableArray<string> sites, SiteSource source, OperatorPolicy policy, BlobLease lease)
+    : IDisposable
 {
     private readonly List<byte[]> _warnings = [];
     private WriteContext? _parent;
     private DecodedOperation? _operation;
+    private WriteOutcome.Decided? _result;
     private DeadlineScope? _deadline;
+    private IDisposable? _pass;
+    private ReplicaHold? _hold;
+
+    // ---- the request ----
 
     public PlannedRequest Request => request;
 
@@ -52,45 +62,45 @@ internal sealed class WriteContext(PlannedRequest request, AllPlan plan, Operato
     public BlobLease Lease => lease;
 
     /// <summary>Holds a large response until the client has it; null for a write whose response no client gets.</summary>
-    public ResponseSpools? Spools { get; set; }
+    public ResponseSpools? Spools { get; init; }
 
     /// <summary>Asks sites on the client's behalf; null for a write that is only a part of the client's request.</summary>
-    public SiteClient? SiteClient { get; set; }
+    public SiteClient? SiteClient { get; init; }
+
+    /// <summary>What a write without a plan has in place of one; null for any other.</summary>
+    public UnplannedWrite? Unplanned { get; init; }
+
+    /// <summary>Whether the scope itself names sites for the service. Only then may an existing resource become a replicant.</summary>
+    public bool NamesSites => request.Workflow?.Scope.LocationOf(request.Service, addressed: true) is not null;
+
+    public RequestShape Shape { get; set; } = null!;
+
+    /// <summary>Whether a planned write's path names one resource, which may be a replicant or become one.</summary>
+    public bool NamesItem => IsPlanned && Shape is { MetaId.Length: > 0, Resource: { IsVerbatim: false, HasNoItems: false } };
+
+    // ---- the sites ----
 
     public AllPlan Plan { get; private set; } = plan;
 
     public OperatorPolicy Policy { get; private set; } = policy;
 
     /// <summary>The sites, in ordinal order.</summary>
-    public required ImmutableArray<string> Sites { get; set; }
+    public ImmutableArray<string> Sites { get; private set; } = sites;
 
-    public SiteSource Source { get; set; }
+    public SiteSource Source { get; private set; } = source;
 
     public bool IsPlanned => Source == SiteSource.Plan;
-
-    /// <summary>Whether the scope itself names sites for the service. Only then may an existing resource become a replicant.</summary>
-    public bool NamesSites => request.Workflow?.Scope.LocationOf(request.Service, addressed: true) is not null;
 
     /// <summary>The replicant that the request's path names; null for none.</summary>
     public ReplicantRecord? Replicant => Plan.Replicant?.Record;
 
-    // ---- given with a write that has no plan ----
-
-    /// <summary>The request as it came, with its body kept. It is passed on untouched if the write concerns this site alone.</summary>
-    public PlannedRequest? Original { get; init; }
-
-    /// <summary>Why the request's user, or its default scope, could not be determined; null when they could.</summary>
-    public Problem? Refusal { get; init; }
-
-    /// <summary>The default scope's plan for a new resource of some name, or why it cannot be made. No plan means here alone.</summary>
-    public Func<string, (AllPlan? Plan, Problem? Problem)> DefaultPlan { get; init; } = static _ => default;
+    /// <summary>The replicant of which the new resource is a part; null for none.</summary>
+    public ReplicantRecord? Owner { get; private set; }
 
     /// <summary>The replicants in the collection that the write deletes.</summary>
     public ImmutableArray<Replicant> Members { get; set; } = [];
 
-    // ---- found by the steps, in this order ----
-
-    public RequestShape Shape { get; set; } = null!;
+    // ---- the operation ----
 
     /// <summary>The operation as it is to be proposed, or was proposed last.</summary>
     public DecodedOperation Operation
@@ -102,68 +112,63 @@ internal sealed class WriteContext(PlannedRequest request, AllPlan plan, Operato
     /// <summary>The id that an error names: that of this write's operation, or of its last member's.</summary>
     public OperationId LastOperationId { get; private set; }
 
+    public bool IsDeletion => Operation.Kind == OperationKind.Delete;
+
     /// <summary>Whether the body says that the request changes nothing, or makes a resource that belongs to its site.</summary>
     public bool IsSiteLocal { get; set; }
-
-    /// <summary>Keeps operations from the replica while a dry run is sent; null for nothing.</summary>
-    public ReplicaHold? Hold { get; set; }
-
-    /// <summary>Whether the reconciler may look at this site's resource before the write is ordered.</summary>
-    public bool MayAdopt { get; set; } = true;
-
-    /// <summary>The replicant of which the new resource is a part; null for none.</summary>
-    public ReplicantRecord? Owner { get; set; }
-
-    /// <summary>The look-up of what the service requires, which gives the refusal; null where nothing is looked up.</summary>
-    public Task<Problem?>? Unmet { get; set; }
-
-    /// <summary>The same, to be run only once a site has refused the create; null where there is nothing to look up.</summary>
-    public Func<Task<Problem?>>? Explain { get; set; }
-
-    /// <summary>The look-up of the other needs, which gives warnings; null where nothing is looked up.</summary>
-    public Task<List<string>>? Lacks { get; set; }
-
-    /// <summary>Told whether the write is refused, so that what <c>deep</c> has brought is taken back; null without <c>deep</c>.</summary>
-    public Func<bool, Task>? EndNeeds { get; set; }
-
-    /// <summary>Keeps a handover of the replicant waiting until the write is decided.</summary>
-    public IDisposable? Pass { get; set; }
-
-    public ISiteGroup Group { get; set; } = null!;
-
-    /// <summary>How long the client waits for a decision.</summary>
-    public int WaitMs { get; set; } = Proto.Bounds.OperationWaitMaxMs;
-
-    /// <summary>Cancelled when the client has waited long enough for a decision.</summary>
-    public CancellationToken Cancellation => _deadline?.Token ?? default;
-
-    /// <summary>Whether a site has objected to an optimistic operation of this write, so that the next one asks first.</summary>
-    public bool WasObjected { get; set; }
-
-    /// <summary>Whether the write repeats an earlier change that was reverted since.</summary>
-    public bool RepeatsRevertedChange { get; set; }
 
     /// <summary>The address of the resource by its natural key, under which its deletion is remembered; null for none.</summary>
     public string? NameAddress { get; set; }
 
+    // ---- admission ----
+
+    public NeedChecks Needs { get; set; } = NeedChecks.None;
+
+    public ISiteGroup Group { get; set; } = null!;
+
+    /// <summary>How long the client waits for a decision.</summary>
+    public int WaitMs { get; private set; } = Proto.Bounds.OperationWaitMaxMs;
+
+    /// <summary>Cancelled when the client has waited long enough for a decision.</summary>
+    public CancellationToken Cancellation => _deadline?.Token ?? default;
+
+    /// <summary>Whether the reconciler may look at this site's resource before the write is ordered.</summary>
+    public bool MayAdopt { get; set; } = true;
+
+    /// <summary>What the reconciler has done for the write's resource before the write; null for nothing.</summary>
+    public RepairResult? Adoption { get; set; }
+
+    /// <summary>Whether the write repeats an earlier change that was reverted since.</summary>
+    public bool RepeatsRevertedChange { get; set; }
+
     /// <summary>The response of this site's service, where it has executed the write before that was an operation; else null.</summary>
-    public BufferedResponse? EarlyResponse { get; set; }
+    public BufferedResponse? EarlyResponse { get; private set; }
 
     /// <summary>Whether a service may have executed the request, or a part of it, apart from its operation.</summary>
-    public bool MayBeExecuted { get; set; }
+    public bool MayBeExecuted { get; private set; }
 
-    /// <summary>What is left of the adoption of the write's resource, and gives a warning or nothing; null when nothing is left.</summary>
-    public Func<Task<string>>? CatchUp { get; set; }
+    // ---- the decision ----
+
+    public bool IsDecided => _result is not null;
 
     /// <summary>The decision, with the operation's latest progress.</summary>
-    public WriteOutcome.Decided Result { get; set; } = null!;
+    public WriteOutcome.Decided Result => _result!;
 
     /// <summary>The operation's latest progress.</summary>
     public OperationView Progress
     {
         get => Result.Submission.Operation;
-        set => Result = Result with { Submission = Result.Submission with { Operation = value } };
+        set => _result = Result with { Submission = Result.Submission with { Operation = value } };
     }
+
+    public bool IsAccepted => Progress.Decision == Decision.Accepted;
+
+    /// <summary>Whether a site has objected to the write's optimistic operation, so that no site has executed it.</summary>
+    public bool IsObjected => _result?.Submission.Operation is { Decision: Decision.NotExecuted, IsFinished: true } operation
+        && operation.ResultAt(operation.Decider)?.Status == OperationHeaders.Objected;
+
+    /// <summary>Whether the write runs for the second time, after an objection, and so asks the other sites first.</summary>
+    public bool WasObjected { get; private set; }
 
     /// <summary>The values of the <c>Warning</c> headers that the client gets with any outcome.</summary>
     public IReadOnlyList<byte[]> Warnings => _warnings;
@@ -178,31 +183,67 @@ internal sealed class WriteContext(PlannedRequest request, AllPlan plan, Operato
     /// <summary>Adds a warning about replicas.</summary>
     public void Warn(string text) => _warnings.Add(WarningHeader.Unattributed(text));
 
-    public void StartDeadline(DeadlineScope deadline)
+    /// <summary>Gives a captured write other sites and another operator.</summary>
+    public void Place(SiteSource from, ImmutableArray<string> at, OperatorPolicy byPolicy, string self)
     {
-        _deadline?.Dispose();
-        _deadline = deadline;
-    }
-
-    /// <summary>Gives a write without a plan its sites and its operator.</summary>
-    public void Place(SiteSource source, ImmutableArray<string> sites, OperatorPolicy byPolicy, string self)
-    {
-        (Source, Sites, Policy) = (source, sites, byPolicy);
-        Plan = new AllPlan(byPolicy.Operator, [.. sites.Select(site => new SitePlan(site, site == self))], Plan.Replicant);
+        (Source, Sites, Policy) = (from, at, byPolicy);
+        Plan = new AllPlan(byPolicy.Operator, [.. at.Select(site => new SitePlan(site, site == self))], Plan.Replicant);
         Operation = Operation with { Operator = (byte)byPolicy.Operator };
     }
 
-    /// <summary>Gives a write that is not captured yet the sites to which its replicant has moved.</summary>
+    /// <summary>Gives a captured create the sites and the operator of the replicant that it is a part of.</summary>
+    public void PlaceWith(ReplicantRecord owner, ImmutableArray<string> at, OperatorPolicy byPolicy, string self)
+    {
+        Owner = owner;
+        Place(SiteSource.Owner, at, byPolicy, self);
+    }
+
+    /// <summary>Gives a write the sites to which its replicant has moved.</summary>
     public void Follow(Replicant moved, string self) =>
         (Sites, Plan) = (moved.Sites, new AllPlan(Plan.Operator, [.. moved.Sites.Select(site => new SitePlan(site, site == self))], moved));
 
+    /// <summary>Keeps operations from the replica until <see cref="ReleaseReplica"/>, so that a dry run meets a current one.</summary>
+    public void HoldReplica(ReplicaHold hold) => _hold = hold;
+
+    public void ReleaseReplica() => _hold?.Dispose();
+
+    /// <summary>Keeps a handover of the replicant waiting until <see cref="ReturnPass"/>.</summary>
+    public void HoldPass(IDisposable pass) => _pass = pass;
+
+    public void ReturnPass()
+    {
+        _pass?.Dispose();
+        _pass = null;
+    }
+
+    /// <summary>Starts the client's wait for a decision, or starts it anew. <paramref name="waitMs"/> is what an error names.</summary>
+    public void StartDeadline(DeadlineScope deadline, int waitMs)
+    {
+        _deadline?.Dispose();
+        (_deadline, WaitMs) = (deadline, waitMs);
+    }
+
+    /// <summary>Notes that this site's service has executed the write before it is proposed.</summary>
+    public void NoteExecutedAt(string self, BufferedResponse response) => (EarlyResponse, Operation) = (response, Operation.DoneAt(self));
+
+    /// <summary>Notes that a service may have executed a part of the request. No error may then say that nothing was done.</summary>
+    public void NoteMayBeExecuted() => MayBeExecuted = true;
+
+    public void NoteDecided(Submission submission) => (Group, _result) = (submission.Group, new(submission, Policy));
+
+    /// <summary>Forgets an objected operation, and goes back to the one that was captured.</summary>
+    public void StartOver(DecodedOperation captured)
+    {
+        ReturnPass();
+        (WasObjected, _result) = (true, null);
+        Operation = captured with { Operator = (byte)Policy.Operator };
+    }
+
     /// <summary>A write of its own, with its own deadline, that deletes one replicant of this write's collection.</summary>
     public WriteContext ForMember(Replicant member, OperatorPolicy byPolicy, DecodedOperation deletion) =>
-        new(request, new AllPlan(byPolicy.Operator, [], member), byPolicy, lease)
+        new(request, new AllPlan(byPolicy.Operator, [], member), member.Sites, SiteSource.CollectionMember, byPolicy, lease)
         {
             _parent = this,
-            Sites = member.Sites,
-            Source = SiteSource.CollectionMember,
             Shape = Shape,
             Operation = deletion with { Operator = (byte)byPolicy.Operator },
         };
@@ -211,7 +252,7 @@ internal sealed class WriteContext(PlannedRequest request, AllPlan plan, Operato
     public void Dispose()
     {
         _deadline?.Dispose();
-        Hold?.Dispose();
+        ReleaseReplica();
         if (_parent is null) lease.Dispose();
     }
 }

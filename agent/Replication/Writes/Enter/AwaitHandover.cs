@@ -5,6 +5,7 @@ using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Support;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
+using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Replication.Writes.Enter;
 
@@ -12,14 +13,24 @@ namespace Cheops.Agent.Replication.Writes.Enter;
 internal sealed class AwaitHandover(ReplicationContext context, ResourceIndex index, OperatorPolicies policies, OperationCapture capture)
     : IWriteStep
 {
-    /// <inheritdoc/>
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
         var planned = write.Replicant ?? write.Owner ?? Above(write);
-        var (gate, key) = (index.Handovers, planned?.Key ?? write.Operation.Replicant);
+        var key = planned?.Key ?? write.Operation.Replicant;
         if (key.MetaId.Length == 0) return null;
-        while ((write.Pass = gate.TryEnter(key)) is null)
+        write.HoldPass(await EnterAsync(key));
+
+        // The plan is older than the pass.
+        if (index.Handovers.Changes != 0 && planned is not null) await FollowAsync(write, planned);
+        return null;
+    }
+
+    private async ValueTask<IDisposable> EnterAsync(ReplicantKey key)
+    {
+        var gate = index.Handovers;
+        while (true)
         {
+            if (gate.TryEnter(key) is { } pass) return pass;
             if (gate.Find(key) is not { } open) continue;
             using var deadline = context.GroupDeadlineIn(Bounds.HandoverWriteWaitMaxMs, context.Closing);
             await open.Ended.Task.OrCancelled(deadline.Token).IgnoringErrors();
@@ -29,26 +40,27 @@ internal sealed class AwaitHandover(ReplicationContext context, ResourceIndex in
                 $"the operator or the sites of {key.MetaId} are being changed. Nothing was done: try again. "
                 + $"'cheops operations' shows what move {open.Handover.Id} waits for");
         }
+    }
 
-        // The plan is older than the pass.
-        if (gate.Changes == 0 || planned is null) return null;
-        var isMergeable = planned.Operator == Operation.Mergeable;
+    private async ValueTask FollowAsync(WriteContext write, ReplicantRecord planned)
+    {
+        var key = planned.Key;
+        var movesByHandover = policies.Of((ReplicationOperator)planned.Operator).Protocol.Traits.MovesByHandover;
         if (index.Find(key) is not { } now)
         {
-            return isMergeable && index.Kept.Find(key)?.CreatedBy == planned.CreatedBy
-                ? throw new ReplicantMovedException($"{context.Site} has just left {key.MetaId}. Nothing was done")
-                : null;
+            if (movesByHandover && index.Kept.Find(key)?.CreatedBy == planned.CreatedBy)
+                throw new ReplicantMovedException($"{context.Site} has just left {key.MetaId}. Nothing was done");
+            return;
         }
 
-        // Raft's groups pass a write on among themselves.
-        if (now.Operator == planned.Operator && (now.Group == planned.Group || !isMergeable)) return null;
+        // Groups that move a replicant among themselves pass its writes on too.
+        if (now.Operator == planned.Operator && (now.Group == planned.Group || !movesByHandover)) return;
         var moved = index.ToReplicant(now);
         if (write.Replicant is not null) write.Follow(moved, context.Site);
         else if (write.Owner is null && !moved.Sites.SequenceEqual(write.Sites))
             throw new ReplicantMovedException($"{key.MetaId} is at {string.Join(" & ", moved.Sites)} now. Nothing was done");
         write.Place(write.Source, moved.Sites, policies.Of(moved.Operator), context.Site);
         await capture.ReissueAsync(write, moved.Sites);
-        return null;
     }
 
     // A POST that no profile describes may be an action on the replicant above it.

@@ -9,7 +9,8 @@ namespace Cheops.Agent.Replication.Writes.Enter;
 /// <summary>Refuses a write whose credential holds at one site only. The other sites would wait for ever to execute it.</summary>
 internal sealed class RefuseSiteToken : IWriteStep
 {
-    /// <inheritdoc/>
+    public bool AppliesTo(WriteContext write) => write.Sites.Length > 1 || write.Members.Any(static member => member.Sites.Length > 1);
+
     public ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
         var head = write.Request.Exchange.Request;

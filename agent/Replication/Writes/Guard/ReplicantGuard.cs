@@ -16,7 +16,6 @@ using Cheops.Agent.Translation.Text;
 using Cheops.Proto;
 using Cheops.Proto.Http;
 using Cheops.Proto.Problems;
-using Cheops.Proto.Scopes;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Agent.Replication.Writes.Guard;
@@ -28,7 +27,7 @@ namespace Cheops.Agent.Replication.Writes.Guard;
 /// </summary>
 /// <remarks>
 /// A path below a replicant may be an action, a search, or a collection with the site's own resources. Only the first should reach all
-/// sites, and nothing but a profile or the scope tells them apart. Only <c>&amp;~</c> takes a POST right below its replicant for an action.
+/// sites, and nothing but a profile or the scope tells them apart. The exception is <see cref="OperatorPolicy.GuessesActions"/>.
 /// </remarks>
 internal sealed class ReplicantGuard(WriteParts parts) : IWriteGuard
 {
@@ -50,33 +49,11 @@ internal sealed class ReplicantGuard(WriteParts parts) : IWriteGuard
     public async ValueTask<(Plan Plan, Problem? Refusal)> CheckAsync(PlannedRequest request, Plan plan)
     {
         await Scheduling.Yield();
-        var exchange = request.Exchange;
-        if (MayBeOtherPath(request, plan))
-        {
-            parts.Index.Store.Hints.Complete(parts.Index.Store);
-            if (request.Match.Kind == PathKind.None && _unknown.WhyNotUndescribed(request) is { } undescribed)
-                return (plan, undescribed);
-            if (await _spellings.RespellAsync(request) && parts.Index.Find(request.Service, exchange.ResourcePath) is { } respelled)
-            {
-                if (WhyNotRespelled(request, plan, respelled) is { } elsewhere) return (plan, elsewhere);
-                plan = AtSitesOf(respelled) with { Replicant = respelled };
-            }
-        }
-
-        if (plan is not AllPlan && new MovesAndLocks(parts.Index).WhyNotHereAlone(request) is { } refusal) return (plan, refusal);
-        if (plan is not AllPlan && !CollectionOfBatch(request).IsEmpty)
-        {
-            try
-            {
-                var isGuess = request.Match.Kind == PathKind.Convention;
-                WarnOfBatch(request, isGuess ? await exchange.PeekBodyAsync(Bounds.BodyMemorySizeMax) : Absent.Bytes);
-            }
-            catch (IOException e)
-            {
-                if (e is not HttpRefusalException) exchange.NoteClientGone();
-                return (plan, e is HttpRefusalException refused ? ReplicationProblems.BadBody(refused) : CallProblems.Lost());
-            }
-        }
+        Problem? refusal = null;
+        if (MayBeOtherPath(request, plan)) (plan, refusal) = await CheckSpellingAsync(request, plan);
+        if (refusal is null && plan is not AllPlan)
+            refusal = new MovesAndLocks(parts.Index).WhyNotHereAlone(request) ?? await CheckBatchAsync(request);
+        if (refusal is not null) return (plan, refusal);
 
         var named = (plan as AllPlan)?.Replicant;
         if (RequestShape.Of(request, named).Shape is not { Kind: not null } shape) return (plan, null);
@@ -84,10 +61,45 @@ internal sealed class ReplicantGuard(WriteParts parts) : IWriteGuard
         // Such a create is made at the parent's sites.
         var isPart = shape is { Resource.IsOfParent: true, MetaId: "" };
         if (isPart && plan is SpreadPlan && AtParent(request, plan) is { } atParent) return (atParent, null);
-        if (MergedAbove(request, shape) is { } merged) plan = AtSitesOf(merged);
+        if (SubjectOfAction(request, shape) is { } subject) plan = AtSitesOf(subject);
         if (named is null && !(isPart && (request.MayBeElsewhere || plan is SpreadPlan))) WarnOfOthers(request, plan, shape.Resource);
         var (problem, isOwn) = await _unknown.CheckAsync(request, shape, named?.Record);
         return (isOwn ? new SitePlan(_site, IsLocal: true) : plan, problem);
+    }
+
+    // A path that spells a replicant's in another way gets that replicant's plan.
+    private async ValueTask<(Plan Plan, Problem? Refusal)> CheckSpellingAsync(PlannedRequest request, Plan plan)
+    {
+        var exchange = request.Exchange;
+        parts.Index.Store.Hints.Complete(parts.Index.Store);
+        if (request.Match.Kind == PathKind.None && _unknown.WhyNotUndescribed(request) is { } undescribed) return (plan, undescribed);
+        if (!await _spellings.RespellAsync(request) || parts.Index.Find(request.Service, exchange.ResourcePath) is not { } respelled)
+            return (plan, null);
+        return WhyNotRespelled(request, plan, respelled) is { } elsewhere
+            ? (plan, elsewhere)
+            : (AtSitesOf(respelled) with { Replicant = respelled }, null);
+    }
+
+    // A batch only gets a warning. The error is that of a body which cannot be read.
+    private async ValueTask<Problem?> CheckBatchAsync(PlannedRequest request)
+    {
+        if (CollectionOfBatch(request).IsEmpty) return null;
+        var exchange = request.Exchange;
+        try
+        {
+            var isGuess = request.Match.Kind == PathKind.Convention;
+            WarnOfBatch(request, isGuess ? await exchange.PeekBodyAsync(Bounds.BodyMemorySizeMax) : Absent.Bytes);
+            return null;
+        }
+        catch (HttpRefusalException refused)
+        {
+            return ReplicationProblems.BadBody(refused);
+        }
+        catch (IOException)
+        {
+            exchange.NoteClientGone();
+            return CallProblems.Lost();
+        }
     }
 
     private bool MayBeOtherPath(in PlannedRequest request, Plan plan) =>
@@ -104,11 +116,12 @@ internal sealed class ReplicantGuard(WriteParts parts) : IWriteGuard
                 $"the path is another spelling of {Encoding.ASCII.GetString(request.Exchange.ResourcePath)}, which is replicated at "
                 + $"{string.Join(" & ", replicant.Sites)}. Nothing was changed: use that path, and name these sites or none");
 
-    // A front proxy's user is established with the plan, and that was for this site alone.
-    private Replicant? MergedAbove(in PlannedRequest request, RequestShape shape) =>
+    // The replicant on which an undescribed POST is taken for an action. A front proxy's user is established with the plan, and that
+    // was for this site alone.
+    private Replicant? SubjectOfAction(in PlannedRequest request, RequestShape shape) =>
         request is { MayBeElsewhere: true, Profile.Identity: not IdentityRule.FrontProxy }
         && shape is { Resource.Collection.IsConvention: true, MetaId: "" }
-        && parts.Index.FindParent(request.Service, request.Exchange.Path) is { Operator: ReplicationOperator.Mergeable } parent
+        && parts.Index.FindParent(request.Service, request.Exchange.Path) is { } parent && parts.Policies.Of(parent.Operator).GuessesActions
             ? parent
             : null;
 

@@ -36,40 +36,48 @@ internal sealed class UnknownPaths(WriteParts parts)
     /// <returns>IsOwn says that the path only looks like that of a replica, and has a resource of this site's own.</returns>
     public async Task<(Problem? Problem, bool IsOwn)> CheckAsync(PlannedRequest request, RequestShape shape, ReplicantRecord? named)
     {
-        var (service, kind) = (request.Service, shape.Resource);
-        var segments = Encoding.ASCII.GetString(request.Exchange.Path).TrimEnd('/').Split('/');
-        var slash = request.Exchange.Path.EndsWith("/"u8) ? "/" : "";
-        if (named is not null)
-        {
-            if (!parts.IsShared(named)) return default;
-            var isLost = named.LocalIds.Keys.Any(site => named.AddressAt(site)?.Kind == AddressKind.Unknown);
-            if (named.AddressAt(_site) is not { IsUncertain: true } here) return (isLost ? NotFound(named, null, null) : null, false);
+        if (named is null) return (WhyNotByUncertainId(request) ?? await WhyNotByContentAsync(request, shape), false);
+        if (!parts.IsShared(named)) return default;
+        var isLost = named.LocalIds.Keys.Any(site => named.AddressAt(site)?.Kind == AddressKind.Unknown);
+        if (named.AddressAt(_site) is not { IsUncertain: true } here) return (isLost ? NotFound(named, null, null) : null, false);
 
-            var item = (await parts.ReadAsClientAsync(request, named.Key, kind.Name, named.Key.ItemPath(here.Id) + slash)).Response;
-            var isAnother = item is { Status: 200 } && PathCandidates.GuessedIdIn(kind, item.Body.Span) is { } id && id != here.Id;
-            var namesSites = request.Workflow?.Scope.LocationOf(service, addressed: true) is not null;
-            if (isAnother && !namesSites && !segments.Contains(Uri.EscapeDataString(named.Key.MetaId))) return (null, true);
-            return (isLost || isAnother || item is { Status: 404 or 410 } ? NotFound(named, null, null) : null, false);
-        }
+        var item = await ReadAsync(request, named.Key, shape.Resource, named.Key.ItemPath(here.Id));
+        var isAnother = item is { Status: 200 } && PathCandidates.GuessedIdIn(shape.Resource, item.Body.Span) is { } id && id != here.Id;
+        var namesSites = request.Workflow?.Scope.LocationOf(request.Service, addressed: true) is not null;
+        if (isAnother && !namesSites && !SegmentsOf(request).Contains(Uri.EscapeDataString(named.Key.MetaId))) return (null, true);
+        return (isLost || isAnother || item is { Status: 404 or 410 } ? NotFound(named, null, null) : null, false);
+    }
 
+    private static string[] SegmentsOf(in PlannedRequest request) =>
+        Encoding.ASCII.GetString(request.Exchange.Path).TrimEnd('/').Split('/');
+
+    // The path has the unique id of a replica whose own path is not known, below another collection than the recorded one.
+    private Problem? WhyNotByUncertainId(in PlannedRequest request)
+    {
+        var (service, segments) = (request.Service, SegmentsOf(request));
         for (var at = segments.Length - 1; at > 0; at--)
         {
             if (IdShape.IsUnique(segments[at]) && _store.UncertainById(service, segments[at]) is { } known && parts.IsShared(known)
                 && string.Join('/', segments[..at]) is var above && parts.Instance.Ids.MetaPathOf(known.Key, above) != known.Key.Collection)
             {
                 var field = known.AddressAt(_site) is { Kind: AddressKind.Unknown, Detail: not "" and var name } ? name : "id";
-                return (NotFound(known, above, field), false);
+                return NotFound(known, above, field);
             }
         }
 
-        // The path may have any of a replica's fields in place of its id, so only the resource itself shows whether it is one.
-        if (shape.MetaId.Length == 0 || kind.HasNoItems) return default;
-        var key = new ReplicantKey(service, shape.Collection, shape.MetaId);
+        return null;
+    }
+
+    // The path may have any of a replica's fields in place of its id, so only the resource itself shows whether it is one.
+    private async Task<Problem?> WhyNotByContentAsync(PlannedRequest request, RequestShape shape)
+    {
+        var kind = shape.Resource;
+        if (shape.MetaId.Length == 0 || kind.HasNoItems) return null;
+        var key = new ReplicantKey(request.Service, shape.Collection, shape.MetaId);
         var aboveItem = parts.Instance.Ids.MetaPathOf(key, key.Collection);
-        var collection = IsSuspect(aboveItem) ? aboveItem : ResourcePaths.CollectionOf(request.Profile.Paths, aboveItem);
-        if (collection is null || !IsSuspect(collection)) return default;
-        if ((await parts.ReadAsClientAsync(request, key, kind.Name, key.ItemPath() + slash)).Response is not { Status: 200 } read)
-            return default;
+        var collection = IsSuspect(request, aboveItem) ? aboveItem : ResourcePaths.CollectionOf(request.Profile.Paths, aboveItem);
+        if (collection is null || !IsSuspect(request, collection)) return null;
+        if (await ReadAsync(request, key, kind, key.ItemPath()) is not { Status: 200 } read) return null;
 
         foreach (var id in PathCandidates.PossibleIdsIn(kind, read.Body.Span))
         {
@@ -77,26 +85,28 @@ internal sealed class UnknownPaths(WriteParts parts)
             if (record.AddressAt(_site) is { IsUncertain: true })
             {
                 if (id == PathCandidates.GuessedIdIn(kind, read.Body.Span))
-                    return (NotFound(record, aboveItem, PathCandidates.MemberWith(read.Body, shape.MetaId)), false);
+                    return NotFound(record, aboveItem, PathCandidates.MemberWith(read.Body, shape.MetaId));
             }
-            else if (HasOtherPaths(collection))
+            else if (HasOtherPaths(request, collection)
+                && IsReplica(kind, record, read, await ReadAsync(request, key, kind, record.Key.ItemPath(record.LocalIds[_site]))))
             {
-                var onRecord = record.Key.ItemPath(record.LocalIds[_site]) + slash;
-                if (IsReplica(kind, record, read, (await parts.ReadAsClientAsync(request, key, kind.Name, onRecord)).Response))
-                {
-                    const string Advice = "Use that path, with a profile that names the same 'id' as when the resource was made";
-                    return (Refusal(record, $"its path on record is {record.Key.DisplayPath()}", Advice), false);
-                }
+                const string Advice = "Use that path, with a profile that names the same 'id' as when the resource was made";
+                return Refusal(record, $"its path on record is {record.Key.DisplayPath()}", Advice);
             }
         }
 
-        return default;
-
-        bool IsSuspect(string path) => _store.MayHaveUncertain(service, path) || HasOtherPaths(path);
-
-        bool HasOtherPaths(string path) =>
-            _store.Hints.HasEarlier(service, path) || (HasNameForId(request) && _store.IsCollection(service, Encoding.UTF8.GetBytes(path)));
+        return null;
     }
+
+    // The read ends in a slash if the request does, since some services have one at the end of each path.
+    private async Task<BufferedResponse?> ReadAsync(PlannedRequest request, ReplicantKey key, ResourceProfile kind, string path) =>
+        (await parts.ReadAsClientAsync(request, key, kind.Name, request.Exchange.Path.EndsWith("/"u8) ? path + "/" : path)).Response;
+
+    private bool IsSuspect(in PlannedRequest request, string collection) =>
+        _store.MayHaveUncertain(request.Service, collection) || HasOtherPaths(request, collection);
+
+    private bool HasOtherPaths(in PlannedRequest request, string collection) => _store.Hints.HasEarlier(request.Service, collection)
+        || (HasNameForId(request) && _store.IsCollection(request.Service, Encoding.UTF8.GetBytes(collection)));
 
     private static bool HasNameForId(in PlannedRequest request) =>
         request.Match is { Kind: PathKind.Item or PathKind.Action } match

@@ -16,7 +16,8 @@ namespace Cheops.Agent.Replication.Writes.Place;
 /// </summary>
 internal sealed class OtherUsersResource(ReplicationContext context, ResourceIndex index, LocalInstance instance) : IWriteStep
 {
-    /// <inheritdoc/>
+    public bool AppliesTo(WriteContext write) => write.Shape.Resource.IsOfUser;
+
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
         var isNew = write is { Replicant: null, IsPlanned: true, Operation: { Kind: OperationKind.Create, Replicant.MetaId.Length: > 0 } };

@@ -18,14 +18,15 @@ internal sealed class ResolveSites(
     string site, ResourceIndex index, GroupRegistry groups, RecentDeletions deletions, OperatorPolicies policies, OperationCapture capture)
     : IWriteStep
 {
-    /// <inheritdoc/>
+    public bool AppliesTo(WriteContext write) => write.Source == SiteSource.Unresolved;
+
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
         var key = write.Operation.Replicant;
         write.NameAddress = deletions.NameAddressOfCreate(write);
-        if ((write.Owner = OwnerOf(write)) is { } owner)
+        if (OwnerOf(write) is { } owner)
         {
-            write.Place(SiteSource.Owner, groups.SitesOf(owner.Group), policies.Of((ReplicationOperator)owner.Operator), site);
+            write.PlaceWith(owner, groups.SitesOf(owner.Group), policies.Of((ReplicationOperator)owner.Operator), site);
         }
         else if (deletions.Find(key, write.NameAddress) is { } deleted)
         {
@@ -37,7 +38,9 @@ internal sealed class ResolveSites(
         }
         else
         {
-            var (plan, problem) = write.DefaultPlan(key.MetaId);
+            var (plan, problem) = write.Unplanned is { Place: { } place, Defaults: var defaults }
+                ? defaults.PlanFor(write.Request, place, key.MetaId)
+                : default;
             if (problem is not null) return problem;
             if (plan is null) return new WriteOutcome.RunLocally();
             var sites = Composition.SitesOf(plan).Sort(StringComparer.Ordinal);

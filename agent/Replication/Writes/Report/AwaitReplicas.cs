@@ -10,7 +10,9 @@ internal sealed class AwaitReplicas(ReplicationContext context) : IWriteStep
     // A follower among five sites needs three, and a site that has just started first passes a barrier of two.
     private const int RoundTrips = 5;
 
-    /// <inheritdoc/>
+    // The deletion of a collection waits once for all its members.
+    public bool AppliesTo(WriteContext write) => write.Source != SiteSource.CollectionMember;
+
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
         write.Progress = await WaitAsync(write, write.Progress);
@@ -20,7 +22,7 @@ internal sealed class AwaitReplicas(ReplicationContext context) : IWriteStep
     /// <summary>Waits for each site that is up, whose service responds, and that is not held up by an earlier operation.</summary>
     public async Task<OperationView> WaitAsync(WriteContext write, OperationView operation)
     {
-        if (operation.IsFinished || operation.Decision is null || write.Policy.IsLocalFirst) return operation;
+        if (operation.IsFinished || operation.Decision is null || write.Policy.ReplicaWaitMs is not { } policyMs) return operation;
         var awaited = context.Mesh.Sites
             .Where(site => site.State == SiteState.Up && !site.Troubles.ContainsKey(operation.Key.Service))
             .Select(site => site.Name)
@@ -28,7 +30,7 @@ internal sealed class AwaitReplicas(ReplicationContext context) : IWriteStep
 
         // At a far site an earlier operation is open for a round trip, although nothing is wrong.
         var isFar = context.IsAnyFar(operation.Sites);
-        var waitMs = context.TimeoutMs(write.Policy.ReplicaWaitMs, RoundTrips, operation.Sites);
+        var waitMs = context.TimeoutMs(policyMs, RoundTrips, operation.Sites);
         foreach (var earlier in write.Group.BacklogOf(operation.Key).Queue.Where(queued => queued.Position < operation.Position))
         {
             var isOnItsWay = isFar && operation.AtUnixMs - earlier.AtUnixMs < waitMs && !earlier.Steps.Contains(SiteStep.InDoubt);

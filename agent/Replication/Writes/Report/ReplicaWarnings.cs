@@ -2,43 +2,50 @@ using System.Globalization;
 using Cheops.Agent.Calls.Headers;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Translation.Json;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Writes.Report;
 
-/// <summary>The <c>Warning</c> headers of an operation: one for each site that has not executed it, with the reason.</summary>
+/// <summary>What is known of an operation and its replicant when its client gets the response.</summary>
+internal sealed record ReplicaFacts(OperationView Operation, ReplicantBacklog Backlog, IReadOnlyCollection<SiteStatus> Mesh)
+{
+    /// <summary>Whether the operation is the client's own request. A service's text about another is not for this user.</summary>
+    public bool IsOwn { get; init; } = true;
+
+    /// <summary>Whether the response has waited for the other sites.</summary>
+    public bool WasAwaited { get; init; } = true;
+
+    /// <inheritdoc cref="WriteOutcome.Decided.RepairWarning"/>
+    public string? RepairWarning { get; init; }
+
+    /// <inheritdoc cref="ISiteGroup.WarningsOf"/>
+    public IEnumerable<string> GroupWarnings { get; init; } = [];
+}
+
+/// <summary>The values of the <c>Warning</c> headers that follow from a decision. All of it is pure.</summary>
 internal static class ReplicaWarnings
 {
-    /// <summary>The headers' values, in the order of the operation's sites, and within <see cref="Bounds.WarningsSizeMax"/>.</summary>
-    /// <param name="operation">The operation.</param>
-    /// <param name="mesh">What is known of the sites.</param>
-    /// <param name="queue">The replicant's unfinished operations.</param>
-    /// <param name="isOwn">Whether it is the client's own request. A service's text about another is not for this user.</param>
-    public static List<byte[]> Of(
-        OperationView operation, IReadOnlyCollection<SiteStatus> mesh, IReadOnlyList<OperationView> queue, bool isOwn = true)
+    private static readonly Func<ReplicaFacts, IEnumerable<byte[]>>[] InOrder = [OfRepair, OfReplicasBehind, OfGroup, OfSites];
+
+    /// <summary>All warnings of a decided write.</summary>
+    public static IEnumerable<byte[]> Of(ReplicaFacts facts) => InOrder.SelectMany(warnings => warnings(facts));
+
+    /// <summary>One warning for each site that has not executed the operation, within <see cref="Bounds.WarningsSizeMax"/>.</summary>
+    public static IEnumerable<byte[]> OfSites(ReplicaFacts facts)
     {
-        var (warnings, size) = (new List<byte[]>(), 0);
-        foreach (var site in operation.Sites)
+        var size = 0;
+        foreach (var site in facts.Operation.Sites)
         {
-            if (ReasonAt(site, operation, mesh, queue, isOwn) is not { } reason) continue;
-            var warning = WarningHeader.Unattributed($"{NameOf(operation.Key)} at {site}: {reason}");
+            if (ReasonAt(site, facts) is not { } reason) continue;
+            var warning = WarningHeader.Unattributed($"{NameOf(facts.Operation.Key)} at {site}: {reason}");
             size += warning.Length;
             if (size > Bounds.WarningsSizeMax) break;
-            warnings.Add(warning);
+            yield return warning;
         }
-
-        return warnings;
     }
-
-    /// <summary>The warning about a replica that is behind. A change that its site applies does not make it complete.</summary>
-    public static List<byte[]> OfLapses(ReplicantBacklog backlog) =>
-    [
-        .. from lapse in backlog.Failed
-           where lapse.IsLapse
-           select WarningHeader.Unattributed($"{NameOf(lapse.Key)} at {lapse.Origin}: behind{Quote(lapse.ResultAt(lapse.Origin))}"),
-    ];
 
     public static string NameOf(ReplicantKey key)
     {
@@ -46,12 +53,22 @@ internal static class ReplicaWarnings
         return key.MetaId.Length > 0 ? $"{kind}/{key.MetaId}" : kind;
     }
 
+    private static IEnumerable<byte[]> OfRepair(ReplicaFacts facts) =>
+        facts.RepairWarning is { } warning ? [WarningHeader.Unattributed(warning)] : [];
+
+    // A replica that is behind does not become complete by a change that its site applies.
+    private static IEnumerable<byte[]> OfReplicasBehind(ReplicaFacts facts) =>
+        from behind in facts.Backlog.Failed
+        where behind.IsLapse
+        select WarningHeader.Unattributed($"{NameOf(behind.Key)} at {behind.Origin}: behind{Quote(behind.ResultAt(behind.Origin))}");
+
+    private static IEnumerable<byte[]> OfGroup(ReplicaFacts facts) => facts.GroupWarnings.Select(WarningHeader.Unattributed);
+
     // Null when the site has done what the decision says.
-    private static string? ReasonAt(
-        string site, OperationView operation, IReadOnlyCollection<SiteStatus> mesh, IReadOnlyList<OperationView> queue, bool isOwn)
+    private static string? ReasonAt(string site, ReplicaFacts facts)
     {
-        var result = operation.ResultAt(site);
-        if (!isOwn && result is { Excerpt.Length: > 0 }) result = result with { Excerpt = "'cheops operations --all' tells more" };
+        var (operation, result) = (facts.Operation, facts.Operation.ResultAt(site));
+        if (!facts.IsOwn && result is { Excerpt.Length: > 0 }) result = result with { Excerpt = "'cheops operations --all' tells more" };
         return operation.StepAt(site) switch
         {
             SiteStep.Applied when operation.IsRefused => "carried out there, and refused elsewhere",
@@ -66,12 +83,13 @@ internal static class ReplicaWarnings
             SiteStep.Failed => $"refused there{Quote(result)}",
             SiteStep.Skipped => $"left out there{Quote(result)}",
             SiteStep.InDoubt => "it is not known whether it was carried out there; 'cheops operations' shows it",
-            _ => WhyPending(operation, mesh.FirstOrDefault(known => known.Name == site), queue, isOwn),
+            _ => WhyPending(facts.Mesh.FirstOrDefault(known => known.Name == site), facts),
         };
     }
 
-    private static string? WhyPending(OperationView operation, SiteStatus? site, IReadOnlyList<OperationView> queue, bool isOwn)
+    private static string? WhyPending(SiteStatus? site, ReplicaFacts facts)
     {
+        var (operation, queue) = (facts.Operation, facts.Backlog.Queue);
         if (site is not ({ IsSelf: true } or { State: SiteState.Up or SiteState.Draining }))
         {
             var since = site?.HeardAt?.UtcDateTime.ToString(" 'since' yyyy-MM-dd HH:mm:ss 'UTC'", CultureInfo.InvariantCulture);
@@ -81,11 +99,11 @@ internal static class ReplicaWarnings
         if (site.Troubles.TryGetValue(operation.Key.Service, out var trouble))
             return $"not done there yet: {operation.Key.Service} does not answer ({trouble})";
 
-        // RunSteps has the warning of a change that waits for a run.
-        if (isOwn && AwaitedRun.Of(operation, site.Name).Count > 0) return null;
+        // WarnOfRuns has the warning of a change that waits for a run.
+        if (facts.IsOwn && AwaitedRun.Of(operation, site.Name).Count > 0) return null;
 
-        // Nobody has waited for the site, so only a change that it has had for a while tells of trouble.
-        if (operation.Operator == Operation.Mergeable
+        // Where nobody has waited for the site, only a change that it has had for a while tells of trouble.
+        if (!facts.WasAwaited
             && !queue.Any(earlier => earlier.IsOpenAt(site.Name) && operation.AtUnixMs - earlier.AtUnixMs > Bounds.FollowFreshMs))
         {
             return null;

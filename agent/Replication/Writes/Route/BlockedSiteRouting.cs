@@ -11,7 +11,8 @@ namespace Cheops.Agent.Replication.Writes.Route;
 /// </summary>
 internal sealed class BlockedSiteRouting(ReplicationContext context, GroupRegistry groups, ResourceIndex index) : IWriteStep
 {
-    /// <inheritdoc/>
+    public bool AppliesTo(WriteContext write) => write.NamesItem;
+
     public ValueTask<WriteOutcome?> RunAsync(WriteContext write) =>
         new(FindDecider(write) is { } site ? new WriteOutcome.Forward(site) : null);
 

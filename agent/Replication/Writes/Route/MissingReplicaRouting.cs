@@ -15,7 +15,8 @@ internal sealed class MissingReplicaRouting(
     ReplicationContext context, ResourceIndex index, OperationFactory operations, SealedCredentials credentials, OwnResources own)
     : IWriteStep
 {
-    /// <inheritdoc/>
+    public bool AppliesTo(WriteContext write) => write.NamesItem;
+
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
         var request = write.Request;

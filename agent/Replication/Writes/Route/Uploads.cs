@@ -19,7 +19,8 @@ internal sealed class Uploads(VerbatimParts parts, IWriteStep openGroup) : IWrit
 {
     private static readonly CallLimits Limits = new(Bounds.VerbatimSizeMax, Bounds.ResponseTimeMaxMs);
 
-    /// <inheritdoc/>
+    public bool AppliesTo(WriteContext write) => write.Shape.Resource.Upload is not null;
+
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
         var (request, site, kind) = (write.Request, parts.Context.Site, write.Shape.Resource.Upload!.Of);

@@ -7,7 +7,7 @@ namespace Cheops.Agent.Replication.Writes.Sites;
 /// <summary>Refuses a new replicant, before its group is founded, while one of its sites has not said that it knows the operator.</summary>
 internal sealed class RequireOperator(ReplicationContext context, PeerVersions versions) : IWriteStep
 {
-    public static bool MayApply(WriteContext write) => write is { Policy.Needs: not null, Replicant: null };
+    public bool AppliesTo(WriteContext write) => write is { Policy.Needs: not null, Replicant: null };
 
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {

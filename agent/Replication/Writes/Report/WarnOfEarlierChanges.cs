@@ -11,9 +11,10 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Writes.Report;
 
 /// <summary>Tells the client of an accepted deletion for which earlier changes it waits at other sites.</summary>
-internal sealed class DeletionWarnings(ReplicationContext context, ResourceIndex index, ReplicaReader reader) : IWriteStep
+internal sealed class WarnOfEarlierChanges(ReplicationContext context, ResourceIndex index, ReplicaReader reader) : IWriteStep
 {
-    /// <inheritdoc/>
+    public bool AppliesTo(WriteContext write) => write.IsAccepted && write.IsDeletion && write.Source != SiteSource.CollectionMember;
+
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
         // A site that is away has a warning of its own.
@@ -37,9 +38,9 @@ internal sealed class DeletionWarnings(ReplicationContext context, ResourceIndex
             + $"{string.Join(", ", names)}{more}; 'cheops operations' there tells why");
         return null;
 
-        // Under '&~' nobody has waited for the site, so only a change that it has had for a while tells of trouble.
-        bool HoldsUp(OperationView earlier, string site) =>
-            earlier.IsLeftAt(site) && (!write.Group.Merges || deletion.AtUnixMs - earlier.AtUnixMs > Bounds.ReplicaWaitMaxMs);
+        // Where nobody has waited for the site, only a change that it has had for a while tells of trouble.
+        bool HoldsUp(OperationView earlier, string site) => earlier.IsLeftAt(site)
+            && (write.Policy.ReplicaWaitMs is not null || deletion.AtUnixMs - earlier.AtUnixMs > Bounds.ReplicaWaitMaxMs);
     }
 
     private static async Task<Operation?> ReadAsync(ISiteGroup group, OperationView operation)

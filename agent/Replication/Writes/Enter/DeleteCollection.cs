@@ -9,20 +9,19 @@ using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Replication.Writes.Capture;
 using Cheops.Agent.Replication.Writes.Context;
-using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Ids;
-using Cheops.Proto;
 using Cheops.Proto.Operations;
+using Cheops.Proto.Problems;
 using Cheops.Proto.Scopes;
 
-namespace Cheops.Agent.Replication.Writes.Admit;
+namespace Cheops.Agent.Replication.Writes.Enter;
 
 /// <summary>
 /// Deletes a collection, or the part of it that a selector chooses. Each replicant is deleted by a write of its own. Where a dry run
 /// shows that the service takes the request, the listed replicants go first, and the request then deletes the rest at this site. Most
 /// services refuse such a request, so any other gets it first, and the other sites delete what it has deleted.
 /// </summary>
-/// <remarks><c>submit</c> runs the pipeline's steps after the capture for one replicant.</remarks>
+/// <remarks><c>submit</c> runs the phases from <see cref="Phase.Enter"/> on for one replicant.</remarks>
 internal sealed class DeleteCollection(
     ReplicationContext context,
     GroupRegistry groups,
@@ -34,7 +33,8 @@ internal sealed class DeleteCollection(
     IWriteStep replicas,
     Func<WriteContext, Task<WriteOutcome>> submit) : IWriteStep
 {
-    /// <inheritdoc/>
+    public bool AppliesTo(WriteContext write) => write.Source == SiteSource.Collection;
+
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
         var (operation, site) = (write.Operation, context.Site);
@@ -58,16 +58,9 @@ internal sealed class DeleteCollection(
                 if (await IsGoneAsync(operation, unlisted.Record!) == false) candidates = candidates.Add(unlisted);
             }
 
-            // Nothing is deleted here while the other sites could not follow.
-            foreach (var group in write.Members.Select(member => groups.Find(member.Record!.Group)).OfType<ISiteGroup>().Distinct())
-            {
-                await group.RequireWritableAsync(context.Closing);
-                if (await FindOvertakenAsync(write, group) is { } earlier)
-                    return ReplicationProblems.NotExecuted(operation.Id, DeletionOrder.Refusal(earlier, site).Result);
-            }
-
+            if (await WhyNotNowAsync(write) is { } refusal) return refusal;
             var reply = await sender.SendAsync(operation, null, write.Spools);
-            write.MayBeExecuted |= reply.MayBeExecuted();
+            if (reply.MayBeExecuted()) write.NoteMayBeExecuted();
             result = WriteOutcome.Of(reply, site, write.Request.Service);
             if (result is WriteOutcome.Relay { Response.Status: >= 300 and < 500 }) return result;
         }
@@ -93,13 +86,26 @@ internal sealed class DeleteCollection(
             using var member = write.ForMember(replicant, policies.Of((ReplicationOperator)record.Operator), deletion);
             await capture.ReissueAsync(member, member.Sites);
             if (await submit(member) is var outcome && !IsSettled(member, outcome)) return outcome;
-            if (member.Progress.Decision != Decision.Accepted) continue;
+            if (!member.IsAccepted) continue;
             accepted.Add(member);
-            write.MayBeExecuted = true;
+            write.NoteMayBeExecuted();
         }
 
         await WarnOfRemainingAsync(write, accepted);
         return result;
+    }
+
+    // Nothing is deleted here while the other sites could not follow.
+    private async Task<Problem?> WhyNotNowAsync(WriteContext write)
+    {
+        foreach (var group in write.Members.Select(member => groups.Find(member.Record!.Group)).OfType<ISiteGroup>().Distinct())
+        {
+            await group.RequireWritableAsync(context.Closing);
+            if (await FindOvertakenAsync(write, group) is { } earlier)
+                return ReplicationProblems.NotExecuted(write.Operation.Id, DeletionOrder.Refusal(earlier, context.Site).Result);
+        }
+
+        return null;
     }
 
     // The other sites will execute the group's open changes before these deletions. Null once this site has executed them too.
@@ -107,7 +113,7 @@ internal sealed class DeleteCollection(
     {
         var deleted = write.Members.Select(static member => member.Record!.Key).ToHashSet();
         var orders = deleted.Select(key => new DeletionOrder(write.Operation with { Replicant = key })).ToList();
-        using var patience = context.GroupDeadlineIn(group.Merges ? Timeouts.MergeDeletionMs : Bounds.DeletionWaitMaxMs, context.Closing);
+        using var patience = context.GroupDeadlineIn(group.DeletionWaitMs, context.Closing);
         foreach (var open in group.Open(IsLeft).Where(one => deleted.Contains(one.Key) || orders.Exists(order => order.Follows(one, null))))
         {
             if (IsLeft(await group.WaitAsync(open, now => !IsLeft(now), patience.Token))) return open;

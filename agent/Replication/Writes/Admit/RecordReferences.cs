@@ -3,7 +3,6 @@ using Cheops.Agent.Calls;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Model;
-using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
@@ -11,17 +10,16 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Writes.Admit;
 
 /// <summary>
-/// Refuses a write that names a resource by a number under which another site has another one. A site that is not asked now compares
-/// before it executes the operation. A write without such numbers costs no request.
+/// Records in an operation what its numbers name at this site, so that each site can compare before it executes the operation. A write
+/// without such numbers costs no request.
 /// </summary>
-internal sealed class CheckReferences(
-    string site, ResourceIndex index, GroupRegistry groups, NumberedReferences references, Preflight preflight) : IWriteStep
+internal sealed class RecordReferences(string site, ResourceIndex index, GroupRegistry groups, NumberedReferences references) : IWriteStep
 {
-    /// <inheritdoc/>
+    public bool AppliesTo(WriteContext write) => !write.IsDeletion && write.Group.Sites.Length > 1;
+
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
         var sites = write.Group.Sites;
-        if (sites.Length == 1) return null;
         DecodedOperation? recorded;
         try
         {
@@ -40,9 +38,7 @@ internal sealed class CheckReferences(
         }
 
         write.Operation = recorded;
-        if (write.Policy.IsLocalFirst || recorded.IsOptimistic()) return null;
-
-        return await preflight.AskOfReferencesAsync(recorded, sites) is { } refusal ? ReplicationProblems.OtherReferent(refusal) : null;
+        return null;
 
         bool IsShared(ReplicantKey key) =>
             index.FindByMetaId(key.Service, Encoding.ASCII.GetBytes(key.ItemPath())) is { } record

@@ -1,0 +1,17 @@
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Writes.Context;
+
+namespace Cheops.Agent.Replication.Strong;
+
+/// <summary>Gives a current replica to a write that this site's service alone gets, such as a dry run.</summary>
+internal sealed class HoldForDryRun(CurrentReplicas replicas) : IWriteStep
+{
+    public bool AppliesTo(WriteContext write) => write is { IsSiteLocal: true, Replicant: not null };
+
+    public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
+    {
+        var hold = await replicas.HoldAsync(write.Replicant!.Key, write.Sites);
+        write.HoldReplica(hold);
+        return hold.WhyUnfit is { } reason ? ReplicationProblems.NotCurrent(reason) : null;
+    }
+}

@@ -1,0 +1,23 @@
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Writes.Context;
+
+namespace Cheops.Agent.Replication.Writes.Admit;
+
+/// <summary>
+/// Lets a create take an equal resource of its name at another site for its replica. That needs an explicit scope: a default scope must
+/// never turn an existing resource into a replicant.
+/// </summary>
+internal sealed class AdoptEqual : IWriteStep
+{
+    // Where no read gives all of a resource, equal fields do not make two of them equal.
+    public bool AppliesTo(WriteContext write) =>
+        PreflightCreate.IsScopedCreate(write) && write.Operation.Replicant.MetaId.Length > 0 && write.NamesSites
+        && write.Shape.Resource.Copy.Refused.Length == 0 && write.Group.MembersLacking(PeerFeature.Adoption).Length == 0;
+
+    public ValueTask<WriteOutcome?> RunAsync(WriteContext write)
+    {
+        write.Operation = write.Operation.With(NameConflictPolicy.AdoptIfEqual);
+        return default;
+    }
+}

@@ -1,0 +1,114 @@
+using Cheops.Agent.Replication.Writes.Context;
+
+namespace Cheops.Agent.Replication.Writes;
+
+/// <summary>The steps of each phase, as <c>&amp;</c> has them. Each other policy derives its lists from these.</summary>
+internal static class CommonPhases
+{
+    public static WritePhases Of(WriteSteps steps) => WritePhases.Empty
+
+        // Can these sites have a replicant together?
+        .With(
+            Phase.Sites,
+            steps.RefuseTooManySites,
+            steps.AdmitSites,
+            steps.RequireOperator)
+
+        // Which site takes the write? The body is still unread.
+        .With(
+            Phase.Route,
+            steps.ForwardToMember,
+            steps.ClassifyRequest,
+            steps.AdmitAsMember,
+            steps.RefuseMovesAndLocks,
+            steps.Uploads,
+            steps.RefuseIssuedToken,
+            steps.ContainerRouting,
+            steps.BlockedSiteRouting,
+            steps.MissingReplicaRouting)
+
+        // The same for a write with 'only'.
+        .With(
+            Phase.RouteOnly,
+            steps.RouteOnly)
+
+        // Reads the body, and makes an operation that means the same at every site.
+        .With(
+            Phase.Capture,
+            steps.RefuseUnidentified,
+            steps.RefuseDeclaredSize,
+            steps.OperationCapture,
+            steps.SiteLocalResource,
+            steps.ResolveItemPath,
+            steps.RefuseRenaming)
+
+        // Which sites does the operation concern? Perhaps this one alone.
+        .With(
+            Phase.Place,
+            steps.ChangeOnly,
+            steps.OtherUsersResource,
+            steps.ResolveSites)
+
+        // Will each site have the bytes? Verbatim resources end here: they are never adopted, filtered or repaired.
+        .With(
+            Phase.Content,
+            steps.VerbatimWrites,
+            steps.RefuseProbedContent,
+            steps.PlacesOfData)
+
+        // Fixes the sites and the operator until the decision.
+        .With(
+            Phase.Enter,
+            steps.AwaitHandover,
+            steps.RefuseSiteToken,
+            steps.DeleteCollection)
+
+        // Everything that can refuse the operation before it is proposed, and what must precede it.
+        .With(
+            Phase.Admit,
+            steps.KeepResource,
+            steps.BringNeeds,
+            steps.LookUpNeeds,
+            steps.OpenGroup,
+            steps.ApplyOperatorRules,
+            steps.WarnOfAmounts,
+            steps.WarnOfBindings,
+            steps.RefuseUnfitRevision,
+            steps.ChooseOptimism,
+            steps.AwaitNeedsOfItem,
+            steps.RecordReferences,
+            steps.PreflightReferences,
+            steps.AdoptExisting,
+            steps.CheckReplica,
+            steps.SpareOwnFields,
+            steps.WarnOfContainersAbove,
+            steps.NoOpWriteFilter,
+            steps.ReadDeletedName,
+            steps.AdoptEqual,
+            steps.PreflightCreate,
+            steps.AwaitNeedsOfOthers)
+
+        // Has the group decide the operation.
+        .With(
+            Phase.Commit,
+            steps.RecordRuns,
+            steps.Submit,
+            steps.StopIfObjected)
+
+        // What follows from the decision, and what the client is told.
+        .With(
+            Phase.Report,
+            steps.TrackDeletions,
+            steps.NoteIssuedTokens,
+            steps.WarnOfConflict,
+            steps.FinishAdoption,
+            steps.AwaitReplicas,
+            steps.WarnOfEarlierChanges,
+            steps.NoteRuns,
+            steps.WarnOfRuns,
+            steps.WarnOfContainer,
+            steps.FailForLackingContent,
+            steps.HastenRetries,
+            steps.RepairMissing,
+            steps.ChangeOwnResource);
+}

@@ -1,0 +1,18 @@
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Agent.Replication.Writes.Route;
+
+namespace Cheops.Agent.Replication.Writes.Report;
+
+/// <summary>
+/// Goes on with a write whose path has turned out to name no replica here. Without a scope the client means whatever this site has under
+/// that name.
+/// </summary>
+internal sealed class ChangeOwnResource(string site, ResourceIndex index, OwnResources own) : IWriteStep
+{
+    public bool AppliesTo(WriteContext write) => write.IsPlanned && write.FoundNoReplicaAt(site);
+
+    public async ValueTask<WriteOutcome?> RunAsync(WriteContext write) => write.NamesSites
+        ? await own.WhyNotDecidedAsync(write.Operation, index.Find(write.Operation.Replicant))
+        : new WriteOutcome.RunLocally(write.Replicant);
+}

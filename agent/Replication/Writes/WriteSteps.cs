@@ -1,0 +1,171 @@
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Writes.Admit;
+using Cheops.Agent.Replication.Writes.Capture;
+using Cheops.Agent.Replication.Writes.Commit;
+using Cheops.Agent.Replication.Writes.Content;
+using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Agent.Replication.Writes.Enter;
+using Cheops.Agent.Replication.Writes.Place;
+using Cheops.Agent.Replication.Writes.Report;
+using Cheops.Agent.Replication.Writes.Route;
+using Cheops.Agent.Replication.Writes.Sites;
+using Cheops.Agent.Replication.Writes.Verbatim;
+
+namespace Cheops.Agent.Replication.Writes;
+
+/// <summary>Makes the steps that <see cref="CommonPhases"/> lists. Steps keep no state, so each use makes its own.</summary>
+/// <remarks><c>decide</c> has the deletion of one member of a collection decided.</remarks>
+internal sealed class WriteSteps(WriteParts parts, VerbatimParts verbatim, Func<WriteContext, Task<WriteOutcome>> decide)
+{
+    public RefuseTooManySites RefuseTooManySites => new();
+
+    public AdmitSites AdmitSites => new(Site, Admission);
+
+    public RequireOperator RequireOperator => new(Context, parts.Versions);
+
+    public ForwardToMember ForwardToMember => new(Context);
+
+    public ClassifyRequest ClassifyRequest => new(Site);
+
+    public AdmitAsMember AdmitAsMember => new(Admission);
+
+    public RefuseMovesAndLocks RefuseMovesAndLocks => new(new MovesAndLocks(Index));
+
+    public Uploads Uploads => new(verbatim, OpenGroup);
+
+    public RefuseIssuedToken RefuseIssuedToken => new(parts.SiteBound);
+
+    public ContainerRouting ContainerRouting => new(Context);
+
+    public BlockedSiteRouting BlockedSiteRouting => new(Context, Groups, Index);
+
+    public MissingReplicaRouting MissingReplicaRouting => new(Context, Index, Instance.Operations, parts.Credentials, Own);
+
+    public IWriteStep RouteOnly => parts.RouteOnly;
+
+    public RefuseUnidentified RefuseUnidentified => new();
+
+    public RefuseDeclaredSize RefuseDeclaredSize => new();
+
+    public OperationCapture OperationCapture => new(Context, parts.Credentials, Instance);
+
+    public SiteLocalResource SiteLocalResource => new(Context, Instance.Reader);
+
+    public ResolveItemPath ResolveItemPath => new(Context, Instance);
+
+    public RefuseRenaming RefuseRenaming => new();
+
+    public IWriteStep ChangeOnly => parts.ChangeOnly;
+
+    public OtherUsersResource OtherUsersResource => new(Context, Index, Instance);
+
+    public ResolveSites ResolveSites => new(Site, Index, Groups, parts.Deletions, parts.Policies, OperationCapture);
+
+    public VerbatimWrites VerbatimWrites => new(verbatim, OpenGroup, ApplyOperatorRules, Submit);
+
+    public RefuseProbedContent RefuseProbedContent => new(parts.SiteBound, verbatim);
+
+    public PlacesOfData PlacesOfData => new(Context, Instance);
+
+    public AwaitHandover AwaitHandover => new(Context, Index, parts.Policies, OperationCapture);
+
+    public RefuseSiteToken RefuseSiteToken => new();
+
+    public DeleteCollection DeleteCollection =>
+        new(Context, Groups, Instance, parts.Sender, parts.DryRuns, parts.Policies, OperationCapture, AwaitReplicas, decide);
+
+    public KeepResource KeepResource => new(parts.NeedCarrier);
+
+    public BringNeeds BringNeeds => new(Context, Instance, Needs, parts.DryRuns, parts.NeedCarrier);
+
+    public LookUpNeeds LookUpNeeds => new(Site, Needs, parts.DryRuns, parts.NeedFinder);
+
+    public OpenGroup OpenGroup => new(Context, Groups);
+
+    public ApplyOperatorRules ApplyOperatorRules => new();
+
+    public WarnOfAmounts WarnOfAmounts => new(hasShares: false);
+
+    public WarnOfBindings WarnOfBindings => new();
+
+    public RefuseUnfitRevision RefuseUnfitRevision => new();
+
+    public ChooseOptimism ChooseOptimism => new(Context, Index, Instance);
+
+    public AwaitNeedsOfItem AwaitNeedsOfItem => new();
+
+    public RecordReferences RecordReferences => new(Site, Index, Groups, Instance.References);
+
+    public PreflightReferences PreflightReferences => new(parts.Preflight);
+
+    public AdoptExisting AdoptExisting => new(Context, Repair, Instance, parts.DryRuns, parts.Sender);
+
+    public CheckReplica CheckReplica => new(Site, Index, Own);
+
+    public IWriteStep SpareOwnFields => parts.SpareOwnFields;
+
+    public WarnOfContainersAbove WarnOfContainersAbove => new(Index);
+
+    public NoOpWriteFilter NoOpWriteFilter =>
+        new(Context, parts.Changes, Instance, parts.Requests, parts.Sender, parts.DryRuns, parts.Probe);
+
+    public ReadDeletedName ReadDeletedName => new(parts.Deletions);
+
+    public AdoptEqual AdoptEqual => new();
+
+    public PreflightCreate PreflightCreate => new(parts.Preflight, parts.DryRuns, parts.Reconciler);
+
+    public AwaitNeedsOfOthers AwaitNeedsOfOthers => new();
+
+    public RecordRuns RecordRuns => new(Context, Groups, Index.Store.Runs, parts.Runs);
+
+    public Submit Submit => new(OperationCapture);
+
+    public StopIfObjected StopIfObjected => new();
+
+    public TrackDeletions TrackDeletions => new(parts.Deletions);
+
+    public NoteIssuedTokens NoteIssuedTokens => new(parts.SiteBound);
+
+    public WarnOfConflict WarnOfConflict => new(parts.Conflicts);
+
+    public FinishAdoption FinishAdoption => new();
+
+    public AwaitReplicas AwaitReplicas => new(Context);
+
+    public WarnOfEarlierChanges WarnOfEarlierChanges => new(Context, Index, Instance.Reader);
+
+    public NoteRuns NoteRuns => new(Index.Store.Runs, parts.Runs);
+
+    public WarnOfRuns WarnOfRuns => new(Context, Index.Store.Runs, Instance.Reader);
+
+    public WarnOfContainer WarnOfContainer => new(Index);
+
+    public FailForLackingContent FailForLackingContent => new();
+
+    public HastenRetries HastenRetries => new(parts.Retrier);
+
+    public RepairMissing RepairMissing => new(Repair, AwaitReplicas);
+
+    public ChangeOwnResource ChangeOwnResource => new(Site, Index, Own);
+
+    private ReplicationContext Context => parts.Context;
+
+    private string Site => parts.Context.Site;
+
+    private GroupRegistry Groups => parts.Groups;
+
+    private ResourceIndex Index => parts.Index;
+
+    private LocalInstance Instance => parts.Instance;
+
+    private SiteAdmission Admission => new(Context, Groups, Index, parts.Policies);
+
+    private OwnResources Own => new(Context, Instance.Reader, parts.Reconciler);
+
+    private WriteNeeds Needs => new(Context, parts.Credentials, parts.DryRuns, parts.NeedFinder, parts.NeedCarrier);
+
+    private ScopedRepair Repair => new(parts.Reconciler, parts.Credentials);
+}

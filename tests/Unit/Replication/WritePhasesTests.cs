@@ -1,0 +1,98 @@
+using System.Runtime.CompilerServices;
+using Cheops.Agent.Replication;
+using Cheops.Agent.Replication.Writes;
+using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Agent.Replication.Writes.Verbatim;
+using Cheops.Proto.Scopes;
+using Cheops.Tests.Unit.Formats;
+
+namespace Cheops.Tests.Unit.Replication;
+
+/// <summary>The lists of steps: how a policy derives its own, and what each operator has.</summary>
+public sealed class WritePhasesTests : RecordedSites
+{
+    private static readonly WritePhases Two = WritePhases.Empty.With(Phase.Route, new First()).With(Phase.Admit, new Second());
+
+    private WriteParts Parts => WritePartsOf(Sites["Site1"].Replication!);
+
+    private VerbatimParts Verbatim => new(Parts.Context, Parts.Groups, Parts.Index, Parts.Instance, Parts.Credentials, Parts.Blobs, null!);
+
+    private WritePhases Common => CommonPhases.Of(new WriteSteps(Parts, Verbatim, decide: null!));
+
+    [Theory]
+    [InlineData(ReplicationOperator.Eventual, "", "", "")]
+    [InlineData(ReplicationOperator.Strong, "CurrentReplicaRouting HoldForDryRun", "ChooseOptimism NoOpWriteFilter", "")]
+    [InlineData(ReplicationOperator.Divided, "ControllerShareRouting RefuseLargeDivided", "ChooseOptimism", "NoOpWriteFilter AdoptEqual")]
+    [InlineData(
+        ReplicationOperator.Mergeable,
+        "RefuseVerbatim ControllerRouting",
+        "BlockedSiteRouting LookUpNeeds ChooseOptimism AwaitNeedsOfItem PreflightReferences NoOpWriteFilter PreflightCreate "
+        + "AwaitNeedsOfOthers AwaitReplicas",
+        "AdoptExisting")]
+    public void An_operator_adds_leaves_out_and_narrows_these_steps(ReplicationOperator of, string added, string leftOut, string narrowed)
+    {
+        var (common, own) = (StepsOf(Common), StepsOf(Parts.Policies.Of(of).PhasesFrom(Common)));
+
+        Assert.Equal(added, string.Join(' ', own.Select(NameOf).Except(common.Select(NameOf))));
+        Assert.Equal(leftOut, string.Join(' ', common.Select(NameOf).Except(own.Select(NameOf))));
+        Assert.Equal(narrowed, string.Join(' ', own.Where(listed => listed.Narrowing is not null).Select(NameOf)));
+    }
+
+    [Fact]
+    public void Each_step_of_the_pipeline_is_listed_in_the_phase_of_its_folder()
+    {
+        var prefix = $"{typeof(WritePipeline).Namespace}.";
+        var declared = typeof(WritePipeline).Assembly.GetTypes().Where(type =>
+            type.IsClass && type.IsAssignableTo(typeof(IWriteStep)) && type.FullName!.StartsWith(prefix, StringComparison.Ordinal));
+        var listed = StepsOf(Common).Select(one => $"{prefix}{one.Phase}.{NameOf(one)}");
+
+        Assert.NotEmpty(declared);
+        Assert.Empty(declared.Select(type => type.FullName).Except(listed));
+    }
+
+    [Fact]
+    public void A_step_that_is_added_before_another_joins_that_ones_phase()
+    {
+        var phases = Two.Before<Second>(new Third());
+
+        Assert.Equal(["First"], phases[Phase.Route].Select(NameOf));
+        Assert.Equal(["Third", "Second"], phases[Phase.Admit].Select(NameOf));
+        Assert.Equal(["Second"], Two[Phase.Admit].Select(NameOf));
+    }
+
+    [Fact]
+    public void A_step_cannot_be_listed_twice() => Assert.Throws<InvalidOperationException>(() => Two.With(Phase.Report, new First()));
+
+    [Fact]
+    public void A_step_that_is_not_listed_cannot_be_left_out() => Assert.Throws<InvalidOperationException>(Two.Without<Third>);
+
+    [Theory]
+    [InlineData(true, true, true)]
+    [InlineData(true, false, false)]
+    [InlineData(false, true, false)]
+    public void A_narrowed_step_runs_only_where_both_conditions_hold(bool own, bool ofPolicy, bool applies)
+    {
+        var phases = Two.Replacing(new First(own)).Narrowing<First>(_ => ofPolicy);
+        Assert.Equal(applies, Assert.Single(phases[Phase.Route]).AppliesTo(null!));
+    }
+
+    private static ListedStep[] StepsOf(WritePhases phases) => [.. Enum.GetValues<Phase>().SelectMany(phase => phases[phase])];
+
+    private static string NameOf(ListedStep listed) => listed.Step.GetType().Name;
+
+    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_writes")]
+    private static extern ref WriteParts WritePartsOf(SiteReplication replication);
+
+    private abstract class Idle(bool applies = true) : IWriteStep
+    {
+        public bool AppliesTo(WriteContext write) => applies;
+
+        public ValueTask<WriteOutcome?> RunAsync(WriteContext write) => default;
+    }
+
+    private sealed class First(bool applies = true) : Idle(applies);
+
+    private sealed class Second : Idle;
+
+    private sealed class Third : Idle;
+}
