@@ -91,6 +91,10 @@ internal sealed class DocumentShape
             || field.Content is ['"', _, _, _, _, '-', _, _, '-', _, _, 'T' or ' ', _, _, ':', ..];
     }
 
+    /// <summary>Whether a field would stand in the way of a new resource, as an id does. A time or a link may be the user's.</summary>
+    public bool HindersCreate(Field field) => LooksSiteOwn(field)
+        && (Traits.NamesAllSiteFields || IsTimestamp(field) || FieldPointer.LastName(field.Path) is "id" or "_id" or "uuid" or "_rev");
+
     /// <summary>Finds the paths of a replica that its site's controllers have written.</summary>
     public Predicate<string> OfControllers(Document replica)
     {

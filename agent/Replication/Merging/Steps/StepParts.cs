@@ -60,11 +60,9 @@ internal sealed record StepParts(ProtocolParts Shared, RecordStore Store, Replic
         foreach (var value in edit.Record.Edits.SelectMany(static change => change.Values).Where(static value => !value.IsDerived))
             written.Add(value.Path);
 
-        // A time or a link may be the user's. An id or a version would stand in the way of a new resource.
-        var fields = read is null ? new MergedDocument(edit.Record).Fields() : read.Fields.All.Where(field =>
-            written.Contains(field.Path) || !shape.LooksSiteOwn(field)
-            || (!shape.Traits.NamesAllSiteFields && !shape.IsTimestamp(field)
-                && FieldPointer.LastName(field.Path) is not ("id" or "_id" or "uuid" or "_rev")));
+        var fields = read is null
+            ? new MergedDocument(edit.Record).Fields()
+            : read.Fields.All.Where(field => written.Contains(field.Path) || !shape.HindersCreate(field));
 
         // Only its request has a resource that is no document.
         if (read is null && new MergedDocument(edit.Record).At(FieldPointer.Opaque("")) is { Change.Request: { } request } data)
