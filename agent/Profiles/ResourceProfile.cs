@@ -293,6 +293,12 @@ public sealed record ResourceProfile
 
     /// <summary>Kinds of operation beyond create, update and delete, and marks on requests.</summary>
     public ImmutableArray<OperationProfile> Operations { get; init; } = [];
+
+    /// <summary>The first media type of each declared PATCH that changes an existing item.</summary>
+    public IEnumerable<string> PatchTypes() =>
+        from operation in Operations
+        where operation is { Method: "PATCH", Action: "", Creates: false }
+        select operation.ContentTypes.FirstOrDefault("application/json");
 }
 
 /// <summary>A kind of resource that another service is asked to make, and that belongs to its site.</summary>

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Json;
 
 namespace Cheops.Agent.Applications.Kubernetes;
@@ -32,14 +33,14 @@ internal static class OwnerPatch
         var owners = JsonOwners.ListIn(field, replica)?.OfType<JsonObject>().ToList() ?? [];
         foreach (var step in steps) step.Do(owners, uidOf);
         var list = new JsonArray([.. owners.Select(owner => owner.DeepClone())]);
-        changed.Add((JsonNode)new JsonObject { ["op"] = "add", ["path"] = JsonPatchEdit.PointerTo(field), ["value"] = list });
+        changed.Add(JsonPatch.Step(DifferenceKind.Added, FieldPointer.Of(field), list));
         return Encoding.UTF8.GetBytes(changed.ToJsonString());
     }
 
     // Tests are left out, because they describe the deciding site's replica.
     private static List<Step> StepsOn(FieldPath field, ReadOnlySpan<byte> patch)
     {
-        var pointer = JsonPatchEdit.PointerTo(field);
+        var pointer = FieldPointer.Of(field);
         if (patch.IndexOf(Encoding.UTF8.GetBytes(field.Segments[^1])) < 0 || JsonTree.TryParse(patch) is not JsonArray steps) return [];
         return [.. from step in steps.OfType<JsonObject>()
                    let path = JsonOwners.TextOf(step, "path")

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Cheops.Agent.Translation.Documents;
 
 namespace Cheops.Agent.Profiles.Inference;
 
@@ -216,8 +217,7 @@ internal sealed class OpenApiDocument
     {
         if (!reference.StartsWith("#/", StringComparison.Ordinal)) return null;
         JsonElement? at = _root;
-        foreach (var step in Uri.UnescapeDataString(reference[2..]).Split('/'))
-            at = Member(at, step.Replace("~1", "/", StringComparison.Ordinal).Replace("~0", "~", StringComparison.Ordinal));
+        foreach (var name in FieldPointer.Names(Uri.UnescapeDataString(reference[1..]))) at = Member(at, name);
         return at;
     }
 }

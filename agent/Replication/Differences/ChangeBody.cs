@@ -11,15 +11,18 @@ namespace Cheops.Agent.Replication.Differences;
 internal sealed class ChangeBody
 {
     private readonly RequestForm _form;
-    private readonly bool _mergesElements;
+    private readonly ElementMerge? _lists;
 
-    private ChangeBody(RequestForm form) =>
-        (_form, _mergesElements) = (form, form.Shape.Kind.Rules.Writes.MergesElements(form.Request.MediaType()));
+    private ChangeBody(RequestForm form)
+    {
+        var (kind, rules) = (form.Shape.Kind, form.Shape.Kind.Rules.Writes);
+        (_form, _lists) = (form, rules.MergesElements(form.Request.MediaType()) ? new(kind.Keys, rules.RemovesElement) : null);
+    }
 
     public bool IsWhole => _form is { EditsItem: true, Request.Method: "PUT" };
 
     /// <summary>Whether it replaces each list that it has, and so repeats elements that nobody has changed.</summary>
-    public bool ReplacesLists => !_mergesElements;
+    public bool ReplacesLists => _lists is null;
 
     public JsonArray? Steps => _form.Body as JsonArray;
 
@@ -32,9 +35,9 @@ internal sealed class ChangeBody
 
     /// <summary>What it makes of a document, without the service's defaults; null when its steps fail there.</summary>
     public JsonObject? After(JsonObject document) =>
-        Steps is { } steps ? JsonSteps.Apply(document, steps)
+        Steps is { } steps ? JsonPatch.Apply(document, steps)
         : IsWhole ? _form.Body!.DeepClone().AsObject()
-        : Merge(document.DeepClone(), _form.Body!).AsObject();
+        : MergePatch.Apply(document, _form.Body!.AsObject(), _lists);
 
     /// <summary>Whether it has a value at a path.</summary>
     public bool Names(string path) => DocumentEditor.At(_form.Body, path) is not null;
@@ -47,18 +50,18 @@ internal sealed class ChangeBody
         if (Steps is { } steps)
         {
             // The indexes and tests of the steps are about the common document.
-            if (replica is null || JsonSteps.Apply(FieldValues.With(replica, fields, own: false), steps) is not { } wanted)
+            if (replica is null || JsonPatch.Apply(FieldValues.With(replica, fields, own: false), steps) is not { } wanted)
                 return _form.Request;
             FieldValues.PutAll(wanted, fields, own: true);
-            return JsonNode.DeepEquals(JsonSteps.Apply(replica, steps), wanted)
+            return JsonNode.DeepEquals(JsonPatch.Apply(replica, steps), wanted)
                 ? _form.Request
-                : As(JsonSteps.Between(replica, wanted, []));
+                : As(JsonPatch.Of(DocumentDiff.Exact.Between(replica, wanted)));
         }
 
         var body = _form.Body!.DeepClone().AsObject();
-        if (_mergesElements && !_form.IsApply)
+        if (!ReplacesLists && !_form.IsApply)
         {
-            foreach (var field in fields) FieldValues.Put(body, field, null);
+            foreach (var field in fields) DocumentEditor.Remove(body, field.Path);
         }
         else
         {
@@ -90,42 +93,5 @@ internal sealed class ChangeBody
         }
 
         return true;
-    }
-
-    private JsonNode Merge(JsonNode? old, JsonNode patch)
-    {
-        if (patch is JsonObject members)
-        {
-            var merged = old as JsonObject ?? [];
-            foreach (var (name, value) in members)
-            {
-                if (_mergesElements && name.StartsWith('$')) continue;
-                if (value is null) merged.Remove(name);
-                else if (Merge(merged[name], value) is { Parent: null } made) merged[name] = made;
-            }
-
-            return merged;
-        }
-
-        if (!_mergesElements || patch is not JsonArray elements || old is not JsonArray list || KeyOf(elements) is not { } key)
-            return patch.DeepClone();
-        foreach (var element in elements)
-        {
-            var found = list.FirstOrDefault(one => JsonNode.DeepEquals((one as JsonObject)?[key], element![key]));
-            if (_form.Shape.Kind.Rules.Writes.RemovesElement(element!.AsObject())) list.Remove(found);
-            else if (Merge(found, element) is { Parent: null } made) list.Add(made);
-        }
-
-        return list;
-    }
-
-    private string? KeyOf(JsonArray elements)
-    {
-        foreach (var key in _form.Shape.Kind.Keys)
-        {
-            if (elements.Count > 0 && elements.All(element => (element as JsonObject)?[key] is JsonValue)) return key;
-        }
-
-        return null;
     }
 }

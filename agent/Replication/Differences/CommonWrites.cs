@@ -78,7 +78,7 @@ internal sealed class CommonWrites(DifferenceParts parts, DryRuns dryRuns) : IWr
             var changed = FieldValues.Changed(shape, before, after, field => field.Overrides
                 && (isCopy || field.Content is not null || !body.IsWhole
                     || !ofControllers.Exists(path => FieldPointer.IsWithin(field.Path, path))));
-            spared = ofControllers.FindAll(path => !changed.Exists(other => FieldValues.Overlap(path, other)));
+            spared = ofControllers.FindAll(path => !changed.Exists(other => FieldPointer.Overlap(path, other)));
             change = change.WithFields(Shortened(changed), spared);
         }
 
@@ -119,24 +119,19 @@ internal sealed class CommonWrites(DifferenceParts parts, DryRuns dryRuns) : IWr
         if (body.Steps is { } steps)
         {
             repeated.RemoveAll(field => steps.Any(step => Field.AreSame((step as JsonObject)?["value"]?.ToJsonString(), field.Own)));
-            return body.As(JsonSteps.Between(after, FieldValues.With(after, repeated, own: false), steps.DeepClone().AsArray()));
+            return body.As(JsonPatch.Followed(steps, after, FieldValues.With(after, repeated, own: false)));
         }
 
-        if (!repeatsAll) repeated.RemoveAll(field => !body.ReplacesLists || !FieldValues.IsInElement(field.Path));
+        if (!repeatsAll) repeated.RemoveAll(field => !body.ReplacesLists || !FieldPointer.IsInElement(field.Path));
         return body.Sparing(repeated.ConvertAll(static field => field.With(field.Common, field.Own)), replica);
     }
 
     // Steps that name what only this replica has would fail at the other sites. These have the same effect there, and the same tests.
     private static JsonArray StepsFor(JsonObject common, JsonObject after, JsonArray steps, JsonObject replica, List<OwnField> fields)
     {
-        var kept = steps.DeepClone().AsArray();
-        for (var at = kept.Count - 1; at >= 0; at--)
-        {
-            if (kept[at]!["op"]?.ToString() != "test" || JsonSteps.Apply(common, new(kept[at]!.DeepClone())) is null) kept.RemoveAt(at);
-        }
-
+        var tests = steps.Where(step => step!["op"]?.ToString() == "test" && JsonPatch.Apply(common, [step]) is not null);
         var untouched = fields.FindAll(field => Field.AreSame(FieldValues.At(after, field.Path), FieldValues.At(replica, field.Path)));
-        return JsonSteps.Between(common, FieldValues.With(after, untouched, own: false), kept);
+        return JsonPatch.Followed(tests, common, FieldValues.With(after, untouched, own: false));
     }
 
     // A path stands for all that is below it, so shorter ones say the same less exactly.

@@ -53,7 +53,7 @@ internal sealed class DifferenceParts(
         var ofControllers = FieldValues.OfControllers(shape, replica.Json);
         var changed = FieldValues.Changed(shape, before, replica, field =>
             (field.Content is not null && Field.AreSame(FieldValues.At(form?.Body, field.Path), field.Content))
-            || (!shape.LooksSiteOwn(field) && !ofControllers.Exists(path => FieldPointer.IsWithin(field.Path, path))));
+            || !shape.LooksSiteOwn(field, path => ofControllers.Exists(above => FieldPointer.IsWithin(path, above))));
         return FieldValues.After(entry.Fields, changed, before.Json, replica.Json);
     }
 

@@ -18,14 +18,12 @@ internal static class FieldValues
     public static int PositionIn(JsonObject document, string path) =>
         DocumentEditor.At(document, path) is { Parent: JsonArray list } element ? list.IndexOf(element) : -1;
 
-    public static bool IsInElement(string path) => path.Contains("/~k", StringComparison.Ordinal);
-
     /// <summary>Whether a document has the elements that a path leads through.</summary>
     public static bool HasPlaceFor(JsonObject document, string path)
     {
         while ((path = FieldPointer.Parent(path)).Length > 0)
         {
-            if (FieldPointer.IsElement(path[(path.LastIndexOf('/') + 1)..])) return DocumentEditor.At(document, path) is not null;
+            if (FieldPointer.IsElement(FieldPointer.LastSegment(path))) return DocumentEditor.At(document, path) is not null;
         }
 
         return true;
@@ -39,58 +37,20 @@ internal static class FieldValues
         return edited;
     }
 
+    /// <summary>Writes the own or the common values of some fields, but none into an element that is absent.</summary>
     public static void PutAll(JsonObject document, List<OwnField> fields, bool own)
     {
         var sorted = new List<OwnField>(fields);
         sorted.Sort(static (one, other) => one.Position.CompareTo(other.Position));
         foreach (var field in sorted)
         {
-            if ((own ? field.Own : field.Common) is null) Put(document, field, null);
+            if ((own ? field.Own : field.Common) is null) DocumentEditor.Remove(document, field.Path);
         }
 
         foreach (var field in sorted)
         {
-            if ((own ? field.Own : field.Common) is { } text) Put(document, field, text);
-        }
-    }
-
-    /// <summary>Writes a value, unless an element above it is absent. A removal takes the parents along that it has emptied.</summary>
-    public static void Put(JsonObject document, OwnField field, string? text)
-    {
-        if (!HasPlaceFor(document, field.Path)) return;
-        var segments = FieldPointer.Segments(field.Path);
-        var (holder, path) = ((JsonNode)document, "");
-        for (var at = 0; at < segments.Length - 1; at++)
-        {
-            var (child, isList) = (DocumentEditor.At(document, path += "/" + segments[at]), FieldPointer.IsElement(segments[at + 1]));
-            if (isList ? child is not JsonArray : child is not JsonObject)
-            {
-                if (text is null || holder is not JsonObject) return;
-                holder[FieldPointer.Unescape(segments[at])] = child = isList ? new JsonArray() : new JsonObject();
-            }
-
-            holder = child!;
-        }
-
-        bool isRemoved;
-        if (holder is JsonArray list)
-        {
-            var former = PositionIn(document, field.Path);
-            if (isRemoved = former >= 0) list.RemoveAt(former);
-            var position = former >= 0 ? former : field.Position >= 0 ? Math.Min(field.Position, list.Count) : list.Count;
-            if (text is not null) list.Insert(position, Field.Parse(text));
-        }
-        else
-        {
-            var name = FieldPointer.Unescape(segments[^1]);
-            isRemoved = text is null && holder.AsObject().Remove(name);
-            if (text is not null) holder[name] = Field.Parse(text);
-        }
-
-        while (isRemoved && holder is JsonObject { Count: 0 } or JsonArray { Count: 0 } && holder.Parent is JsonObject above)
-        {
-            above.Remove(holder.GetPropertyName());
-            holder = above;
+            if ((own ? field.Own : field.Common) is { } text && HasPlaceFor(document, field.Path))
+                DocumentEditor.Put(document, field.Path, Field.Parse(text), field.Position);
         }
     }
 
@@ -132,8 +92,6 @@ internal static class FieldValues
                 : [];
     }
 
-    public static bool Overlap(string one, string other) => FieldPointer.IsWithin(one, other) || FieldPointer.IsBelow(other, one);
-
     /// <summary>The own fields after a change of the replica alone. Each new one has the common value that it had before.</summary>
     public static List<OwnField> After(List<OwnField> fields, List<string> changed, JsonObject before, JsonObject after)
     {
@@ -145,7 +103,7 @@ internal static class FieldValues
             now.Add(new(path, At(after, path), At(common, path), Math.Max(PositionIn(after, path), PositionIn(common, path))));
         }
 
-        now.RemoveAll(field => field is { Own: null, Common: null } && changed.Exists(path => Overlap(path, field.Path)));
+        now.RemoveAll(field => field is { Own: null, Common: null } && changed.Exists(path => FieldPointer.Overlap(path, field.Path)));
         return now;
     }
 }

@@ -105,7 +105,7 @@ internal sealed class OwnFieldKeeper(DifferenceParts parts) : IOwnFields, IRepli
     // before the replica has own fields too, or the first change with 'only' would take the action's effect for its own.
     private ReplicantRecord? ActedOn(DecodedOperation create) =>
         create is { Method: "POST", Replicant: var key } && FieldPointer.Parent(key.Collection) is { Length: > 0 } item
-        && parts.Index.Find(new(key.Service, FieldPointer.Parent(item), Uri.UnescapeDataString(item[(item.LastIndexOf('/') + 1)..])))
+        && parts.Index.Find(new(key.Service, FieldPointer.Parent(item), Uri.UnescapeDataString(FieldPointer.LastSegment(item))))
             is { } above
         && above.Resource == create.Resource
             ? above
@@ -162,8 +162,8 @@ internal sealed class OwnFieldKeeper(DifferenceParts parts) : IOwnFields, IRepli
                 foreach (var path in spared.Union(FieldValues.OfControllers(form.Shape, replica)))
                 {
                     // A manifest would make its manager an owner of what it has never named.
-                    if (changed.Exists(other => FieldValues.Overlap(path, other)) || (form.IsApply && !body.Names(path))) continue;
-                    if (!kept.Exists(field => FieldValues.Overlap(path, field.Path))) kept.Add(FieldValues.In(replica, path));
+                    if (changed.Exists(other => FieldPointer.Overlap(path, other)) || (form.IsApply && !body.Names(path))) continue;
+                    if (!kept.Exists(field => FieldPointer.Overlap(path, field.Path))) kept.Add(FieldValues.In(replica, path));
                 }
             }
 

@@ -24,9 +24,10 @@ internal sealed record Document(JsonObject Json, FieldSet Fields)
 /// <summary>Says which fields of one kind of resource merge.</summary>
 internal sealed class DocumentShape
 {
+    private const FieldOwner SiteOwn =
+        FieldOwner.Stated | FieldOwner.IdName | FieldOwner.TimeShape | FieldOwner.LinkName | FieldOwner.RevisionName;
+
     private static readonly ConditionalWeakTable<ResourceProfile, DocumentShape> Known = [];
-    private static readonly string[] Versions = ["rev", "revision", "version", "etag", "generation"];
-    private static readonly string[] Links = ["url", "uri", "href", "self", "link", "links"];
 
     private readonly BodyChanges _ignored;
 
@@ -81,19 +82,14 @@ internal sealed class DocumentShape
     }
 
     /// <summary>Whether a field is taken for its site's own where no request has asked for it: an id, a version, a time, a link.</summary>
-    public bool LooksSiteOwn(Field field)
-    {
-        if (FieldPointer.IsAmong(field.Path, Kind.Choosable) || IsTimestamp(field)) return true;
-        if (Traits.NamesAllSiteFields || field.Kind != FieldKind.Leaf || FieldPointer.IsPart(field.Path)) return false;
+    public bool LooksSiteOwn(Field field) => OwnerOf(field).IsAny(SiteOwn);
 
-        var name = FieldPointer.LastName(field.Path);
-        return name is "id" or "_id" or "uuid" || IsVersion(name) || EndsInAny(name, Links)
-            || field.Content is ['"', _, _, _, _, '-', _, _, '-', _, _, 'T' or ' ', _, _, ':', ..];
-    }
+    /// <summary>The same, but the fields that a site's controllers have written count too.</summary>
+    public bool LooksSiteOwn(Field field, Predicate<string> isOfController) => OwnerOf(field, isOfController).IsAny(SiteOwn);
 
     /// <summary>Whether a field would stand in the way of a new resource, as an id does. A time or a link may be the user's.</summary>
-    public bool HindersCreate(Field field) => LooksSiteOwn(field)
-        && (Traits.NamesAllSiteFields || IsTimestamp(field) || FieldPointer.LastName(field.Path) is "id" or "_id" or "uuid" or "_rev");
+    public bool HindersCreate(Field field) => OwnerOf(field).IsAny(
+        Traits.NamesAllSiteFields ? FieldOwner.Stated : FieldOwner.Timestamp | FieldOwner.IdName | FieldOwner.DocumentRevision);
 
     /// <summary>Finds the paths of a replica that its site's controllers have written.</summary>
     public Predicate<string> OfControllers(Document replica)
@@ -104,10 +100,15 @@ internal sealed class DocumentShape
     }
 
     /// <summary>Whether a field has a time of creation or change. It merges only where a client has written it.</summary>
-    public bool IsTimestamp(Field field) => FieldPointer.IsAmong(field.Path, Kind.Rules.Fields.Timestamps);
+    public bool IsTimestamp(Field field) => FieldOwnership.Stated(Kind, field.Path).IsAny(FieldOwner.Timestamp);
 
-    public static bool IsVersion(string name) => EndsInAny(name, Versions);
+    /// <summary>Whether a field is named like a version, in a kind of any traits.</summary>
+    public static bool IsVersion(Field field) =>
+        FieldOwnership.Of(FieldPointer.LastName(field.Path), default).IsAny(FieldOwner.RevisionName);
 
-    private static bool EndsInAny(string name, string[] endings) =>
-        Array.Exists(endings, ending => name.EndsWith(ending, StringComparison.OrdinalIgnoreCase));
+    // Guesses are about a resource's own values, and so not about its parts, or the elements and the order of its lists.
+    private FieldOwner OwnerOf(Field field, Predicate<string>? isOfController = null) =>
+        field.Kind == FieldKind.Leaf && !FieldPointer.IsPart(field.Path)
+            ? FieldOwnership.Of(Kind, field.Path, FieldContent.Of(field), isOfController)
+            : FieldOwnership.Stated(Kind, field.Path, isOfController);
 }

@@ -26,7 +26,6 @@ internal sealed record ValueWrite(List<Field> Values, List<Field> Held, List<Fie
 internal sealed class FittedRequests
 {
     private const string Json = "application/json";
-    private const string MergePatch = "application/merge-patch+json";
 
     private readonly RequestForm _form;
     private readonly ValueWrite _write;
@@ -53,45 +52,63 @@ internal sealed class FittedRequests
 
     private JsonObject? Sent => _form.EditsItem ? _form.Sent?.Json : null;
 
+    private bool IsUserPut => _form is { EditsItem: true, Request.Method: "PUT" };
+
+    private bool IsUserPatch => _form is { EditsItem: true, IsApply: false, Request.Method: "PATCH" };
+
     /// <summary>
     /// The forms to try, the user's own first. Their number and order depend on the user's request alone. A PUT that no user has sent
     /// comes last, since it may erase what no read shows.
     /// </summary>
     public List<Func<MadeRequest>> Candidates(string itemPath)
     {
-        var (request, forms) = (_form.Request, new List<Func<MadeRequest>>());
-        var (own, type) = (_form.EditsItem ? request.Target : itemPath, request.MediaType());
-        if (_form is { IsApply: true, Sent: not null })
-        {
-            var forced = own.Split('?', 2) is var parts && _form.Rule!.Elsewhere.Length > 0
-                ? $"{parts[0]}?{string.Join('&', [_form.Rule.Elsewhere, .. parts[1..]])}"
-                : own;
-            forms.Add(() => Made("PATCH", forced, Manifest(), type));
-        }
-
-        var isPut = _form.EditsItem && request.Method == "PUT";
-        if (_form is { EditsItem: true, Form: not null })
-            forms.Add(() => new(request.Method, own, FormBody.Encode(isPut ? Whole(false) : Patch(isDeep: false)), Forms.Encoded));
-        if (isPut) forms.Add(() => Made("PUT", own, Whole(isComplete: false), Sent is null ? Json : type));
-
-        var isPatch = _form is { EditsItem: true, IsApply: false, Request.Method: "PATCH" };
-        var target = isPatch ? own : _form.EditsItem ? own.Split('?')[0] : itemPath;
-        var declared = Kind.Operations.Where(static rule => rule is { Method: "PATCH", Action: "", Creates: false })
-            .Select(static rule => rule.ContentTypes.FirstOrDefault(Json)).ToList();
-        string[] types = declared.Contains(MergePatch) ? [MergePatch]
-            : isPatch && _form.Body is not null ? [type]
-            : declared.Count > 0 ? [declared[0]]
-            : [Json, MergePatch];
-        foreach (var patch in types)
-        {
-            var isSteps = RequestBodies.IsJsonPatch(patch) || (isPatch && patch == type && _form.Body is JsonArray);
-            if (patch != MergePatch) forms.Add(() => Made("PATCH", target, isSteps ? Steps() : Patch(isDeep: false), patch));
-            if (!isSteps) forms.Add(() => Made("PATCH", target, Patch(isDeep: true), patch));
-        }
-
-        if (!isPut && !Kind.Traits.TakesPatches)
+        List<Func<MadeRequest>> forms = [.. OwnForms(itemPath), .. PatchForms(itemPath)];
+        if (!IsUserPut && !Kind.Traits.TakesPatches)
             forms.Add(() => Made("PUT", itemPath, _wrapper is null ? Whole(isComplete: true) : Patch(isDeep: false), Json));
         return forms;
+    }
+
+    // The user's manifest, form or PUT, with the values to write.
+    private IEnumerable<Func<MadeRequest>> OwnForms(string itemPath)
+    {
+        var (request, type) = (_form.Request, _form.Request.MediaType());
+        var target = _form.EditsItem ? request.Target : itemPath;
+        if (_form is { IsApply: true, Sent: not null })
+            yield return () => Made("PATCH", WithParameter(target, _form.Rule!.Elsewhere), Manifest(), type);
+        if (_form is { EditsItem: true, Form: not null })
+            yield return () => new(request.Method, target, FormBody.Encode(IsUserPut ? Whole(false) : Patch(isDeep: false)), Forms.Encoded);
+        if (IsUserPut) yield return () => Made("PUT", target, Whole(isComplete: false), Sent is null ? Json : type);
+    }
+
+    private IEnumerable<Func<MadeRequest>> PatchForms(string itemPath)
+    {
+        var request = _form.Request;
+        var target = IsUserPatch ? request.Target : _form.EditsItem ? request.Target.Split('?')[0] : itemPath;
+        foreach (var type in PatchTypes())
+        {
+            if (RequestBodies.IsJsonPatch(type) || (IsUserPatch && type == request.MediaType() && _form.Body is JsonArray))
+            {
+                if (type != MergePatch.MediaType) yield return () => Made("PATCH", target, Steps(), type);
+                continue;
+            }
+
+            if (type != MergePatch.MediaType) yield return () => Made("PATCH", target, Patch(isDeep: false), type);
+            yield return () => Made("PATCH", target, Patch(isDeep: true), type);
+        }
+    }
+
+    private string[] PatchTypes()
+    {
+        var declared = Kind.PatchTypes().ToList();
+        if (declared.Contains(MergePatch.MediaType)) return [MergePatch.MediaType];
+        if (IsUserPatch && _form.Body is not null) return [_form.Request.MediaType()];
+        return declared.Count > 0 ? [declared[0]] : [Json, MergePatch.MediaType];
+    }
+
+    private static string WithParameter(string target, string parameter)
+    {
+        var parts = target.Split('?', 2);
+        return parameter.Length == 0 ? target : $"{parts[0]}?{string.Join('&', [parameter, .. parts[1..]])}";
     }
 
     private static MadeRequest Made(string method, string target, JsonNode body, string type) =>
@@ -128,7 +145,8 @@ internal sealed class FittedRequests
     // Nothing says how deep a service merges a PATCH. Whole members suit both kinds, unless something within one is to be removed.
     private JsonObject Patch(bool isDeep)
     {
-        var patch = Difference(Inner(_replica), Inner(_target), isDeep);
+        var (before, after) = (Inner(_replica), Inner(_target));
+        var patch = MergePatch.Of(isDeep ? DocumentDiff.Exact.Between(before, after) : DocumentDiff.Exact.ByMember(before, after));
 
         // A service may require members that the user has only repeated.
         var whole = Inner(WithUnread());
@@ -147,37 +165,7 @@ internal sealed class FittedRequests
         bool IsHidden(string name) => CredentialNames.Has(name) || !Inner(_replica).ContainsKey(name);
     }
 
-    private static JsonObject Difference(JsonObject from, JsonObject to, bool isDeep)
-    {
-        var patch = new JsonObject();
-        foreach (var (name, value) in to)
-        {
-            if (from.TryGetPropertyValue(name, out var old) && JsonNode.DeepEquals(old, value)) continue;
-
-            patch[name] = isDeep && old is JsonObject was && value is JsonObject now ? Difference(was, now, isDeep) : value?.DeepClone();
-        }
-
-        foreach (var (name, _) in from)
-        {
-            if (!to.ContainsKey(name)) patch[name] = null;
-        }
-
-        return patch;
-    }
-
-    private JsonArray Steps()
-    {
-        var steps = new JsonArray();
-        foreach (var (name, value) in Difference(_replica, _target, isDeep: false))
-        {
-            var verb = !_target.ContainsKey(name) ? "remove" : _replica.ContainsKey(name) ? "replace" : "add";
-            var step = new JsonObject { ["op"] = verb, ["path"] = FieldPointer.Member("", name) };
-            if (verb != "remove") step["value"] = value?.DeepClone();
-            steps.Add((JsonNode)step);
-        }
-
-        return steps;
-    }
+    private JsonArray Steps() => JsonPatch.Of(DocumentDiff.Exact.ByMember(_replica, _target));
 
     // The manifest keeps its fields, and so its manager keeps owning them. Each gets the merged value.
     private JsonObject Manifest()
@@ -204,6 +192,6 @@ internal sealed class FittedRequests
     // With the replica's version, the service refuses the request if a controller has written since the read.
     private JsonObject Guarded(JsonObject body) =>
         Kind.Rules.Fields.Version is { } field && JsonTree.At(_replica, field.Segments) is { } version
-            ? DocumentEditor.With(body, [new(field.Segments.Aggregate("", FieldPointer.Member), version.ToJsonString())])
+            ? DocumentEditor.With(body, [new Field(FieldPointer.Of(field), version.ToJsonString())])
             : body;
 }

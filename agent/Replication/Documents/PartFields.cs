@@ -57,12 +57,7 @@ internal static class PartFields
         }
 
         foreach (var state in shape.Kind.Copy.States.Where(state => parts.ContainsKey(state.Value.Value)))
-        {
-            JsonNode holder = wanted.Item;
-            foreach (var name in state.Value.Field.Segments[..^1]) holder = holder[name] ??= new JsonObject();
-            holder[state.Value.Field.Segments[^1]] = state.Value.Value;
-        }
-
+            DocumentEditor.Put(wanted.Item, FieldPointer.Of(state.Value.Field), state.Value.Value);
         return wanted;
     }
 

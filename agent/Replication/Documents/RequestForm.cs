@@ -90,6 +90,14 @@ internal sealed class RequestForm
         return found is null ? null : found with { Path = path };
     }
 
+    /// <summary>A field that the request has changed, with the marks that say how it relates to the request.</summary>
+    public Field Marked(Field field)
+    {
+        var isQuiet = FieldPointer.IsAmong(field.Path, Shape.Kind.Bookkeeping) || Shape.IsTimestamp(field);
+        var isDerived = field.Content is not null && Sent?.Fields.Has(field.Path) == false;
+        return field.Marked((isQuiet ? FieldMarks.Quiet : FieldMarks.None) | (isDerived ? FieldMarks.Derived : FieldMarks.None));
+    }
+
     /// <summary>The request as one value. It stands for what no document shows.</summary>
     public Field AsOpaque()
     {

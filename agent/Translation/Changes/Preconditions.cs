@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Json;
 using Cheops.Proto;
 
@@ -78,7 +79,7 @@ public static class Preconditions
 
     private static byte[] WithTest(FieldPath field, ReadOnlySpan<byte> rest, string identity)
     {
-        var (path, value) = (JsonEncodedText.Encode(JsonPatchEdit.PointerTo(field)), JsonEncodedText.Encode(identity));
+        var (path, value) = (JsonEncodedText.Encode(FieldPointer.Of(field)), JsonEncodedText.Encode(identity));
         var test = Encoding.UTF8.GetBytes($$"""[{"op":"test","path":"{{path}}","value":"{{value}}"}""");
         return [.. test, .. rest.TrimStart(" \t\r\n"u8) is [(byte)']', ..] ? [] : ","u8.ToArray(), .. rest];
     }

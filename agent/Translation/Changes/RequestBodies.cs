@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Ids;
 using Cheops.Agent.Translation.Json;
 
@@ -55,7 +56,7 @@ public static class RequestBodies
     {
         if (resource.SiteSpecific.IsEmpty || body.IsEmpty) return body;
         if (resource.Rules.BinaryFormatOf(body.Span) is { } format) return format.Fit(body.Span, default, SiteSpecificOf(resource)) ?? body;
-        if (IsJsonPatch(mediaType)) return JsonPatchEdit.Without(body.Span, resource.SiteSpecific) ?? body;
+        if (IsJsonPatch(mediaType)) return JsonPatch.Without(body.Span, resource.SiteSpecific) ?? body;
         return SiteSpecificEdit(resource, mediaType) is { } edit ? JsonFields.Edit(body.Span, edit) : body;
     }
 

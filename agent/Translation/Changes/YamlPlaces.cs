@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
 using System.Text.Unicode;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Json;
 using YamlDotNet.Core;
 using YamlDotNet.Core.Events;

@@ -3,9 +3,40 @@ using Cheops.Agent.Translation.Json;
 
 namespace Cheops.Agent.Translation.Documents;
 
-/// <summary>Writes fields into a JSON document.</summary>
+/// <summary>Reads and writes the values at the paths (<see cref="FieldPointer"/>) of a JSON document.</summary>
 internal static class DocumentEditor
 {
+    /// <summary>The value at a path; null when it is absent.</summary>
+    public static JsonNode? At(JsonNode? node, string path)
+    {
+        foreach (var segment in FieldPointer.Segments(path)) node = FieldSlot.ByKey(node, segment).Value;
+        return node;
+    }
+
+    /// <summary>Writes a value, and makes what is missing above it. A new element goes to <paramref name="position"/>, or last.</summary>
+    public static void Put(JsonObject document, string path, JsonNode? value, int position = -1) =>
+        Reach(document, path).Set(value, position);
+
+    /// <summary>Removes a value, and the objects and lists above it that it leaves empty.</summary>
+    public static void Remove(JsonObject document, string path)
+    {
+        var parent = FieldPointer.Parent(path);
+        if (SlotAt(document, path).Remove() && parent.Length > 0 && IsEmpty(At(document, parent))) Remove(document, parent);
+    }
+
+    /// <summary>A copy of a document with the later side of some differences between members. An emptied object stays.</summary>
+    public static JsonObject With(JsonObject document, IEnumerable<Difference> differences)
+    {
+        var edited = document.DeepClone().AsObject();
+        foreach (var difference in differences)
+        {
+            if (difference.Kind == DifferenceKind.Removed) SlotAt(edited, difference.Path).Remove();
+            else Put(edited, difference.Path, difference.After?.DeepClone());
+        }
+
+        return edited;
+    }
+
     /// <summary>A copy of a document with some fields. An element that is written begins anew, with only its key and its id.</summary>
     public static JsonObject With(JsonObject document, IEnumerable<Field> fields)
     {
@@ -16,70 +47,42 @@ internal static class DocumentEditor
         sorted.Sort(static (one, other) => (one.Content is null) == (other.Content is null)
             ? string.CompareOrdinal(one.Path, other.Path)
             : one.Content is null ? -1 : 1);
-        foreach (var field in sorted)
-        {
-            var segments = FieldPointer.Segments(field.Kind == FieldKind.Empty ? FieldPointer.Parent(field.Path) : field.Path);
-            if (field.Content is null) Remove(edited, segments, field);
-            else if (field.Kind == FieldKind.Order) Sort(At(edited, FieldPointer.Parent(field.Path)) as JsonArray ?? [], field.Content);
-            else Set(edited, segments, field);
-        }
-
+        foreach (var field in sorted) Write(edited, field);
         return edited;
     }
 
-    /// <summary>The value at a path; null when it is absent.</summary>
-    public static JsonNode? At(JsonNode? node, string path)
+    private static void Write(JsonObject document, Field field)
     {
-        foreach (var segment in FieldPointer.Segments(path)) node = Child(node, segment);
-        return node;
+        if (field.Kind == FieldKind.Empty) WriteEmpty(document, FieldPointer.Parent(field.Path), field.Content);
+        else if (field.Content is null) Remove(document, field.Path);
+        else if (field.Kind == FieldKind.Order) Sort(At(document, FieldPointer.Parent(field.Path)) as JsonArray ?? [], field.Content);
+        else if (FieldPointer.IsElement(FieldPointer.LastSegment(field.Path))) ResetElement(document, field.Path);
+        else Put(document, field.Path, Field.Parse(field.Content));
     }
 
-    private static JsonNode? Child(JsonNode? node, string segment)
+    // An empty object or list gives way to anything that another change has put there.
+    private static void WriteEmpty(JsonObject document, string path, string? content)
     {
-        if (!FieldPointer.IsElement(segment)) return (node as JsonObject)?[FieldPointer.Unescape(segment)];
-
-        var key = FieldPointer.KeyOf(segment);
-        var value = Field.Parse(key[1]);
-        return (node as JsonArray)?.FirstOrDefault(element => element is JsonObject members && JsonNode.DeepEquals(members[key[0]], value));
+        var present = At(document, path);
+        if (present is not null && !IsEmpty(present)) return;
+        if (content is not null) Put(document, path, Field.Parse(content));
+        else if (present is not null) Remove(document, path);
     }
 
-    private static void Set(JsonNode holder, ReadOnlySpan<string> segments, Field field)
+    private static void ResetElement(JsonObject document, string path)
     {
-        var child = Child(holder, segments[0]);
-        if (holder is JsonArray list)
+        var (slot, segment) = (Reach(document, path), FieldPointer.LastSegment(path));
+        if (slot.Value is not JsonObject element)
         {
-            var key = FieldPointer.KeyOf(segments[0]);
-            if (child is null) list.Add(child = new JsonObject { [key[0]] = Field.Parse(key[1]) });
-
-            for (var at = segments.Length == 1 ? child.AsObject().Count - 1 : -1; at >= 0; at--)
-            {
-                if (child.AsObject().GetAt(at).Key is var name and not "id" && name != key[0]) child.AsObject().RemoveAt(at);
-            }
-        }
-        else if (segments.Length == 1)
-        {
-            if (field.Kind != FieldKind.Empty || child is null or JsonObject { Count: 0 } or JsonArray { Count: 0 })
-                holder[FieldPointer.Unescape(segments[0])] = Field.Parse(field.Content!);
-        }
-        else if (FieldPointer.IsElement(segments[1]) is var isList && (isList ? child is not JsonArray : child is not JsonObject))
-        {
-            holder[FieldPointer.Unescape(segments[0])] = child = isList ? new JsonArray() : new JsonObject();
+            slot.Set(NewElement(segment));
+            return;
         }
 
-        if (segments.Length > 1) Set(child!, segments[1..], field);
-    }
-
-    // Returns whether anything was removed.
-    private static bool Remove(JsonNode holder, ReadOnlySpan<string> segments, Field field)
-    {
-        var child = Child(holder, segments[0]);
-        if (segments.Length > 1 && (child is null || !Remove(child, segments[1..], field))) return false;
-        if ((segments.Length > 1 || field.Kind == FieldKind.Empty) && child is not (JsonObject { Count: 0 } or JsonArray { Count: 0 }))
-            return false;
-
-        return holder is JsonArray list
-            ? child is not null && list.Remove(child)
-            : (holder as JsonObject)?.Remove(FieldPointer.Unescape(segments[0])) == true;
+        var key = FieldPointer.KeyOf(segment)[0];
+        for (var at = element.Count - 1; at >= 0; at--)
+        {
+            if (element.GetAt(at).Key is var name and not "id" && name != key) element.RemoveAt(at);
+        }
     }
 
     // Elements that the order does not name stay at the end.
@@ -88,10 +91,39 @@ internal static class DocumentEditor
         var next = 0;
         foreach (var segment in JsonTree.TextOf(Field.Parse(order)).Split('/'))
         {
-            if (Child(list, segment) is not { } element || list.IndexOf(element) < next) continue;
+            if (FieldSlot.ByKey(list, segment).Value is not { } element || list.IndexOf(element) < next) continue;
 
             list.Remove(element);
             list.Insert(next++, element);
         }
     }
+
+    private static FieldSlot SlotAt(JsonObject document, string path) =>
+        FieldSlot.ByKey(At(document, FieldPointer.Parent(path)), FieldPointer.LastSegment(path));
+
+    // A value of another type gives way to the object or the list that the path leads through.
+    private static FieldSlot Reach(JsonObject document, string path)
+    {
+        var segments = FieldPointer.Segments(path);
+        var slot = FieldSlot.ByKey(document, segments[0]);
+        for (var at = 1; at < segments.Length; at++)
+        {
+            var (holder, isList) = (slot.Value, FieldPointer.IsElement(segments[at]));
+            if (isList && holder is not JsonArray) slot.Set(holder = new JsonArray());
+            else if (!isList && holder is not JsonObject) slot.Set(holder = NewObject(segments[at - 1]));
+            slot = FieldSlot.ByKey(holder, segments[at]);
+        }
+
+        return slot;
+    }
+
+    private static JsonObject NewObject(string segment) => FieldPointer.IsElement(segment) ? NewElement(segment) : [];
+
+    private static JsonObject NewElement(string segment)
+    {
+        var key = FieldPointer.KeyOf(segment);
+        return new() { [key[0]] = Field.Parse(key[1]) };
+    }
+
+    private static bool IsEmpty(JsonNode? node) => node is JsonObject { Count: 0 } or JsonArray { Count: 0 };
 }

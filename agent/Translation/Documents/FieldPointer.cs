@@ -18,6 +18,9 @@ internal static class FieldPointer
     /// <summary>The member in which a document has the parts and states that the profile's <c>copy</c> describes.</summary>
     public const string PartsMember = "cheops:parts";
 
+    /// <summary>The path of a profile's field that leads through no list.</summary>
+    public static string Of(FieldPath field) => field.Segments.Aggregate("", Member);
+
     public static string Member(string path, string name) => $"{path}/{Escape(name)}";
 
     public static string ElementSegment(string key, JsonNode value) => $"~k{Escape(key)}={Escape(value.ToJsonString())}";
@@ -38,6 +41,9 @@ internal static class FieldPointer
 
     public static string[] Segments(string path) => path.Split('/')[1..];
 
+    /// <summary>The names and indexes in a plain JSON Pointer.</summary>
+    public static string[] Names(string path) => Array.ConvertAll(Segments(path), Unescape);
+
     public static string Parent(string path) => path[..Math.Max(0, path.LastIndexOf('/'))];
 
     /// <summary>The lists through whose elements a path leads.</summary>
@@ -46,7 +52,11 @@ internal static class FieldPointer
         for (var at = 0; (at = path.IndexOf("/~k", at + 1, StringComparison.Ordinal)) > 0;) yield return path[..at];
     }
 
-    public static string LastName(string path) => Unescape(path[(path.LastIndexOf('/') + 1)..]);
+    public static bool IsInElement(string path) => path.Contains("/~k", StringComparison.Ordinal);
+
+    public static string LastSegment(string path) => path[(path.LastIndexOf('/') + 1)..];
+
+    public static string LastName(string path) => Unescape(LastSegment(path));
 
     public static bool IsBelow(string path, string above) =>
         path.Length > above.Length && path[above.Length] == '/' && path.StartsWith(above, StringComparison.Ordinal);
@@ -56,6 +66,8 @@ internal static class FieldPointer
         IsBelow(path, above) && path.AsSpan(above.Length + 1) is not ['~', 'k' or 'o' or 'e', ..];
 
     public static bool IsWithin(string path, string above) => path == above || IsBelow(path, above);
+
+    public static bool Overlap(string one, string other) => IsWithin(one, other) || IsBelow(other, one);
 
     /// <summary>Whether a path is at or below one of a profile's fields.</summary>
     public static bool IsAmong(string path, ImmutableArray<FieldPath> fields)

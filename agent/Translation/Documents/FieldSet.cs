@@ -43,19 +43,20 @@ internal sealed class FieldSet
     public List<Field> Since(FieldSet before)
     {
         var changed = new List<Field>();
-        foreach (var field in All)
+        foreach (var (_, old, now, _) in DocumentDiff.Pair(before._fields, _fields))
         {
-            if (!Field.AreSame(before[field.Path]?.Content, field.Content)) changed.Add(field);
-        }
-
-        foreach (var old in before.All)
-        {
-            var isFilled = old.Kind == FieldKind.Empty && Has(FieldPointer.Parent(old.Path));
-            if (this[old.Path] is null && old.Kind != FieldKind.Order && !isFilled && !IsCutOff(old.Path, before))
-                changed.Add(old with { Content = null });
+            if (now is not null && !Field.AreSame(old?.Content, now.Content)) changed.Add(now);
+            else if (now is null && NeedsRemoval(old!, before)) changed.Add(old! with { Content = null });
         }
 
         return changed;
+    }
+
+    // An order ends with its list, and an emptiness with the first value in its place.
+    private bool NeedsRemoval(Field old, FieldSet before)
+    {
+        var isFilled = old.Kind == FieldKind.Empty && Has(FieldPointer.Parent(old.Path));
+        return old.Kind != FieldKind.Order && !isFilled && !IsCutOff(old.Path, before);
     }
 
     // The field above says it all: an element is gone, or an object has become a scalar.

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Ids;
 using Cheops.Agent.Translation.Json;
 
@@ -32,13 +33,14 @@ internal sealed class ContentComparison
     }
 
     /// <summary>Whether a field differs that a request for the item itself could change.</summary>
-    public bool ItemDiffers => !FieldDifferences(_ownFields, _wantedFields).IsEmpty;
+    public bool ItemDiffers => DocumentDiff.Lenient.Between(_wantedFields, _ownFields).Any();
 
     /// <summary>The first fields, parts and data that differ, by name; empty when the two are equal.</summary>
     public ImmutableArray<string> Differences()
     {
         var copy = _resource.Copy;
-        var found = FieldDifferences(_ownFields, _wantedFields)
+        var found = DocumentDiff.Lenient.Between(_wantedFields, _ownFields)
+            .Take(ResourceDiff.ReportedMax).Select(field => field.Display())
             .Concat(copy.States.Select(state => state.Value).Concat(copy.RefusedWith)
                 .Where(value => _own.Has(value) != _wanted.Has(value)).Select(value => value.Field.Text))
             .Concat(copy.Compares.Where(IsDerivedDifferently).Select(field => field.Text))
@@ -50,18 +52,11 @@ internal sealed class ContentComparison
         return [.. found.Distinct().Take(ResourceDiff.ReportedMax)];
     }
 
-    /// <summary>This site's representation with the wanted values where they differ, and the merge patch that makes that change.</summary>
-    public (JsonObject Whole, JsonObject Patch) Edit()
-    {
-        var whole = _own.Item.DeepClone().AsObject();
-        return (whole, Edit(whole, _wanted.Item, _ownFields, _wantedFields));
-    }
+    /// <summary>The changes that give this site's representation the wanted values where the two differ.</summary>
+    public List<Difference> Edits() => [.. EditsIn(new(_ownFields, _wantedFields), _own.Item, _wanted.Item)];
 
     // A resource that its service builds, such as a server, is mostly that service's own work. Only the profile can say what is not.
     private bool IsCompared => _resource.Copy.Refused.Length == 0 && (_isNamed || (_resource.Rest is null && _own.IsJson));
-
-    private static ImmutableArray<string> FieldDifferences(JsonObject one, JsonObject other) =>
-        ResourceDiff.Differences(null, JsonTree.BytesOf(one), JsonTree.BytesOf(other), isWhole: true) ?? [];
 
     private static bool HasFailed(ResourceContent content, RestProfile rest) =>
         rest.Failed.Contains(JsonTree.TextOf(JsonTree.At(content.Item, rest.Status.Segments)));
@@ -97,7 +92,8 @@ internal sealed class ContentComparison
 
         if (_resource.Traits.NamesAllSiteFields) return fields;
         var members = (BodyFields.WrapperOf(_resource) is { } wrapper ? fields[wrapper] as JsonObject : null) ?? fields;
-        OwnValues.Remove(members, isOfService: !_isNamed || _resource.Id is { Segments: [.., not ("id" or "_id" or "uuid")] });
+        var isNamedBesideId = _resource.Id is { } id && !FieldOwnership.Of(id.Segments[^1], default).IsAny(FieldOwner.IdName);
+        OwnValues.Remove(members, isOfService: !_isNamed || isNamedBesideId);
         return fields;
     }
 
@@ -108,32 +104,18 @@ internal sealed class ContentComparison
     }
 
     // The compared fields say where to edit, and the representations have the values.
-    private static JsonObject Edit(JsonObject whole, JsonObject? wanted, JsonObject ownFields, JsonObject wantedFields)
+    private static IEnumerable<Difference> EditsIn(Difference compared, JsonObject own, JsonObject? wanted) =>
+        DocumentDiff.Lenient.ByMember(compared).SelectMany(member => EditsOf(member, own, wanted));
+
+    private static IEnumerable<Difference> EditsOf(Difference member, JsonObject own, JsonObject? wanted)
     {
-        var (patch, names) = (new JsonObject(), new List<string>());
-        foreach (var (name, _) in wantedFields) names.Add(name);
-        foreach (var (name, _) in ownFields)
-        {
-            if (!wantedFields.ContainsKey(name)) names.Add(name);
-        }
+        var value = wanted?[member.Name];
 
-        foreach (var name in names)
-        {
-            var (here, there, value) = (ownFields[name], wantedFields[name], wanted?[name]);
-            if (FieldDifferences(new() { [name] = here?.DeepClone() }, new() { [name] = there?.DeepClone() }).IsEmpty) continue;
+        // An object that the wanted content lacks stays if it has values of this site's own.
+        if (own[member.Name] is JsonObject inner && (value is JsonObject || (value is null && !JsonNode.DeepEquals(inner, member.Before))))
+            return EditsIn(member, inner, value as JsonObject);
 
-            // An object that the wanted content lacks stays if it has values of this site's own.
-            if (whole[name] is JsonObject inner && (value is JsonObject || (value is null && !JsonNode.DeepEquals(inner, here))))
-            {
-                patch[name] = Edit(inner, value as JsonObject, here as JsonObject ?? [], there as JsonObject ?? []);
-                continue;
-            }
-
-            patch[name] = value?.DeepClone();
-            if (wanted?.ContainsKey(name) == true) whole[name] = value?.DeepClone();
-            else whole.Remove(name);
-        }
-
-        return patch;
+        var kind = wanted?.ContainsKey(member.Name) == true ? DifferenceKind.Replaced : DifferenceKind.Removed;
+        return [member with { After = value, Kind = kind }];
     }
 }

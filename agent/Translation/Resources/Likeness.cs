@@ -4,8 +4,8 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Applications;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Json;
-using Cheops.Agent.Translation.Text;
 
 namespace Cheops.Agent.Translation.Resources;
 
@@ -20,8 +20,9 @@ internal sealed record Likeness(string Main, string Numbers)
     private const char ByKey = 'k';
     private const char ByContent = 'c';
 
-    // Larger numbers are taken for times since 1970.
-    private const double NumberMax = 1e9;
+    // The hashes travel between agents, so another choice would make equal resources differ between releases.
+    private const FieldOwner Ignored =
+        FieldOwner.PlainId | FieldOwner.UniqueId | FieldOwner.TimeText | FieldOwner.EpochTime | FieldOwner.LinkUrl;
 
     /// <summary>Whether the profile has said what tells the resources apart.</summary>
     public bool IsByKey => Main[0] == ByKey;
@@ -76,26 +77,21 @@ internal sealed record Likeness(string Main, string Numbers)
         foreach (var member in element.EnumerateObject())
         {
             var (value, name) = (member.Value, $"{path}/{member.Name}");
-            if (member.Name == "id") continue;
+            if (FieldOwnership.Of(member.Name, FieldContent.Of(value)).IsAny(Ignored)) continue;
             switch (value.ValueKind)
             {
                 case JsonValueKind.Object:
                     Collect(value, name, texts, numbers);
                     break;
-                case JsonValueKind.String when value.GetString() is { Length: > 0 } text && !IsOfSite(text):
+                case JsonValueKind.String when value.GetString() is { Length: > 0 } text:
                     texts.Add($"{name}={text}");
                     break;
-                case JsonValueKind.Number when value.TryGetDouble(out var number) && number < NumberMax:
-                case JsonValueKind.True or JsonValueKind.False:
+                case JsonValueKind.Number or JsonValueKind.True or JsonValueKind.False:
                     numbers.Add($"{name}={value.GetRawText()}");
                     break;
             }
         }
     }
-
-    private static bool IsOfSite(string text) =>
-        text is [>= '0' and <= '9', _, _, _, '-', _, _, '-', _, _, 'T' or ' ', _, _, ':', ..] || IdShape.IsUnique(text)
-        || text.StartsWith("http://", StringComparison.Ordinal) || text.StartsWith("https://", StringComparison.Ordinal);
 
     private static string Hash(List<string> lines)
     {

@@ -1,5 +1,5 @@
-using System.Text.Json;
 using System.Text.Json.Nodes;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Text;
 
@@ -12,61 +12,39 @@ namespace Cheops.Agent.Translation.Resources;
 /// <remarks>Only the resource's own members count, and those of the resources that it embeds. Any other object is the user's.</remarks>
 internal static class OwnValues
 {
-    private static readonly string[] Ids = ["id", "_id", "uuid"];
-    private static readonly string[] Revisions = ["_rev", "_etag", "etag"];
-    private static readonly string[] Links = ["url", "uri", "href", "self", "link"];
-    private static readonly string[] Events = ["ed", "ed_at", "edAt", "ed_on", "edOn"];
+    private const FieldOwner InAnyResource = FieldOwner.RevisionTag | FieldOwner.EventTime;
+    private const FieldOwner InServiceResource = InAnyResource | FieldOwner.GeneratedId | FieldOwner.Counter | FieldOwner.LinkList;
 
     /// <param name="resource">The resource's members.</param>
     /// <param name="isOfService">Whether the service makes and numbers the resource, rather than storing a client's document.</param>
     public static void Remove(JsonObject resource, bool isOfService)
     {
-        var own = new List<string>();
-        RemoveRevisions(resource);
-        foreach (var (name, value) in resource)
+        foreach (var (name, value) in resource.ToList())
         {
-            if (IsEventTime(name, value) || IsLink(name, value) || (isOfService && IsOfService(name, value))) own.Add(name);
+            var owner = OwnerOf(name, value);
+            if (owner.IsAny(FieldOwner.LinkText)) resource[name] = WithoutSite(JsonTree.TextOf(value));
+            else if (owner.IsAny(isOfService ? InServiceResource : InAnyResource)) resource.Remove(name);
             else if (isOfService) RemoveInEmbedded(value);
-        }
-
-        foreach (var name in own)
-        {
-            if (IsLink(name, resource[name])) resource[name] = WithoutSite(JsonTree.TextOf(resource[name]));
-            else resource.Remove(name);
         }
     }
 
     /// <summary>Takes out the revision alone. A service takes it for a precondition, which no new resource meets.</summary>
     public static void RemoveRevisions(JsonObject resource, string but = "")
     {
-        foreach (var name in Revisions.Where(name => name != but && resource[name] is JsonValue)) resource.Remove(name);
+        foreach (var (name, value) in resource.ToList())
+        {
+            if (name != but && OwnerOf(name, value).IsAny(FieldOwner.RevisionTag)) resource.Remove(name);
+        }
     }
 
     private static void RemoveInEmbedded(JsonNode? value)
     {
-        if (value is JsonObject embedded && IsId(embedded["id"])) Remove(embedded, isOfService: true);
+        if (value is JsonObject embedded && OwnerOf("id", embedded["id"]).IsAny(FieldOwner.GeneratedId))
+            Remove(embedded, isOfService: true);
         foreach (var element in value as JsonArray ?? []) RemoveInEmbedded(element);
     }
 
-    private static bool IsOfService(string name, JsonNode? value) =>
-        (Ids.Contains(name) && IsId(value)) || IsCounter(name, value) || (name is "links" or "_links" && value is JsonObject or JsonArray);
-
-    private static bool IsId(JsonNode? value) => value is JsonValue && IsId(JsonTree.TextOf(value));
-
-    private static bool IsId(string text) => text.Length > 0 && IdShape.Of(text) != IdKind.Name;
-
-    // A past participle names what has happened at that site. A time such as 'expires_at' is the user's.
-    private static bool IsEventTime(string name, JsonNode? value) =>
-        (name.StartsWith("last", StringComparison.Ordinal) || Events.Any(end => name.EndsWith(end, StringComparison.Ordinal)))
-        && value is JsonValue && JsonTree.TextOf(value) is [_, _, _, _, '-', _, _, '-', _, _, 'T' or ' ', _, _, ':', ..];
-
-    private static bool IsCounter(string name, JsonNode? value) =>
-        value?.GetValueKind() == JsonValueKind.Number
-        && (name.EndsWith("_count", StringComparison.Ordinal) || name.EndsWith("_counter", StringComparison.Ordinal)
-            || name.EndsWith("Count", StringComparison.Ordinal));
-
-    private static bool IsLink(string name, JsonNode? value) =>
-        value?.GetValueKind() == JsonValueKind.String && Links.Any(end => name.EndsWith(end, StringComparison.OrdinalIgnoreCase));
+    private static FieldOwner OwnerOf(string name, JsonNode? value) => FieldOwnership.Of(name, FieldContent.Of(value));
 
     // The rest of a link still counts, since it may be the user's.
     private static string WithoutSite(string link)
@@ -74,6 +52,7 @@ internal static class OwnValues
         var start = link.IndexOf("://", StringComparison.Ordinal) is >= 0 and var scheme ? link.IndexOf('/', scheme + 3)
             : link.Contains('@', StringComparison.Ordinal) ? Math.Max(0, link.IndexOf(':', StringComparison.Ordinal))
             : 0;
-        return start < 0 ? "/" : string.Join('/', link[start..].Split('/').Select(segment => IsId(segment) ? "*" : segment));
+        if (start < 0) return "/";
+        return string.Join('/', link[start..].Split('/').Select(segment => IdShape.Of(segment) == IdKind.Name ? segment : "*"));
     }
 }

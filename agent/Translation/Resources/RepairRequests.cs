@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Translation.Changes;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Ids;
 using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Text;
@@ -24,7 +25,8 @@ internal sealed class RepairRequests(ResourceProfile resource, string path, stri
     /// </summary>
     public List<MadeRequest> ForItem(ResourceContent own, ContentComparison comparison)
     {
-        var (whole, patch) = comparison.Edit();
+        var edits = comparison.Edits();
+        var (whole, patch) = (DocumentEditor.With(own.Item, edits), MergePatch.Of(edits));
         var merged = RequestBodies.WithoutSiteSpecific(resource, "application/json", JsonTree.BytesOf(patch));
 
         // A list is replaced as a whole, and its elements may have values of the other site.
@@ -38,10 +40,8 @@ internal sealed class RepairRequests(ResourceProfile resource, string path, stri
         }
 
         // A service that takes only some fields refuses those that it has merely shown. It may take a PUT as a merge.
-        var declared = resource.Operations.Where(operation => operation is { Method: "PATCH", Action: "", Creates: false })
-            .Select(operation => operation.ContentTypes.FirstOrDefault("application/json"));
-        foreach (var type in declared.DefaultIfEmpty("application/json").Append("application/merge-patch+json").Distinct())
-            requests.Add(new("PATCH", path, RequestBodies.IsJsonPatch(type) ? JsonPatchOf(whole, patch) : merged, type));
+        foreach (var type in resource.PatchTypes().DefaultIfEmpty("application/json").Append(MergePatch.MediaType).Distinct())
+            requests.Add(new("PATCH", path, RequestBodies.IsJsonPatch(type) ? ReplacingMembers(whole, patch) : merged, type));
         if (!resource.Copy.Fields.IsEmpty) requests.Add(new("PUT", path, WithAllFields(whole, patch)));
         return requests;
     }
@@ -124,17 +124,11 @@ internal sealed class RepairRequests(ResourceProfile resource, string path, stri
             ? patch
             : ResourceContent.Of(JsonTree.BytesOf(whole)).Select(resource.Copy.Fields));
 
-    private static byte[] JsonPatchOf(JsonObject whole, JsonObject patch)
-    {
-        var steps = new JsonArray();
-        foreach (var (name, _) in patch)
-        {
-            var pointer = "/" + name.Replace("~", "~0", StringComparison.Ordinal).Replace("/", "~1", StringComparison.Ordinal);
-            var step = new JsonObject { ["op"] = whole.ContainsKey(name) ? "add" : "remove", ["path"] = pointer };
-            if (whole.ContainsKey(name)) step["value"] = whole[name]?.DeepClone();
-            steps.Add((JsonNode)step);
-        }
-
-        return JsonTree.BytesOf(steps);
-    }
+    // Each member that the patch touches is set as a whole. An "add" does that whether or not the replica has it.
+    private static byte[] ReplacingMembers(JsonObject whole, JsonObject patch) => JsonTree.BytesOf(new JsonArray(
+    [
+        .. from member in patch
+           let kind = whole.ContainsKey(member.Key) ? DifferenceKind.Added : DifferenceKind.Removed
+           select JsonPatch.Step(kind, FieldPointer.Member("", member.Key), whole[member.Key]),
+    ]));
 }

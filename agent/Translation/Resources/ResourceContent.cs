@@ -2,6 +2,7 @@ using System.Buffers.Text;
 using System.Security.Cryptography;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Json;
 
 namespace Cheops.Agent.Translation.Resources;
@@ -13,7 +14,7 @@ internal sealed class ResourceContent
     /// <summary>The name under which a representation that is no JSON object has its hash, and differs.</summary>
     public const string Itself = "its content";
 
-    private const string PartsMember = "cheops:parts";
+    private const string PartsMember = FieldPointer.PartsMember;
     private const string HashesMember = "cheops:hashes";
     private const string FileMember = "cheops:file";
 
@@ -139,10 +140,8 @@ internal sealed class ResourceContent
         var selected = new JsonObject();
         foreach (var field in fields)
         {
-            if (JsonTree.At(Item, field.Segments) is not { } value || JsonTree.TextOf(value).Length == 0) continue;
-            var holder = selected;
-            foreach (var name in field.Segments[..^1]) holder = holder[name] as JsonObject ?? (JsonObject)(holder[name] = new JsonObject());
-            holder[field.Segments[^1]] = value.DeepClone();
+            if (JsonTree.At(Item, field.Segments) is { } value && JsonTree.TextOf(value).Length > 0)
+                DocumentEditor.Put(selected, FieldPointer.Of(field), value.DeepClone());
         }
 
         return selected;

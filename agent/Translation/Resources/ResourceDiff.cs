@@ -1,8 +1,9 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
-using System.Text;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Json;
 
 namespace Cheops.Agent.Translation.Resources;
@@ -18,7 +19,7 @@ public static class ResourceDiff
 
     private static readonly JsonDocumentOptions Reading = new() { MaxDepth = 128 };
 
-    private static readonly ConditionalWeakTable<ResourceProfile, BodyChanges> Ignored = [];
+    private static readonly ConditionalWeakTable<ResourceProfile, DocumentDiff> Diffs = [];
 
     /// <summary>
     /// The paths of the fields in which two representations differ, without their values. <paramref name="resource"/> is null for an
@@ -27,41 +28,18 @@ public static class ResourceDiff
     /// <returns>At most <see cref="ReportedMax"/> paths; null when either body is not JSON.</returns>
     public static ImmutableArray<string>? Differences(
         ResourceProfile? resource, ReadOnlyMemory<byte> one, ReadOnlyMemory<byte> other, bool isWhole) =>
-        Differences(resource, one, other, new Search(isWhole, null));
+        isWhole
+            ? Report(other, one, DiffOf(resource).Between)
+            : Report(one, other, (DiffOf(resource) with { IgnoresRemovals = true }).Between);
 
     /// <summary>
     /// The paths of the fields that a PUT of <paramref name="body"/> would change or erase in a resource. A field that only repeats the
     /// resource's <paramref name="id"/> or path is not among them, since the service adds it again.
     /// </summary>
-    /// <returns>As <see cref="Differences(ResourceProfile?, ReadOnlyMemory{byte}, ReadOnlyMemory{byte}, bool)"/>.</returns>
+    /// <returns>As <see cref="Differences"/>.</returns>
     public static ImmutableArray<string>? ChangedByPut(
         ResourceProfile? resource, string id, ReadOnlyMemory<byte> existing, ReadOnlyMemory<byte> body) =>
-        Differences(resource, existing, body, new Search(IsWhole: true, id));
-
-    private sealed record Search(bool IsWhole, string? Id)
-    {
-        public ImmutableArray<string>.Builder Found { get; } = ImmutableArray.CreateBuilder<string>();
-
-        public bool RepeatsId(JsonElement value) => Id is not null && value.ValueKind is JsonValueKind.String or JsonValueKind.Number
-            && $"/{JsonElements.TextOf(value) ?? value.GetRawText()}".EndsWith($"/{Id}", StringComparison.Ordinal);
-    }
-
-    private static ImmutableArray<string>? Differences(
-        ResourceProfile? resource, ReadOnlyMemory<byte> one, ReadOnlyMemory<byte> other, Search search)
-    {
-        if (one.IsEmpty || other.IsEmpty) return null;
-        try
-        {
-            using var first = JsonDocument.Parse(one, Reading);
-            using var second = JsonDocument.Parse(other, Reading);
-            Compare(first.RootElement, second.RootElement, resource is null ? null : IgnoredOf(resource).Root, "", search);
-            return search.Found.ToImmutable();
-        }
-        catch (JsonException)
-        {
-            return null;
-        }
-    }
+        Report(body, existing, (sent, shown) => DiffOf(resource).Between(sent, shown).Where(found => !OmitsId(found, id)));
 
     /// <summary>Whether two representations both have all of these fields, with equal values.</summary>
     public static bool AreEqual(ImmutableArray<FieldPath> fields, ReadOnlyMemory<byte> one, ReadOnlyMemory<byte> other)
@@ -71,7 +49,7 @@ public static class ResourceDiff
             using var first = JsonDocument.Parse(one, Reading);
             using var second = JsonDocument.Parse(other, Reading);
             return fields.All(field => JsonElements.At(first.RootElement, field) is var here
-                && !IsNothing(here) && IsSame(here, JsonElements.At(second.RootElement, field)));
+                && !IsNothing(here) && JsonElements.AreSame(here, JsonElements.At(second.RootElement, field)));
         }
         catch (JsonException)
         {
@@ -86,51 +64,30 @@ public static class ResourceDiff
         .. resource.Rules.Fields.Timestamps,
     ];
 
-    private static BodyChanges IgnoredOf(ResourceProfile resource) =>
-        Ignored.GetValue(resource, static resource => new BodyChanges(IgnoredFields(resource), keep: resource.SiteSpecificExcept.AsSpan()));
+    private static DocumentDiff DiffOf(ResourceProfile? resource) => resource is null
+        ? DocumentDiff.Lenient
+        : Diffs.GetValue(resource, static resource =>
+            DocumentDiff.Lenient with { Ignored = new(IgnoredFields(resource), keep: resource.SiteSpecificExcept.AsSpan()) });
 
-    private static void Compare(JsonElement one, JsonElement other, FieldNode<FieldEdit>? node, string path, Search search)
+    // The fields are reported in the order of the second body.
+    private static ImmutableArray<string>? Report(
+        ReadOnlyMemory<byte> first, ReadOnlyMemory<byte> second, Func<JsonNode?, JsonNode?, IEnumerable<Difference>> find)
     {
-        if (search.Found.Count == ReportedMax) return;
-        if (node?.Data is { IsRemoved: true } edit && !IsKept(edit, one) && !IsKept(edit, other)) return;
-        if (one.ValueKind == JsonValueKind.Object || other.ValueKind == JsonValueKind.Object)
+        if (first.IsEmpty || second.IsEmpty) return null;
+        try
         {
-            if (!IsObjectOrNothing(one) || !IsObjectOrNothing(other)) search.Found.Add(path);
-            else CompareMembers(one, other, node, path, search);
+            return [.. find(JsonTree.Parse(first.Span), JsonTree.Parse(second.Span)).Take(ReportedMax).Select(found => found.Display())];
         }
-        else if (one.ValueKind == JsonValueKind.Array && other.ValueKind == JsonValueKind.Array
-            && one.GetArrayLength() == other.GetArrayLength())
+        catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
-            var at = 0;
-            foreach (var (first, second) in one.EnumerateArray().Zip(other.EnumerateArray()))
-                Compare(first, second, node?.Each, $"{path}[{at++}]", search);
-        }
-        else if (!IsSame(one, other) && !(IsNothing(other) && search.RepeatsId(one)))
-        {
-            search.Found.Add(path);
+            // A name or a string with half of a surrogate pair cannot be read either.
+            return null;
         }
     }
 
-    private static void CompareMembers(JsonElement one, JsonElement other, FieldNode<FieldEdit>? node, string path, Search search)
-    {
-        var names = NamesOf(other);
-        foreach (var name in search.IsWhole ? NamesOf(one).Union(names) : names)
-        {
-            var (first, second) = (JsonElements.MemberOf(one, name), JsonElements.MemberOf(other, name));
-            Compare(first, second, node?.Find(Encoding.UTF8.GetBytes(name)), path.Length == 0 ? name : $"{path}.{name}", search);
-        }
-    }
-
-    private static IEnumerable<string> NamesOf(JsonElement element) =>
-        element.ValueKind == JsonValueKind.Object ? element.EnumerateObject().Select(member => member.Name) : [];
-
-    private static bool IsObjectOrNothing(JsonElement element) =>
-        element.ValueKind is JsonValueKind.Object or JsonValueKind.Null or JsonValueKind.Undefined;
-
-    private static bool IsKept(FieldEdit edit, JsonElement element) =>
-        edit.Kept is { } kept && element.ValueKind == JsonValueKind.String && element.ValueEquals(kept);
-
-    private static bool IsSame(JsonElement one, JsonElement other) => IsNothing(one) ? IsNothing(other) : JsonElements.AreSame(one, other);
+    private static bool OmitsId(Difference found, string id) =>
+        DocumentDiff.IsNothing(found.Before) && FieldContent.Of(found.After).Text is { } shown
+        && $"/{shown}".EndsWith($"/{id}", StringComparison.Ordinal);
 
     private static bool IsNothing(JsonElement element) =>
         element.ValueKind is JsonValueKind.Null or JsonValueKind.Undefined

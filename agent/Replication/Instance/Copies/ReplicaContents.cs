@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Collections.Immutable;
 using System.Security.Cryptography;
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
@@ -10,6 +9,7 @@ using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Agent.Translation.Text;
@@ -147,8 +147,8 @@ internal sealed class ReplicaContents(ReplicationContext context, ReplicaReader 
     /// <summary>The fields in which a service seems to count the writes of a resource.</summary>
     public static IEnumerable<FieldPath> CountersIn(ResourceProfile resource, ResourceContent content) =>
         from member in content.Item
-        where !resource.Traits.NamesAllSiteFields && member.Value?.GetValueKind() == JsonValueKind.Number
-        where member.Key.TrimStart('_') is "version" or "revision" or "rev" or "generation"
+        let owner = FieldOwnership.Of(resource, FieldPointer.Member("", member.Key), FieldContent.Of(member.Value))
+        where owner.IsAny(FieldOwner.RevisionNumber)
         select new FieldPath(member.Key, [member.Key]);
 
     // A field that ends the path at both sites is an id as well, although no profile names it. Where the id itself ends all paths,

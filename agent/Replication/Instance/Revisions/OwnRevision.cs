@@ -6,6 +6,7 @@ using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Changes;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Json;
 
 namespace Cheops.Agent.Replication.Instance.Revisions;

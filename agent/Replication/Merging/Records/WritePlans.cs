@@ -47,7 +47,7 @@ internal static class WritePlans
         var isKnown = merged.Shown.Any() && merged.Base?.Values.Any(static value => value.IsOpaque) == false;
         foreach (var own in isKnown ? replica.Fields.All : [])
         {
-            var isOfUser = !own.IsQuiet && own.Content != "null" && !shape.LooksSiteOwn(own) && !isOfController(own.Path)
+            var isOfUser = !own.IsQuiet && own.Content != "null" && !shape.LooksSiteOwn(own, isOfController)
                 && !FieldPointer.IsAmong(own.Path, shape.Kind.Bookkeeping);
 
             // A change may have set a member of an element that only a lost change had added. The other sites then make the element.

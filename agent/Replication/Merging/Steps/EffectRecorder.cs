@@ -71,8 +71,7 @@ internal sealed class EffectRecorder(StepParts parts, Deletions deletions, Actio
                 .Select(static sent => sent.Path).Except(slot.Record.Touched)
                 .Select(path => Recorded(path) ?? (form.Shape.Traits.EchoesWrites ? new Field(path, null) : null)).OfType<Field>()
                 .Where(known => !known.IsWriteOnly && !known.IsQuiet && !form.Shape.LooksSiteOwn(known) && !read.Fields.Shows(known))
-                .Where(known => after?.Fields[known.Path] == read.Fields[known.Path] && FieldPointer.LastName(known.Path) is var name
-                    && !DocumentShape.IsVersion(name)).ToList());
+                .Where(known => after?.Fields[known.Path] == read.Fields[known.Path] && !DocumentShape.IsVersion(known)).ToList());
             return drifted.Count == 0 ? read : form.Shape.Read(DocumentEditor.With(read.Json, drifted)) ?? read;
         }
 

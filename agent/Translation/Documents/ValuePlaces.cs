@@ -1,9 +1,10 @@
 using System.Buffers;
 using System.Collections.Immutable;
 using System.Text.Json;
+using Cheops.Agent.Translation.Json;
 using Cheops.Proto;
 
-namespace Cheops.Agent.Translation.Json;
+namespace Cheops.Agent.Translation.Documents;
 
 /// <summary>The bytes of one value in a body, with its quotes if it has any.</summary>
 internal sealed record ValuePlace(FieldPath Field, int Start, int End);
@@ -102,7 +103,7 @@ internal static class ValuePlaces
             }
 
             if (pointer is null || !hasValue) continue;
-            var segments = JsonPatchEdit.SegmentsOf(pointer);
+            var segments = FieldPointer.Names(pointer);
             var leadsThere = segments.Length <= field.Segments.Length;
             for (var i = 0; leadsThere && i < segments.Length; i++) leadsThere = FieldPath.Covers(field.Segments[i], segments[i]);
             if (leadsThere) Find(ref value, field, segments.Length, places);
