@@ -45,10 +45,37 @@ internal sealed class ReplicaRepairer(ReplicationContext context, LocalInstance 
         /// <summary>The last read of the replica.</summary>
         public ContentRead Own { get; set; } = null!;
 
-        /// <summary>The most telling response by which the service has refused a request; null for none.</summary>
+        /// <summary>The most informative response by which the service has refused a request; null for none.</summary>
         public BufferedResponse? Refusal { get; set; }
 
         public string Path => Own.Key.ItemPath(query.LocalId);
+
+        public RepairRequests Requests => new(resource, Path, query.LocalId);
+
+        public void NoteRefusal(ServiceReply reply)
+        {
+            if (reply.Response is { Status: >= 300 } refusal) Refusal = ReplicaWriter.MoreInformative(Refusal, refusal);
+        }
+    }
+
+    private sealed class RepairedItem(ReplicaRepairer repairer, Repair repair) : IWrittenReplica
+    {
+        /// <summary>How the attempt ends, once a request or a read has failed; null until then.</summary>
+        public AttemptResult? Interruption { get; private set; }
+
+        public MadeRequest? RequestIn(int form, bool isAccepted) => repairer.Compare(repair) is { ItemDiffers: true } comparison
+            ? repair.Requests.ForItem(repair.Own.Content!, comparison).ElementAtOrDefault(form)
+            : null;
+
+        public async Task<BufferedResponse?> SendAsync(MadeRequest request)
+        {
+            var reply = await repairer.SendAsync(repair, request with { Target = request.Target + repair.Query.OfUser });
+            if (!IsInconclusive(reply)) return reply.Response;
+            Interruption = repairer.Wait(repair.Attempt, reply);
+            return null;
+        }
+
+        public async Task<bool> ReadAsync(BufferedResponse response) => (Interruption = await repairer.ReadAsync(repair)) is null;
     }
 
     /// <exception cref="IOException">The body cannot be had now.</exception>
@@ -93,44 +120,31 @@ internal sealed class ReplicaRepairer(ReplicationContext context, LocalInstance 
         return instance.Contents.Compare(repair.Resource, record.Key, record, ignored, repair.Own.Content!, repair.Wanted);
     }
 
-    // A controller may change the replica between the read and the request, so a conflict is tried again with what is read then.
     private async Task<AttemptResult?> RepairItemAsync(Repair repair)
     {
         if (repair.Wanted.File is var (mediaType, bytes))
         {
             var put = await SendAsync(repair, new MadeRequest("PUT", repair.Path, bytes, mediaType));
+            repair.NoteRefusal(put);
             return IsInconclusive(put) ? Wait(repair.Attempt, put) : await ReadAsync(repair);
         }
 
-        var (spent, conflicts, isAccepted) = (new HashSet<string>(StringComparer.Ordinal), 0, false);
-        for (var form = 0; Compare(repair) is { ItemDiffers: true } comparison; form++)
-        {
-            var forms = new RepairRequests(repair.Resource, repair.Path, repair.Query.LocalId).ForItem(repair.Own.Content!, comparison);
-            if (form == forms.Count) break;
-            var request = forms[form];
-            if (spent.Contains(request.Method)) continue;
-
-            var reply = await SendAsync(repair, request with { Target = request.Target + repair.Query.OfUser });
-            if (IsInconclusive(reply)) return Wait(repair.Attempt, reply);
-            var status = reply.Response!.Status;
-            if (status is 405 or 501 || (status < 300 && request.Method == "PUT")) spent.Add(request.Method);
-            if (status is 409 or 412 && conflicts++ < Bounds.RepairConflictsMax) form--;
-            if (await ReadAsync(repair) is { } unread) return unread;
-            isAccepted |= status < 300;
-        }
-
-        // Beside a request that the service has taken, it means nothing that it does not know another form.
-        if (isAccepted && repair.Refusal is { Status: 404 or 405 or 415 or 501 }) repair.Refusal = null;
+        var item = new RepairedItem(this, repair);
+        var writer = new ReplicaWriter(item, WritePolicy.Repair);
+        if (!await writer.WriteAsync()) return item.Interruption;
+        repair.Refusal = writer.Refusal;
         return null;
     }
 
     // A part may exist only once the item has changed, and a state only once its parts are there.
     private async Task<AttemptResult?> RepairPartsAsync(Repair repair)
     {
-        var needed = new RepairRequests(repair.Resource, repair.Path, repair.Query.LocalId).ForParts(repair.Own.Content!, repair.Wanted);
+        var needed = repair.Requests.ForParts(repair.Own.Content!, repair.Wanted);
         foreach (var request in needed)
         {
-            if (await SendAsync(repair, request) is var reply && IsInconclusive(reply)) return Wait(repair.Attempt, reply);
+            var reply = await SendAsync(repair, request);
+            if (IsInconclusive(reply)) return Wait(repair.Attempt, reply);
+            repair.NoteRefusal(reply);
         }
 
         return needed.Count == 0 ? null : await ReadAsync(repair);
@@ -139,9 +153,8 @@ internal sealed class ReplicaRepairer(ReplicationContext context, LocalInstance 
     // The operator has allowed this, and the command then sends a copy.
     private async Task<AttemptResult> DeleteAsync(Repair repair)
     {
-        repair.Refusal = null;
         var reply = await SendAsync(repair, new MadeRequest("DELETE", repair.Path + repair.Query.OfUser, default));
-        if (repair.Refusal is { } refusal && !IsInconclusive(reply))
+        if (reply.Response is { Status: >= 300 } refusal && !IsInconclusive(reply))
             return Failed(repair.Attempt, $"it is not deleted, {Explain(refusal)}");
         repair.Attempt.Retry.MayBeExecuted = true;
         if (await ReadAsync(repair) is { } ended) return ended;
@@ -187,12 +200,8 @@ internal sealed class ReplicaRepairer(ReplicationContext context, LocalInstance 
         var type = body.IsEmpty ? "" : $"Content-Type: {request.MediaType}\r\n";
         var added = Encoding.Latin1.GetBytes($"Accept: application/json\r\n{type}{precondition}");
         var reply = await instance.Client.SendAsync(operation, mayFallBack: true, Build, repair.Attempt.Cancellation);
-        if (reply.Response is not { Status: >= 300 } refusal) return reply;
-        if (refusal.Status == 428 && precondition.Length == 0 && repair.Own.Reply.Response!.Header("ETag") is { Length: > 0 } tag)
+        if (reply.Response?.Status == 428 && precondition.Length == 0 && repair.Own.Reply.Response!.Header("ETag") is { Length: > 0 } tag)
             return await SendAsync(repair, request, $"If-Match: {tag}\r\n");
-
-        // That a method or a media type is unknown says less than any other refusal.
-        if (repair.Refusal is null or { Status: 404 or 405 or 415 or 501 }) repair.Refusal = refusal;
         return reply;
 
         Task<(InstanceRequest, IAsyncDisposable?)> Build(Caller caller)

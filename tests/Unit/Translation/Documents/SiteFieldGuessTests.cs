@@ -87,7 +87,8 @@ public sealed class SiteFieldGuessTests
     {
         var kind = Shop.Resources["plain"];
         var body = $$$"""{"id":7,"name":"tea","price":3,"open":true,"at":{{{Time}}},"shop":{"id":{"a":1},"city":"Ghent","size":2e9}}""";
-        Assert.Equal(new Likeness("c3f637261bb9ddf99", "c89136953bf43fbb"), Likeness.Of(kind, kind.Rules.Fields, Encoding.UTF8.GetBytes(body)));
+        var hashes = new Likeness("c3f637261bb9ddf99", "c89136953bf43fbb");
+        Assert.Equal(hashes, Likeness.Of(kind, kind.Rules.Fields, Encoding.UTF8.GetBytes(body)));
     }
 
     // "made" compares what a service has made and numbered, and "stored" a document that a client has put under a name.
