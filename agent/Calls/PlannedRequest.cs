@@ -70,7 +70,7 @@ internal readonly struct PlannedRequest
     public bool MayBeElsewhere { get; init; }
 
     /// <summary>Whether a client's own scope names the service's sites, so that it sees replicants as wholes.</summary>
-    public bool ReadsWhole { get; init; }
+    public bool ReadsAggregates { get; init; }
 
     /// <summary>The scope's <c>&amp;</c>, where a client's request names one resource that any of its sites may have; else null.</summary>
     public AllPlan? ReadAmong { get; init; }

@@ -16,7 +16,7 @@ using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Requests;
 using Cheops.Agent.Settings;
-using Cheops.Agent.Spread.Known;
+using Cheops.Agent.Spread.Mirrors;
 using Cheops.Agent.Transport;
 using Cheops.Agent.Workflows;
 using Cheops.Proto;
@@ -43,7 +43,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
     private readonly WorkflowTable _workflows;
     private readonly LoanKeeper _loans;
     private readonly LoanKeeper _lent;
-    private readonly KnownParts _known;
+    private readonly Mirroring _known;
     private readonly PlanCounters _plans = new();
     private readonly CallCounters _calls;
     private readonly ITimer _workflowSweep;
@@ -108,7 +108,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
         };
         var client = new LocalServiceClient(_settings.Site, _services);
         _tokens = new TokenUsers(client, context.Time);
-        _known = new KnownParts(
+        _known = new Mirroring(
             _settings.Site, _profiles, _mesh.Node, new SmallFiles(context.Data.PathOf("known")), _tokens, _deadlines, context.Time, Warn);
         _credentials = SiteCredentials.Make(() => _settings, _deadlines, context.Time);
         _versions = new VersionWatch(
@@ -146,7 +146,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
         Mesh = _mesh.Node,
         Workflows = _workflows,
         Loans = _loans.Book,
-        Known = _known,
+        Mirroring = _known,
         Bodies = _bodies,
         Tokens = _tokens,
         Plans = _plans,

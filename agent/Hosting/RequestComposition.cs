@@ -13,8 +13,11 @@ using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Requests;
 using Cheops.Agent.Settings;
 using Cheops.Agent.Spread;
-using Cheops.Agent.Spread.Known;
-using Cheops.Agent.Spread.Merging;
+using Cheops.Agent.Spread.Items;
+using Cheops.Agent.Spread.Mirrors;
+using Cheops.Agent.Spread.Pages;
+using Cheops.Agent.Spread.Targets;
+using Cheops.Agent.Spread.Unscoped;
 using Cheops.Agent.Workflows;
 using Cheops.Store.Bodies;
 
@@ -53,7 +56,7 @@ internal sealed record RequestParts
     public ImmutableArray<IAgentService> Offered { get; init; } = [];
 
     /// <summary>What sites know of each other's resources; null at an agent that does not keep it.</summary>
-    public KnownParts? Known { get; init; }
+    public Mirroring? Mirroring { get; init; }
 
     /// <summary>Null at an agent that does not replicate.</summary>
     public SiteReplication? Replication { get; init; }
@@ -64,8 +67,8 @@ internal static class RequestComposition
 {
     public static RequestHandler Compose(RequestParts parts)
     {
-        if (parts is { Replication: { } replication, Known.Things: var once })
-            replication.OfOneSite = service => once.All.Where(thing => thing.Service == service).Select(static thing => thing.Path);
+        if (parts is { Replication: { } replication, Mirroring.Store: var once })
+            replication.OfOneSite = service => once.All.Where(mirror => mirror.Service == service).Select(static mirror => mirror.Path);
         var users = new UserFinder(parts.Site, parts.Tokens);
         var lending = new Lending(parts.Loans);
         var siteClient = new SiteClient(
@@ -73,7 +76,7 @@ internal static class RequestComposition
         {
             Strong = parts.Replication?.StrongCalls(users),
             Documents = parts.Replication?.Documents,
-            Sees = parts.Known?.Looks,
+            Sees = parts.Mirroring?.Refresher,
             Users = parts.Replication?.ForeignUsers ?? new ForeignUsers(parts.Site, parts.Mesh, signer: null),
         };
         var oneSite = new OneSite(siteClient, parts.Tokens);
@@ -88,7 +91,7 @@ internal static class RequestComposition
             parts.Mesh, mayReplicate: parts.Replication is not null, parts.Plans, fastest);
         var defaults = new DefaultScopes(parts.Site, parts.DefaultScopes, siteClient, parts.Tokens, parts.Owner, planner);
         var deletions = parts.Replication?.CollectionRequests(oneSite, siteClient, defaults, users, parts.Bodies, next: oneSite);
-        var atFirst = new MadeAtFirst(parts.Site, siteClient, parts.Mesh, parts.Known);
+        var atFirst = new MirroredCreates(parts.Site, siteClient, parts.Mesh, parts.Mirroring);
         var spread = new SpreadRequests(
             parts.Site, siteClient, parts.Mesh, replicants, parts.Bodies, replicated, deletions, atFirst.RunAsync);
         Collaborations collaborations = null!;
@@ -97,7 +100,7 @@ internal static class RequestComposition
             OneSite = oneSite,
             Elsewhere = parts.Replication is { } from
                 ? new ShownHereRequests(
-                    parts.Site, siteClient, parts.Mesh, from.Index, parts.Bodies, users, [new PlacesShown(parts.Site, siteClient, from.Index), .. parts.Known is { } shown ? [shown.Shown] : (IShownHere[])[]], spread,
+                    parts.Site, siteClient, parts.Mesh, from.Index, parts.Bodies, users, [new PlacesShown(parts.Site, siteClient, from.Index), .. parts.Mirroring is { } shown ? [shown.Shown] : (IShownHere[])[]], spread,
                     new DividedLists(
                         parts.Site, siteClient, parts.Mesh, from.Index, users,
                         from.CollectionRequests(
@@ -116,8 +119,8 @@ internal static class RequestComposition
                 : null,
         };
         var scopes = new ScopeCache();
-        IAgentService[] receivers = parts.Known?.Things is { } things
-            ? [new KnownReceiver(parts.Site, things, parts.Mesh, parts.Services, siteClient.Users)]
+        IAgentService[] receivers = parts.Mirroring?.Store is { } mirrors
+            ? [new MirrorReceiver(parts.Site, mirrors, parts.Mesh, parts.Services, siteClient.Users)]
             : [];
         return new RequestHandler(new RequestSteps
         {

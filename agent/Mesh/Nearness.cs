@@ -7,7 +7,26 @@ internal static class Nearness
 {
     /// <summary>Sites that are there first, of these the one with the shortest way first; ties in the order of their names.</summary>
     public static IEnumerable<SiteStatus> NearestFirst(this IEnumerable<SiteStatus> sites) =>
-        sites.OrderBy(site => IsThere(site) ? 0 : 1).ThenBy(site => site.RoundTrip ?? TimeSpan.MaxValue).ThenBy(site => site.Name, StringComparer.Ordinal);
+        sites.OrderBy(site => IsThere(site) ? 0 : 1).ThenByDistance(static site => site.RoundTrip, static site => site.Name);
+
+    /// <summary>This site first, then the others by their distance, whether they are there or not.</summary>
+    public static IEnumerable<T> SelfFirst<T>(this ImmutableArray<SiteStatus> known, IEnumerable<T> sites, Func<T, string> nameOf) =>
+        sites.OrderBy(site => known.Named(nameOf(site)) is { IsSelf: true } ? 0 : 1)
+            .ThenByDistance(site => known.Named(nameOf(site))?.RoundTrip, nameOf);
+
+    /// <summary>The names of sites by their distance, whether they are there or not.</summary>
+    public static IEnumerable<string> ByDistance(this IEnumerable<SiteStatus> sites) => sites
+        .OrderBy(static site => site.RoundTrip is null).ThenByDistance(static site => site.RoundTrip, static site => site.Name)
+        .Select(static site => site.Name);
+
+    /// <summary>This site first, then the others that are there, then the rest; each part by distance.</summary>
+    public static IEnumerable<string> SelfThenNearest(this ImmutableArray<SiteStatus> known, IEnumerable<string> names) =>
+        names.OrderBy(name => known.Named(name) switch { { IsSelf: true } => 0, { State: SiteState.Up } => 1, _ => 2 })
+            .ThenByDistance(name => known.Named(name)?.RoundTrip, static name => name);
+
+    // The shortest round trip first. Sites that were not measured come last, and ties are in the order of names.
+    private static IEnumerable<T> ThenByDistance<T>(this IOrderedEnumerable<T> sites, Func<T, TimeSpan?> trip, Func<T, string> name) =>
+        sites.ThenBy(site => trip(site) ?? TimeSpan.MaxValue).ThenBy(name, StringComparer.Ordinal);
 
     /// <summary>The same of some sites by their names, among which one that is not known comes last.</summary>
     public static IEnumerable<string> NearestFirst(this ImmutableArray<SiteStatus> known, IEnumerable<string> names)

@@ -7,14 +7,13 @@ using Cheops.Agent.Support;
 namespace Cheops.Agent.Otherwise;
 
 /// <summary>
-/// One alternative of a change such as <c>(Site1 &amp; Site2) ; Site3</c>, carried out as if the scope said nothing else. The agent sends the
-/// request to itself for this: so whatever collaboration answers, the answer can be held back while the next alternative is tried.
+/// One alternative of a change such as <c>(Site1 &amp; Site2) ; Site3</c>, carried out as if the scope said nothing else. The agent sends
+/// the request to itself for this: so whatever collaboration answers, the answer can be held back while the next alternative is tried.
 /// </summary>
-/// <param name="request">The client's request.</param>
-/// <param name="alternative">The alternative.</param>
 /// <param name="planner">Plans it.</param>
 /// <param name="collaborations">Carry it out.</param>
-internal sealed class Alternative(PlannedRequest request, Plan alternative, RequestPlanner planner, Collaborations collaborations) : IExchangeHandler
+internal sealed class Alternative(PlannedRequest request, Plan alternative, RequestPlanner planner, Collaborations collaborations)
+    : IExchangeHandler
 {
     /// <inheritdoc/>
     public async ValueTask HandleAsync(Exchange exchange)
@@ -30,6 +29,7 @@ internal sealed class Alternative(PlannedRequest request, Plan alternative, Requ
 
         // Only that site knows whether what it has is a replica, which must not be changed alone.
         var isAskedFirst = plan is SitePlan { IsLocal: false };
-        await collaborations.RunAsync(request with { Exchange = exchange, Kept = null, Chosen = planned.Chosen, Replicate = isAskedFirst }, plan);
+        var within = request with { Exchange = exchange, Kept = null, Chosen = planned.Chosen, Replicate = isAskedFirst };
+        await collaborations.RunAsync(within, plan);
     }
 }

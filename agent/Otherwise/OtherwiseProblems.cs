@@ -18,7 +18,8 @@ internal static class OtherwiseProblems
         Members = [("plan", trail)],
     };
 
-    public static Problem NoneReached(bool retrySafe, string trail) => (retrySafe ? NoneReached() : CallProblems.Lost()) with { Members = [("plan", trail)] };
+    public static Problem NoneReached(bool retrySafe, string trail) =>
+        (retrySafe ? NoneReached() : CallProblems.Lost()) with { Members = [("plan", trail)] };
 
     private static Problem NoneReached() => new()
     {

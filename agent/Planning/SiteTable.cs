@@ -32,7 +32,7 @@ internal sealed class SiteTable
     public ImmutableArray<string> NearestFirst() =>
     [
         Here,
-        .. Sites.Where(site => site.Name != Here).OrderBy(site => site.RoundTrip ?? TimeSpan.MaxValue).ThenBy(site => site.Name, StringComparer.Ordinal).Select(site => site.Name),
+        .. Sites.Where(site => site.Name != Here).ByDistance(),
     ];
 
     /// <summary>

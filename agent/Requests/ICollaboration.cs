@@ -19,8 +19,9 @@ internal sealed class Collaborations
     public required ICollaboration OneSite { get; init; }
 
     /// <summary>
-    /// Here, without a scope. Each of these answers the request or hands it to the next: 1. <c>Spread/ShownHereRequests</c>,
-    /// 2. <c>Spread/DividedLists</c>, 3. <c>Replication/Writes/CollectionRequests</c>, 4. <c>Replication/Reads/RemoteReplicantRequests</c>,
+    /// Here, without a scope. Each of these answers the request or hands it to the next:
+    /// 1. <c>Spread/Unscoped/ShownHereRequests</c>, 2. <c>Spread/Unscoped/DividedLists</c>,
+    /// 3. <c>Replication/Writes/CollectionRequests</c>, 4. <c>Replication/Reads/RemoteReplicantRequests</c>,
     /// 5. <see cref="Requests.OneSite"/>. Null at an agent that does not replicate.
     /// </summary>
     public ICollaboration? Elsewhere { get; init; }
@@ -31,7 +32,7 @@ internal sealed class Collaborations
     /// <summary>The first that works, <c>;</c>, <c>around</c> and <c>fastest</c>: <c>Otherwise/FirstThatWorks</c>.</summary>
     public required ICollaboration First { get; init; }
 
-    /// <summary>One resource that any site of <c>&amp;</c> may have: <c>Spread/ResourceOfReplicas</c>.</summary>
+    /// <summary>One resource that any site of <c>&amp;</c> may have: <c>Spread/Items/ResourceOfReplicas</c>.</summary>
     public required ICollaboration Among { get; init; }
 
     /// <summary>All, <c>&amp;</c>: <c>Replication/ReplicatedRequests</c>. Null at an agent that does not replicate.</summary>

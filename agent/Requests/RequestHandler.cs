@@ -135,7 +135,7 @@ internal sealed class RequestHandler(RequestSteps steps) : IExchangeHandler
             IsStrong = (mayNameReplicant || found.Scope is not null) && IsStrong(exchange, found, planned, mayNameReplicant),
             User = UserFinder.OfCertificate(exchange, profile),
             MayBeElsewhere = replicant is null && isHere && !found.Names(exchange.Origin.Service),
-            ReadsWhole = found.Workflow is null && found.Names(exchange.Origin.Service),
+            ReadsAggregates = found.Workflow is null && found.Names(exchange.Origin.Service),
             ReadAmong = found.Workflow is null ? RequestPlanner.AmongOf(planned, exchange, profile) : null,
         };
         if (plan is null)

@@ -161,7 +161,7 @@ internal sealed class SiteRequests(
         var planned = Plan(request);
         var (plan, replicant, _) = planned;
         var isStrong = request.IsStrong || replicant?.Operator == ReplicationOperator.Strong;
-        request = request with { Chosen = planned.Chosen, IsStrong = isStrong, ReadsWhole = request.Workflow is not null };
+        request = request with { Chosen = planned.Chosen, IsStrong = isStrong, ReadsAggregates = request.Workflow is not null };
         if (plan is null)
         {
             await collaborations.RefuseAsync(request, planned);

@@ -9,7 +9,7 @@ using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Requests;
-using Cheops.Agent.Spread.Merging;
+using Cheops.Agent.Spread.Pages;
 using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Changes;
 using Cheops.Proto.Http;

@@ -9,7 +9,7 @@ using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Instance.Revisions;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
-using Cheops.Agent.Spread.Fetching;
+using Cheops.Agent.Spread.Asking;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 

@@ -1,5 +1,5 @@
 using System.Buffers.Text;
-using Cheops.Agent.Spread.Merging;
+using Cheops.Agent.Spread.Pages;
 
 namespace Cheops.Tests.Fuzz.Spread;
 

@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
-using Cheops.Agent.Spread.Merging;
+using Cheops.Agent.Spread.Pages;
 
 namespace Cheops.Tests.Fuzz.Spread;
 
@@ -40,7 +40,7 @@ public sealed class ListTarget : IFuzzTarget
     {
         var whole = Read(input, input.Length, names);
         FuzzException.Equal(whole.ToString(), Read(input, 1, names).ToString(), "read byte by byte");
-        if (whole.Reader.Mistake is not null || !whole.Reader.IsWhole) return whole.Reader.Mistake is null ? 1 : 0;
+        if (whole.Reader.Mistake is not null || !whole.Reader.IsComplete) return whole.Reader.Mistake is null ? 1 : 0;
         if (!Utf8.IsValid(input)) return 3;
         using var document = JsonDocument.Parse(input, Deep);
         if (!whole.Reader.IsList) return whole.Reader.IsResource ? 2 : 1;
@@ -56,7 +56,7 @@ public sealed class ListTarget : IFuzzTarget
     private sealed record Taken(AnswerReader Reader, List<string> Elements)
     {
         public override string ToString() =>
-            $"{Reader.IsList} {Reader.IsBare} {Reader.IsWhole} {Reader.IsResource} {Reader.Name} {Reader.Mistake is null} {string.Join('\n', Elements)} {(Reader.Mistake is null ? Encoding.UTF8.GetString(Reader.Frame) : "")}";
+            $"{Reader.IsList} {Reader.IsBare} {Reader.IsComplete} {Reader.IsResource} {Reader.Name} {Reader.Mistake is null} {string.Join('\n', Elements)} {(Reader.Mistake is null ? Encoding.UTF8.GetString(Reader.Frame) : "")}";
     }
 
     private static Taken Read(byte[] input, int size, string[] names)

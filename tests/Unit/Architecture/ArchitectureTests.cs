@@ -30,7 +30,8 @@ public sealed class ArchitectureTests
         "Tracing/Export",
 
         // One request at several sites.
-        "Otherwise", "Spread/Fetching", "Spread/Merging", "Spread/Watching", "Spread", "Spread/Known",
+        "Otherwise", "Spread/Asking", "Spread/Pages", "Spread/Responding", "Spread/Aggregates", "Spread/Targets", "Spread/Lists",
+        "Spread/Watches", "Spread/Changes", "Spread/Items", "Spread", "Spread/Unscoped", "Spread/Mirrors",
 
         // Replication.
         "Replication/Model", "Replication/Traces",
@@ -136,6 +137,28 @@ public sealed class ArchitectureTests
         from property in typeof(WriteContext).GetProperties()
         where property.PropertyType.IsAssignableTo(typeof(Task)) || property.PropertyType.IsAssignableTo(typeof(Delegate))
         select property.Name);
+
+    [Theory]
+    [InlineData("Interception.Exchange.RespondAsync", "Spread/Responding/ReadResponder")]
+    [InlineData("Interception.Exchange.get_ResponseEdits", "Spread/Responding/ReadResponder")]
+    [InlineData("Interception.Exchange.get_ForAdmitted", "Spread/Responding/ReadResponder")]
+    [InlineData("Calls.Call.AnswerClientAsync", "Spread/Responding/ReadResponder")]
+    [InlineData("Spread.Asking.AskedSite.TakeCall", "Spread/Asking/AskedSite Spread/Responding/ReadResponder")]
+    [InlineData("Calls.Call.KeepAnswerAsync", "Spread/Asking/AskedSite")]
+    [InlineData("Calls.Call.Release", "Spread/Asking/AskedSite")]
+    public void One_place_responds_to_a_read_and_one_releases_its_calls(string method, string callers) =>
+        Assert.Equal(callers.Split(' '), CallersOf(method).Where(caller => IsIn(caller, "Spread")));
+
+    [Theory]
+    [InlineData("ReadClassifier")]
+    [InlineData("ItemChoice")]
+    [InlineData("ReplicaChoice")]
+    [InlineData("ListChoice")]
+    [InlineData("AggregateEvent")]
+    public void A_choice_of_a_read_can_neither_ask_nor_respond(string choice) => AssertNone(
+        from named in Types.Single(type => type.Name == choice).Types
+        where named.Split('.')[^1] is "Exchange" or "PlannedRequest" or "Call" or "AskedSite" or "AskedSites" or "ReadResponder"
+        select $"{choice} names {named}");
 
     [Fact]
     public void Only_the_reader_and_the_senders_call_the_instance() => Assert.Equal(

@@ -18,7 +18,7 @@ using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
-using Cheops.Agent.Spread.Known;
+using Cheops.Agent.Spread.Mirrors;
 using Cheops.Agent.Transport;
 using Cheops.Agent.Workflows;
 using Cheops.Proto.Links;
@@ -198,7 +198,7 @@ internal sealed class SimulatedSites : IAsyncDisposable
             var tokens = new TokenUsers(this, all.Time);
             _parts = new RequestParts
             {
-                Known = new KnownParts(name, profiles, this, KnownFiles, tokens, _deadlines, all.Time, Warnings.Enqueue),
+                Mirroring = new Mirroring(name, profiles, this, KnownFiles, tokens, _deadlines, all.Time, Warnings.Enqueue),
                 Site = name,
                 Services = _pools.ToFrozenDictionary(pool => pool.Key, pool => new LocalService(pool.Key, profiles.For(pool.Key), pool.Value)),
                 Profiles = profiles,
@@ -514,7 +514,7 @@ internal sealed class SimulatedSites : IAsyncDisposable
 
         public async ValueTask DisposeAsync()
         {
-            _parts.Known!.Dispose();
+            _parts.Mirroring!.Dispose();
             if (Replication is not null) await Replication.DisposeAsync();
             foreach (var pool in _pools.Values) await pool.DisposeAsync();
             _deadlines.Dispose();

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Membership;
 using Cheops.Agent.Membership.State;
-using Cheops.Agent.Spread.Known;
+using Cheops.Agent.Spread.Mirrors;
 using Cheops.Agent.Support;
 using Cheops.Agent.Workflows;
 
@@ -86,7 +86,7 @@ public sealed class ReleasedFileTests : IDisposable
 
         using var two = Open(release, "Site2");
         var file = Assert.Single(Directory.GetFiles(two.PathOf("known")));
-        var known = KnownThing.Read(File.ReadAllBytes(file));
+        var known = Mirror.Read(File.ReadAllBytes(file));
         Assert.NotNull(known);
         Assert.Equal(("Site1", "shop", $"/v1/things/{Resource("Site1", "known")["id"]}"), (known.Site, known.Service, known.Path));
 

@@ -3,7 +3,7 @@ using Cheops.Agent.Hosting;
 using Cheops.Agent.Profiles;
 using Cheops.Tests.Twins;
 using Cheops.Tests.Unit.Collaboration;
-using Cheops.Tests.Unit.Spread.Merging;
+using Cheops.Tests.Unit.Spread.Pages;
 using static Cheops.Tests.Unit.Collaboration.SimulatedSites;
 
 namespace Cheops.Tests.Unit.Spread;

@@ -1,0 +1,143 @@
+using System.Collections.Immutable;
+using System.Text;
+using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Headers;
+using Cheops.Agent.Interception;
+using Cheops.Agent.Planning;
+using Cheops.Agent.Requests;
+using Cheops.Agent.Translation.Text;
+using Cheops.Proto.Http;
+using Cheops.Proto.Problems;
+using Cheops.Store.Bodies;
+
+namespace Cheops.Agent.Otherwise;
+
+/// <summary>What the client of <em>otherwise</em> gets.</summary>
+/// <param name="Call">The call whose response is relayed, which the receiver owns; null for none.</param>
+/// <param name="Problem">The response where there is no call, or its response cannot be begun.</param>
+/// <param name="Warning">The value of a <c>Warning</c> header; null for none.</param>
+internal readonly record struct Conclusion(Call? Call, Problem Problem, string? Warning = null);
+
+/// <summary>
+/// The attempts of one request at the locations of <em>otherwise</em>, judged by the rules of <see cref="FirstDecision"/>. Disposing
+/// releases the calls that the conclusion has not taken.
+/// </summary>
+/// <remarks>
+/// The first response that an application gave is kept while others are tried, by leaving it unread on its connection: it costs no
+/// memory, and back-pressure holds it where it is.
+/// </remarks>
+internal sealed class Attempts : IDisposable
+{
+    private readonly string _site;
+    private readonly RequestHead _head;
+    private readonly ImmutableArray<Plan> _alternatives;
+    private readonly FirstDecision _decision;
+    private readonly List<string> _notAllowed = [];
+    private readonly string? _number;
+    private readonly bool _isOfItem;
+    private FirstStep _step = new(FirstAction.TryNext, 0, true);
+    private bool _mayBeAnother;
+    private Call? _kept;
+    private Call? _last;
+
+    public Attempts(string site, Exchange exchange, FirstPlan plan)
+    {
+        (_site, _head, _alternatives, IsComposed) = (site, exchange.Request, plan.Alternatives, Composition.IsComposed(plan));
+        _decision = new FirstDecision(_head.IsIdempotent, _alternatives.Length);
+        (_number, _isOfItem) = RequestPlanner.IsRead(_head) ? default : SiteNumberIn(exchange);
+    }
+
+    /// <summary>Whether an alternative has operators of its own.</summary>
+    public bool IsComposed { get; }
+
+    public PlanTrail Trail { get; } = new();
+
+    /// <summary>The location to try.</summary>
+    public Plan Next => _alternatives[_step.Index];
+
+    /// <summary>Becomes the owner of the call to <see cref="Next"/>.</summary>
+    public Call Add(Call call) => _last = call;
+
+    /// <summary>Judges the call that was added last; null when another location is to be tried.</summary>
+    /// <param name="notKept">Why the request's body cannot be sent again; null when it can.</param>
+    public Conclusion? Judge(BodyStoreException? notKept)
+    {
+        var outcome = _last!.Outcome;
+        Trail.Add(Next, outcome);
+        if (_last.Problem is { Kind: CallProblems.NotAllowedKind } refusal) _notAllowed.Add(refusal.Detail);
+
+        // The site has refused a change of its own resource. The next one may have any other under that number.
+        if (_isOfItem && _last is { HasAnswer: true, Outcome: { Kind: AttemptKind.Answered, Status: 400 or 409 or 412 or 422 } })
+            return new(Take(ref _last), CallProblems.Lost());
+
+        _step = _decision.Next(outcome);
+        if (_kept is not null && Supersedes(outcome, _kept.Outcome)) Take(ref _kept)!.Release();
+        if (_step.Action != FirstAction.TryNext) return Conclude(_last);
+        _mayBeAnother |= _number is not null && outcome is not { Kind: AttemptKind.Answered, Status: 404 or 410 };
+        if (_kept is null && IsWorthKeeping(_last)) _kept = Take(ref _last);
+        else Take(ref _last)!.Release();
+
+        // A refusal of one location is no response to a scope that names further ones, which were not asked.
+        return notKept is null ? null : new(null, OtherwiseProblems.BodyNotKept(notKept, _step.RetrySafe, Trail.ToString()));
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        Take(ref _kept)?.Release();
+        Take(ref _last)?.Release();
+    }
+
+    private static Call? Take(ref Call? held)
+    {
+        var call = held;
+        held = null;
+        return call;
+    }
+
+    // A number that each site counts for itself, as the item's id or before an action; null for none.
+    private static (string? Number, bool IsOfItem) SiteNumberIn(Exchange exchange)
+    {
+        var segments = Encoding.Latin1.GetString(exchange.Path).TrimEnd('/').Split('/');
+        var at = Array.FindLastIndex(segments, static segment => IdShape.Of(segment) == IdKind.Number && !IdShape.IsUnique(segment));
+        var isPost = exchange.Request.MethodBytes.SequenceEqual("POST"u8);
+        return at < 2 || at < segments.Length - 2 ? default : (segments[at], at == segments.Length - 1 && !isPost);
+    }
+
+    private bool IsWorthKeeping(Call call) =>
+        call.Outcome.Kind == AttemptKind.Answered || (IsComposed && call is { HasAnswer: true, Outcome.Kind: AttemptKind.NotReached });
+
+    // Why several sites did not work together is kept only until an application has responded. A site that refuses a reader may have the
+    // resource, which is therefore not known to be absent.
+    private bool Supersedes(AttemptOutcome last, AttemptOutcome kept) => last.Kind == AttemptKind.Answered
+        && (kept.Kind == AttemptKind.NotReached || (kept.Status is 404 or 410 && last.RefusesReader && RequestPlanner.IsRead(_head)));
+
+    private Conclusion Conclude(Call last)
+    {
+        if (SubstituteWarning(last.Outcome) is { } warning) return new(Take(ref _last), CallProblems.Lost(), warning);
+
+        // Asking again would not help.
+        if (_notAllowed.Count == _alternatives.Length) return new(null, CallProblems.NotAllowed(string.Join("; ", _notAllowed)));
+        var problem = OtherwiseProblems.NoneReached(_step.RetrySafe, Trail.ToString());
+        if (_step.Action == FirstAction.AnswerLost || (_step.Action == FirstAction.NothingReached && _kept is null))
+        {
+            // Another site's own account of what went wrong is worth more than ours.
+            if (last.Problem is { RetrySafe: false } own) problem = own;
+            return new(last.Outcome.Kind == AttemptKind.Lost ? Take(ref _last) : null, problem);
+        }
+
+        return new(OutranksKept(last) ? Take(ref _last) : Take(ref _kept), problem);
+    }
+
+    // A user who asked for several sites is to see in their own tool that they got something else.
+    private string? SubstituteWarning(AttemptOutcome last)
+    {
+        if (!(IsComposed || _mayBeAnother) || _step.Index <= 0 || last is not { Kind: AttemptKind.Answered, Status: < 400 }) return null;
+        var failed = PlanShape.First(_alternatives[.._step.Index]);
+        var another = _mayBeAnother ? $", where {_number} may be another resource" : "";
+        return WarningHeader.Of(_site, $"carried out at {Next}, since it did not work at {failed}{another}");
+    }
+
+    private bool OutranksKept(Call last) => last is { HasAnswer: true, Outcome.Kind: AttemptKind.Answered }
+        && (_kept is null || last.Outcome.Status < 400 || (!_head.IsIdempotent && last.Outcome.Status >= 500));
+}

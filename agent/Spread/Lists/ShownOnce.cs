@@ -1,0 +1,127 @@
+using System.Text;
+using Cheops.Agent.Spread.Asking;
+using Cheops.Agent.Spread.Pages;
+using Cheops.Proto;
+
+namespace Cheops.Agent.Spread.Lists;
+
+/// <summary>
+/// Shows each replicant of one page of a joined list once. A replica is left out when another one was shown, or when an earlier site has
+/// one and its list is not known to lack it. This site ranks first wherever its elements stand, so that a list has the replica that a
+/// read gives. One site that knows the replicant is enough, because it names the ids of all replicas.
+/// </summary>
+/// <param name="shared">Knows which elements are replicas.</param>
+/// <param name="ranked">The sites whose elements are in the list; of several that have a replicant, the first shows it.</param>
+/// <param name="lists">The lists that are read for this page.</param>
+/// <param name="mayShare">Whether any of the sites may have replicas.</param>
+/// <param name="held">The lists that can be looked into before their turn.</param>
+internal sealed class ShownOnce(
+    SharedElements shared, string[] ranked, IReadOnlyList<SiteList> lists, bool mayShare, HeldLists held, string here)
+{
+    private readonly HashSet<string> _seen = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, string> _firstSites = new(StringComparer.Ordinal);
+
+    /// <summary>Whether people go on to ask for the elements by name.</summary>
+    public bool FindsNamesakes { get; init; }
+
+    /// <summary>The warning that two sites have different elements of one name; null while none was found.</summary>
+    public string? OfNamesakes { get; private set; }
+
+    /// <summary>The sites of the element that comes next; null when it is left out.</summary>
+    public ValueTask<string?> SitesOfAsync(IListed list) => FindsNamesakes ? new(CompareAsync(list)) : FindSitesAsync(list);
+
+    private async Task<string?> CompareAsync(IListed list)
+    {
+        if (await FindSitesAsync(list) is not { } sites) return null;
+        if (OfNamesakes is not null || shared.PathOf(list) is not { } path) return sites;
+
+        // A page may have one site's elements after another's.
+        var name = Encoding.Latin1.GetString(path);
+        if (_firstSites.TryGetValue(name, out var first) && first != list.Site)
+        {
+            OfNamesakes = $"{first} and {list.Site} each have their own {list.Id()}. A read by that name, as of wait or logs, "
+                + "reaches only one of them: name one site in the scope";
+        }
+
+        if (_firstSites.Count < Bounds.NamesakesComparedMax) _firstSites[name] = list.Site;
+        return sites;
+    }
+
+    private async ValueTask<string?> FindSitesAsync(IListed list)
+    {
+        if (!await shared.IsSeenAsync(list)) return null;
+        var outliving = await shared.SitesOutlivingAsync(list);
+        if (outliving.Contains(list.Site))
+        {
+            OfNamesakes = $"{list.Site} has a {list.Id()} of its own, which is not the deleted one: the scope {list.Site} reaches it";
+            return null;
+        }
+
+        if (!mayShare) return list.Site;
+
+        // An id means something only below its parent.
+        var item = Encoding.ASCII.GetString(shared.PathOf(list) ?? []).TrimEnd('/');
+        var keys = new Keys(item[..(item.LastIndexOf('/') + 1)]);
+        if (await shared.ReplicasOfAsync(list) is not { } replicas || !replicas.Sites.Contains(list.Site))
+            return ShowsUnmarked(list, keys) ? list.Site : null;
+        foreach (var (at, site) in replicas.Sites.Index())
+        {
+            if (site == list.Site || outliving.Contains(site)) continue;
+            if (_seen.Contains(keys.Shown(site, replicas.Ids[at])) || _seen.Contains(keys.Replicant(site, replicas.MetaId))) return null;
+            if (await IsLeftToAsync(site, list, replicas.Ids[at], replicas.MetaId)) return null;
+        }
+
+        NoteShown(list.Site, replicas, keys);
+        return string.Join(',', replicas.Sites.Order(StringComparer.Ordinal));
+    }
+
+    // Another site may have named the element as a replica of what it has shown.
+    private bool ShowsUnmarked(IListed list, Keys keys)
+    {
+        if (list.Id() is not { } id) return true;
+        if (_seen.Contains(keys.Covered(list.Site, id))) return false;
+        Note(keys.Shown(list.Site, id));
+        return true;
+    }
+
+    // Whether a site of an earlier rank shows the replicant, on this page or another.
+    private async ValueTask<bool> IsLeftToAsync(string site, IListed list, string id, string metaId)
+    {
+        var rank = Array.IndexOf(ranked, site);
+        if (rank < 0 || rank > Array.IndexOf(ranked, list.Site) || WasReadToEnd(site)) return false;
+        if (site != here) return true;
+        var own = await held.ReadAsync(site);
+        if ((held.Find(site, shared.PathOf(list, id)) ?? held.Find(site, shared.PathOf(list, metaId))) is not null) return true;
+
+        // A site that has deleted its replica has no record of it.
+        if (own is { IsReadToEnd: true }) return false;
+        return string.CompareOrdinal(site, list.Site) < 0 || await shared.FindAsync(list) is not null;
+    }
+
+    private void NoteShown(string by, Replicas replicas, Keys keys)
+    {
+        Note(keys.Replicant(by, replicas.MetaId));
+        foreach (var (at, site) in replicas.Sites.Index())
+            Note(site == by ? keys.Shown(site, replicas.Ids[at]) : keys.Covered(site, replicas.Ids[at]));
+    }
+
+    private void Note(string key)
+    {
+        if (_seen.Count < Bounds.ListIdsKeptMax) _seen.Add(key);
+    }
+
+    private bool WasReadToEnd(string site) =>
+        _seen.Count < Bounds.ListIdsKeptMax && lists.Any(list => list.Site == site && list.IsReadToEnd);
+
+    private readonly struct Keys(string parent)
+    {
+        /// <summary>A site's element that was shown.</summary>
+        public string Shown(string site, string id) => $"shown {site} {parent} {id}";
+
+        /// <summary>A site's replica of a replicant that another site has shown.</summary>
+        public string Covered(string site, string id) => $"covered {site} {parent} {id}";
+
+        /// <summary>A replicant that a site has shown.</summary>
+        public string Replicant(string site, string metaId) => $"replicant {site} {parent} {metaId}";
+    }
+}

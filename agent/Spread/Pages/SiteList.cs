@@ -1,0 +1,304 @@
+using System.Collections.Immutable;
+using System.Text;
+using Cheops.Agent.Interception;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Spread.Asking;
+using Cheops.Agent.Translation.Ids;
+using Cheops.Agent.Translation.Json;
+
+namespace Cheops.Agent.Spread.Pages;
+
+/// <summary>A site answers with something else than a list.</summary>
+internal sealed class NoListException(string site) : IOException($"what {site} answers is no list");
+
+/// <summary>An element of a list, or a change of one, as a site tells it.</summary>
+internal interface IListed
+{
+    /// <summary>The site's name.</summary>
+    string Site { get; }
+
+    /// <summary>A value of the element; null when it has none.</summary>
+    string? Value(ImmutableArray<string> field, out bool isNumber);
+
+    /// <summary>Its id.</summary>
+    string? Id();
+
+    /// <summary>What its site's agent says of its replicas (<see cref="ReplicaMarks"/>); null where that agent says nothing.</summary>
+    string? Mark => null;
+}
+
+/// <summary>
+/// One site's list while it is read: the element that comes next, and the place after the ones that were shown. Follows the site's own
+/// pages when it is told to.
+/// </summary>
+internal sealed class SiteList : IListed
+{
+    private readonly ListProfile _lists;
+    private readonly ResourceProfile? _resource;
+    private readonly ImmutableArray<string> _prefix;
+    private readonly bool _mayBeCut;
+    private BodySource _answer;
+    private ReadOnlyMemory<byte> _piece;
+    private int _at;
+    private int _passed;
+    private int _skip;
+    private string _after;
+    private bool _hasVersion;
+    private readonly bool _isFromStart;
+    private byte[]? _firstFrame;
+    private string? _firstName;
+    private string? _firstOfPage;
+    private int _inPage;
+    private string _beginsAfter = "";
+    private bool _isUnlimited;
+    private TableColumns? _columns;
+
+    /// <summary>A site's list.</summary>
+    /// <param name="place">What was shown of it before.</param>
+    /// <param name="answer">Its answer to a question for what comes after <see cref="ListPlace.From"/>.</param>
+    /// <param name="resource">What is known of the elements; null for conventions.</param>
+    /// <param name="mayBeCut">Whether our page may end within one of the site's.</param>
+    public SiteList(ListPlace place, BodySource answer, ListProfile lists, ResourceProfile? resource, bool mayBeCut)
+    {
+        (Place, _answer, _lists, _resource, _mayBeCut) = (place, answer, lists, resource, mayBeCut);
+        (_skip, _after) = (place.Skipped, place.After);
+        _prefix = lists.Table is { } table ? [table.Resource] : [];
+        Reader = new AnswerReader(lists.Elements);
+        _isFromStart = !place.HasBegun;
+        StatedTotal = PageNumbers.TotalIn(answer as HeldBody);
+        NoteMarker();
+    }
+
+    /// <inheritdoc/>
+    public string Site => Place.Site;
+
+    /// <summary>How far the list has come here.</summary>
+    public ListPlace Place { get; private set; }
+
+    /// <summary>What takes the answer apart; another one for each page.</summary>
+    public AnswerReader Reader { get; private set; }
+
+    /// <summary>Whether <see cref="Element"/> has the element that comes next.</summary>
+    public bool HasElement { get; private set; }
+
+    /// <summary>Whether the page was read to its end; what comes then, if anything, <see cref="Place"/> says.</summary>
+    public bool IsAtEnd { get; private set; }
+
+    /// <summary>Finds the site's next page where no profile has <c>next</c>; null when only this page is read.</summary>
+    public SitePages? Pages { get; init; }
+
+    /// <summary>The limit that the site was asked with; null for none.</summary>
+    public int? Limit { get; init; }
+
+    /// <summary>The element that comes next.</summary>
+    public ReadOnlyMemory<byte> Element { get; private set; }
+
+    /// <inheritdoc/>
+    public string? Mark { get; private set; }
+
+    /// <summary>The site's first response without its elements, as far as it was read.</summary>
+    public byte[] Frame => _firstFrame ?? Reader.Frame;
+
+    /// <summary>The member that has the elements; empty when the response is the array itself.</summary>
+    public string Name => _firstName ?? Reader.Name;
+
+    /// <summary>The number of elements in the first response, once that was read.</summary>
+    public int FirstPageCount { get; private set; }
+
+    /// <summary>Whether the first response, once it was read, announces another page.</summary>
+    public bool HasPages { get; private set; }
+
+    /// <summary>The number of elements on all pages that the first response's headers state; null for none.</summary>
+    public long? StatedTotal { get; }
+
+    /// <summary>Whether every element of the site's list has passed.</summary>
+    public bool IsReadToEnd => _isFromStart && !HasElement && (Place.IsDone || (IsAtEnd && Pages is { IsDoubtful: true }));
+
+    /// <summary>Whether elements are rows of a table.</summary>
+    public bool IsTable => _lists.Table is { } table && Name == table.Rows;
+
+    /// <summary>The columns of its rows, once an element was looked for; null when it is no table.</summary>
+    public TableColumns? Columns => IsTable ? _columns ??= new TableColumns(_lists.Table!, Frame) : null;
+
+    /// <inheritdoc/>
+    public string? Value(ImmutableArray<string> field, out bool isNumber) =>
+        ElementFields.Read(Element.Span, IsTable ? [.. _prefix, .. field] : field.AsSpan(), out isNumber);
+
+    /// <inheritdoc/>
+    public string? Id() =>
+        IsTable ? _resource?.Id is { } id ? Value(id.Segments, out _) : null
+        : ElementIds.Of(Element.Span, _resource, _lists) ?? (_resource?.Id is null ? null : ElementIds.Of(Element.Span, null, _lists));
+
+    /// <summary>What tells the element from the others of its site: its id, else all of it.</summary>
+    public string Identity() => Id() ?? Encoding.UTF8.GetString(Element.Span);
+
+    /// <summary>Finds the element that comes next, if it is not there yet; at the end of the page, none.</summary>
+    /// <exception cref="IOException">The answer broke off, or is no list.</exception>
+    public async ValueTask PeekAsync()
+    {
+        while (!HasElement && !IsAtEnd)
+        {
+            var isElement = await TryReadAsync();
+            if (!_hasVersion) NoteVersion();
+            if (!isElement) End();
+            else if (IsRepeated()) EndList();
+            else if (!IsPassedOver()) HasElement = true;
+        }
+    }
+
+    /// <summary>The element that comes next was shown, or is not to be.</summary>
+    public void Shown()
+    {
+        HasElement = false;
+        _passed++;
+        if (_lists.Next is { IsMarker: true } && Id() is { } id) Place = Place with { From = id };
+        else Place = Place with { Skipped = _passed, After = _mayBeCut ? OrderOf() : "" };
+    }
+
+    /// <summary>Goes on with the site's next page, and finds its first element.</summary>
+    /// <exception cref="IOException">The page was not got.</exception>
+    public async ValueTask FollowAsync(FollowAsync follow)
+    {
+        try
+        {
+            _answer = await follow(Place);
+            (_piece, _at, _passed, _inPage, _skip, _after) = (default, 0, 0, 0, Place.Skipped, "");
+            Reader = new AnswerReader(_lists.Elements);
+            IsAtEnd = false;
+            NoteMarker();
+            await PeekAsync();
+        }
+        catch (IOException e) when (e is PageRefusedException refused ? Pages?.IsPastEnd(refused.Status) == true : IsEmptyGuess(e))
+        {
+            EndList();
+        }
+    }
+
+    /// <summary>Reads on until the list's version is known. In lists of custom resources it stands after the elements.</summary>
+    public ValueTask FindVersionAsync() => _lists.Events is not null && Place.Version.Length == 0 ? DrainAsync() : default;
+
+    /// <summary>Reads to the end of the first page, past all elements.</summary>
+    public async ValueTask DrainAsync()
+    {
+        if (_firstFrame is not null) return;
+        while (!Reader.IsComplete && await TryReadAsync())
+        {
+        }
+
+        NoteFirstPage();
+    }
+
+    // A page without elements may lack their member, or be null.
+    private bool IsEmptyGuess(IOException e) => Pages is { IsGuess: true } && _inPage == 0 && e is NoListException;
+
+    private void NoteMarker()
+    {
+        _beginsAfter = (_answer as HeldBody)?.BeginsAfter ?? "";
+        _isUnlimited = _beginsAfter.Length > 0;
+    }
+
+    private async ValueTask<bool> TryReadAsync()
+    {
+        while (true)
+        {
+            if (Reader.TryNext(_piece.Span, ref _at))
+            {
+                _inPage++;
+                string? mark = null;
+                Element = _answer is HeldBody { IsMarked: true } ? ReplicaMarks.Unwrap(Reader.Element, out mark) : Reader.Element;
+                Mark = mark;
+                return true;
+            }
+
+            if (Reader.Mistake is { } mistake) throw new IOException($"what {Site} answers {mistake}");
+            if (Reader.IsResource) throw new NoListException(Site);
+            (_piece, _at) = (await _answer.ReadAsync(), 0);
+            if (!_piece.IsEmpty) continue;
+            if (!Reader.IsComplete && Reader.IsOpen) throw new IOException($"what {Site} answers ends too early");
+            if (!Reader.IsList) throw new NoListException(Site);
+            return false;
+        }
+    }
+
+    // A service that ignores the position, or takes a page past the end for the last, gives the same page again.
+    private bool IsRepeated()
+    {
+        if (_inPage > 1 || (Pages is null && _lists.Next is not { IsMarker: true })) return false;
+        var before = _firstOfPage;
+        _firstOfPage = Identity();
+        if (_isUnlimited) Place = Place with { After = Id() ?? "" };
+        return Pages is { IsGuess: true } && _skip == 0 && before == _firstOfPage;
+    }
+
+    // Of a page in which the one before ended, what was shown then: by its order, since others may have come or gone since.
+    private bool IsPassedOver()
+    {
+        if (_beginsAfter.Length > 0)
+        {
+            if (Id() == _beginsAfter) _beginsAfter = "";
+            return true;
+        }
+
+        if (_skip == 0) return false;
+        var order = _after.Length == 0 ? "" : OrderOf();
+        if (order.Length > 0 ? string.CompareOrdinal(order, _after) > 0 : _passed >= _skip)
+        {
+            _skip = 0;
+            return false;
+        }
+
+        _passed++;
+        return true;
+    }
+
+    // The key is compared as bytes, which is the site's own order.
+    private string OrderOf()
+    {
+        if (_lists.Order.IsEmpty) return "";
+        var values = _lists.Order.Select(field => Value(field.Segments, out _)).ToArray();
+        return values[^1] is null
+            ? "" : Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(string.Join('/', values.Where(value => value is not null))));
+    }
+
+    // The first page's version holds for all pages.
+    private void NoteVersion()
+    {
+        _hasVersion = true;
+        if (_lists.Events is { } format && Place.Version.Length == 0)
+            Place = Place with { Version = ElementFields.Read(Reader.Frame, format.VersionField.AsSpan(), out _) ?? "" };
+    }
+
+    private void NoteFirstPage()
+    {
+        if (_firstFrame is not null) return;
+        NoteVersion();
+        (_firstName, _firstFrame, FirstPageCount) = (Reader.Name, Reader.Frame, _inPage);
+        HasPages = Pages is not null && (NextUrl.Of(_firstFrame, _answer as HeldBody).HasMore || _inPage == Limit);
+    }
+
+    private void EndList() => (IsAtEnd, Place) = (true, new ListPlace(Site) { IsDone = true, Version = Place.Version });
+
+    private void End()
+    {
+        IsAtEnd = true;
+        NoteFirstPage();
+        if (Pages is not null)
+        {
+            Place = Pages.After(Site, Reader.Frame, _answer as HeldBody, _inPage);
+            return;
+        }
+
+        var next = _lists.Next is { } own ? FrameWriter.NextOf(Reader.Frame, Reader.Name, own) : null;
+        if (_isUnlimited && (next is not null || _beginsAfter.Length > 0))
+            throw new NotJoinedException(
+                $"{Site} ignores '{_lists.Next!.Parameter}', and does not give its whole list at once; name one site");
+
+        // A service that cuts a list at the limit need not say so.
+        if (next is null && _lists.Next is { IsMarker: true } && !_isUnlimited && _inPage == Limit && Place.From.Length > 0)
+            Place = Place with { Skipped = 0, After = _firstOfPage is { Length: <= 256 } first ? first : "" };
+        else if (next is null) EndList();
+        else
+            Place = next.Length == 0
+                ? Place with { Skipped = 0, After = "" } : new ListPlace(Site) { From = next, Version = Place.Version };
+    }
+}
