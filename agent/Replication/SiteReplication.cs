@@ -99,7 +99,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             Blobs = parts.Blobs,
             Instance = instance,
             Executor = new OperationExecutor(context, instance, requests, parts.Journal, variants, probe.IsNoStrangerAsync, containers),
-            Waits = waits,
+            Runs = new(waits, context.Time),
             Journal = parts.Journal,
             FindObjection = (operation, sites) => preflight.FindObjectionAsync(context.Decode(operation), sites),
             Silent = silent,

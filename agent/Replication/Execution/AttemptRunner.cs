@@ -298,8 +298,7 @@ internal sealed class AttemptRunner(
         var (job, _, retry, cancellation) = attempt;
         var refusal = reply.Response!;
         var isRepetition = retry.MayBeExecuted && job.Operation.RetrySafety == RetrySafety.Idempotent;
-        var refusedFor = context.Time.GetElapsedTime(retry.NoteRefusal(context.Time.GetTimestamp()));
-        var isLasting = refusedFor > TimeSpan.FromMilliseconds(Bounds.FollowRefusedMs);
+        var isLasting = TransientRefusals.IsLasting(retry, context.Time);
         var mayPass = !isLasting && await _refusals.MayPassAsync(attempt, refusal);
         if (await identity.ExplainRefusalAsync(job, refusal, isFinal: !mayPass, cancellation) is { } absent) return absent;
         if (mayPass && !isRepetition) return null;

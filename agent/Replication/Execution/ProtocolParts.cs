@@ -25,8 +25,8 @@ internal sealed record ProtocolParts
 
     public required OperationExecutor Executor { get; init; }
 
-    /// <summary>Says what a following site waits for; null where nothing runs to an end.</summary>
-    public RunWaits? Waits { get; init; }
+    /// <summary>Says which runs a following site waits for.</summary>
+    public required RunGate Runs { get; init; }
 
     /// <summary>The sites that were removed from the mesh for good, and whose names no other site has.</summary>
     public Func<IEnumerable<string>> GoneSites { get; init; } = static () => [];

@@ -10,26 +10,29 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Execution;
 
 /// <summary>
-/// Judges whether a following site's refusal may pass by itself. Retries have a price: the replicant's later operations wait, and the
-/// client is not told of the refusal.
+/// Judges, for every protocol, whether a following site's refusal may pass by itself. Retries have a price: the replicant's later
+/// operations wait, and the client is not told of the refusal.
 /// </summary>
 internal sealed class TransientRefusals(ReplicationContext context, InstanceClient client, RequestBuilder requests, JobReader replicas)
 {
-    /// <summary>
-    /// A service that has just started may not know its users and kinds yet. A replica that the body was fitted to may have changed
-    /// since it was read.
-    /// </summary>
+    /// <summary>Notes a refusal. True when the service has been refusing for so long that nothing passes by itself any more.</summary>
+    public static bool IsLasting(RetryState retry, TimeProvider time) =>
+        time.GetElapsedTime(retry.NoteRefusal(time.GetTimestamp())) > TimeSpan.FromMilliseconds(Bounds.FollowRefusedMs);
+
+    /// <summary>Whether a refusal may come from a service that has just started, and does not know its users and kinds yet.</summary>
+    public static bool MayBeOfStartup(BufferedResponse refusal) => refusal.Status is 403 or 404;
+
+    /// <summary>Whether the refusal of a request that was sent as it came may pass, unless it <see cref="IsLasting"/>.</summary>
     public async Task<bool> MayPassAsync(Attempt attempt, BufferedResponse refusal)
     {
         var operation = attempt.Operation;
-        return operation.Profile.Trial?.MayPass(refusal.Body.Span) == true || refusal.Status switch
-        {
-            403 => client.WhyNotAllowed(operation) is null && !await IsDeniedAsync(attempt, refusal),
-            404 => true,
-            409 or 412 => (requests.NeedsReplica(operation) || operation.NamedRevision() is not null)
-                && operation.LackedRevision().Length == 0,
-            _ => false,
-        };
+        if (operation.Profile.Trial?.MayPass(refusal.Body.Span) == true) return true;
+        if (MayBeOfStartup(refusal))
+            return refusal.Status != 403 || (client.WhyNotAllowed(operation) is null && !await IsDeniedAsync(attempt, refusal));
+
+        // A replica that the body was fitted to may have changed since it was read.
+        return refusal.Status is 409 or 412 && (requests.NeedsReplica(operation) || operation.NamedRevision() is not null)
+            && operation.LackedRevision().Length == 0;
     }
 
     // A denial counts when the service was ready before the request. A site that catches up may still get the user's role from another

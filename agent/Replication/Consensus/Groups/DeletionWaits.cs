@@ -44,11 +44,9 @@ internal sealed class DeletionWaits(GroupRunnerParts parts, GuardedState group, 
         return null;
     }
 
-    // In a long backlog, an operation that is not looked at may be one that comes first.
-    private OperationView? Find(GroupState now, OperationState state, DeletionOrder order) => Candidates(now, state)
-        .Where((earlier, at) => (at >= Bounds.EarlierReadMax || order.Follows(earlier.View, payloads.Find(earlier.Id)))
-            && !IsBehind(now, earlier, state.Index))
-        .FirstOrDefault()?.View;
+    private OperationView? Find(GroupState now, OperationState state, DeletionOrder order) =>
+        order.PredecessorsAmong(Candidates(now, state), earlier => (earlier.View, payloads.Find(earlier.Id)))
+            .FirstOrDefault(earlier => !IsBehind(now, earlier, state.Index))?.View;
 
     private static IEnumerable<OperationState> Candidates(GroupState now, OperationState state)
     {

@@ -40,16 +40,9 @@ internal sealed class EarlierOperations(GroupRunnerParts parts, GuardedState gro
     {
         var candidates = group.Read(now => now.PendingBefore(state.Index, ServiceFilter(decides))
             .Concat(now.DoneSince(doneBefore).Where(done => done.Index < state.Index))
-            .ToArray());
-        var dependencies = new OperationDependencies(operation);
-        if (candidates.FirstOrDefault(earlier => dependencies.MayBeCausedBy(refusal, earlier.View)) is { } named) return named.Id;
-        foreach (var earlier in candidates.Take(Bounds.EarlierReadMax))
-        {
-            if (await IsTiedAsync(dependencies, earlier)) return earlier.Id;
-        }
-
-        // In a long backlog, an operation that was not read may be the cause.
-        return candidates.Length > Bounds.EarlierReadMax ? candidates[Bounds.EarlierReadMax].Id : null;
+            .Select(earlier => new Predecessor(earlier.View, () => payloads.ReadAsync(earlier)))
+            .ToList());
+        return (await RefusalCauses.FindAsync(parts.Shared.Context, operation, refusal, candidates, Bounds.EarlierReadMax))?.Id;
     }
 
     /// <summary>Finds an earlier operation that must come first, by <see cref="NestedPaths"/> or before a run; null for none.</summary>
@@ -107,19 +100,6 @@ internal sealed class EarlierOperations(GroupRunnerParts parts, GuardedState gro
             .LastOrDefault(earlier => runs.ContainerOf(earlier.Key, earlier.View.Resource) is { Length: > 0 } other
                 ? other == container
                 : profile.IsGoverning(earlier.Key) || context.ResourceOf(earlier.Key, earlier.View.Resource).IsContainer())?.Id);
-    }
-
-    private async Task<bool> IsTiedAsync(OperationDependencies dependencies, OperationState earlier)
-    {
-        try
-        {
-            return dependencies.IsRelatedTo(new(parts.Shared.Context.Decode(await payloads.ReadAsync(earlier))));
-        }
-        catch (IOException)
-        {
-            // The log may have dropped an operation that has finished meanwhile. One more attempt shows whether it was the cause.
-            return true;
-        }
     }
 
     private bool IsOver(Wait wait) => !group.Now.TryFind(wait.Id, out var state) || !ServiceFilter(wait.Decides)(state.Key.Service)

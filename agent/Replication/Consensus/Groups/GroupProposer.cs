@@ -32,10 +32,10 @@ internal sealed class GroupProposer(
             throw new GroupException(GroupError.Busy, backlog);
 
         RequireAllowed(operation.Replicant.Service);
-        dispatcher.Await(operation.Id, options ?? CallOptions.None);
+        var client = new WaitingClient(options ?? CallOptions.None, dispatcher.Objections.Ask(operation, founding));
+        dispatcher.Clients.Add(operation.Id, client);
         try
         {
-            dispatcher.Objections.Ask(operation, founding);
             await ProposeOnceAsync(operation, cancellation);
             var state = await group.WaitAsync(
                 operation.Id, static state => state.Decision is not null || state.Steps.Contains(SiteStep.InDoubt), cancellation);
@@ -48,12 +48,11 @@ internal sealed class GroupProposer(
                 await group.TableCaughtUpAsync(cancellation);
             }
 
-            return (state, dispatcher.ResponseTo(operation.Id));
+            return (state, client.Response);
         }
         finally
         {
-            dispatcher.StopAwaiting(operation.Id);
-            dispatcher.Objections.Forget(operation.Id);
+            dispatcher.Clients.Remove(operation.Id);
         }
     }
 

@@ -41,7 +41,8 @@ internal sealed class LapseDetector(GroupFounding founding, GroupRunnerParts par
                 break;
 
             // A person's later 'done' makes the operation count as applied here, without another report of this site.
-            case AppliedEntry { Result: SiteResult.InDoubt } doubt when doubt.Site == _site && !dispatcher.HasDoubted(doubt.Id):
+            case AppliedEntry { Result: SiteResult.InDoubt } doubt when doubt.Site == _site
+                && !dispatcher.Reporter.HasDoubted(doubt.Id):
                 NoteOwnReport(doubt.Id);
                 break;
             case AppliedManyEntry many when many.Site == _site:

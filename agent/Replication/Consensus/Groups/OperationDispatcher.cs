@@ -12,13 +12,11 @@ using Cheops.Raft;
 namespace Cheops.Agent.Replication.Consensus.Groups;
 
 /// <summary>
-/// Hands a group's committed operations to the executor, and records their outcomes in the log. The operations of one replicant run in
-/// order, and those of different replicants run concurrently. The group's lock guards this class too.
+/// Hands a group's committed operations to the executor, and their outcomes to the <see cref="OutcomeReporter"/>. The operations of one
+/// replicant run in order, and those of different replicants run concurrently. The group's lock guards this class too.
 /// </summary>
 internal sealed class OperationDispatcher
 {
-    private static readonly Backoff UntilRunEnds = new(Bounds.FollowPauseMinMs, Bounds.RunPauseMaxMs);
-
     private readonly GroupId _groupId;
     private readonly GroupRunnerParts _parts;
     private readonly GuardedState _group;
@@ -27,7 +25,6 @@ internal sealed class OperationDispatcher
     private readonly GroupReplicas _replicas;
     private readonly EarlierOperations _earlier;
     private readonly DeletionWaits _deletions;
-    private readonly SuccessReporter _reports;
 
     private readonly HashSet<OperationId> _running = [];
     private readonly HashSet<OperationId> _begun = [];
@@ -36,9 +33,7 @@ internal sealed class OperationDispatcher
     // The index of the entry by which a person has retried an operation.
     private readonly Dictionary<OperationId, long> _retried = [];
 
-    private readonly ConcurrentDictionary<OperationId, (CallOptions Options, BufferedResponse? Response)> _awaited = new();
     private readonly ConcurrentDictionary<OperationId, ExecutionOutcome> _outcomes = new();
-    private readonly ConcurrentDictionary<OperationId, bool> _doubted = new();
     private readonly ConcurrentDictionary<OperationId, string> _waits = new();
     private readonly ConcurrentDictionary<OperationId, string> _problems = new();
     private bool _isReplayed;
@@ -59,13 +54,17 @@ internal sealed class OperationDispatcher
         _earlier = new EarlierOperations(parts, group, payloads);
         _deletions = new DeletionWaits(parts, group, payloads);
         Objections = new Objections(parts);
-        _reports = new SuccessReporter(founding, parts, group, member);
+        Reporter = new OutcomeReporter(founding, parts, group, member);
     }
 
     /// <summary>The reads for which operations wait.</summary>
     public ReadHolds Reads { get; }
 
     public Objections Objections { get; }
+
+    public OutcomeReporter Reporter { get; }
+
+    public WaitingClients Clients { get; } = new();
 
     /// <summary>The exception that interrupted an open operation, for a person; empty when there is none.</summary>
     public string Problem => _problems.Values.FirstOrDefault("");
@@ -83,8 +82,8 @@ internal sealed class OperationDispatcher
     /// <summary>Whether this site knows at first hand that it has executed an open operation, and not only from the log.</summary>
     public bool HasExecuted(OperationId id) => _outcomes.ContainsKey(id) || _parts.Journal.Find(id) is not null;
 
-    /// <summary>Whether this run has reported a doubt about an open operation. It need not have executed it for that.</summary>
-    public bool HasDoubted(OperationId id) => _doubted.ContainsKey(id);
+    /// <summary>Whether a client waits for an operation at this site.</summary>
+    public bool IsAwaited(OperationId id) => Clients.Of(id) is not null;
 
     /// <summary>The outcome of an open operation that this run has executed; null for none.</summary>
     public ExecutionOutcome? OutcomeOf(OperationId id) => _outcomes.GetValueOrDefault(id);
@@ -95,17 +94,6 @@ internal sealed class OperationDispatcher
     /// <summary>The identity of a new replica. In a group with an old member the log lacks it, and this site keeps its own.</summary>
     public string IdentityOf(OperationId create, string site, string recorded) =>
         recorded.Length == 0 && site == _parts.Site && _outcomes.TryGetValue(create, out var outcome) ? outcome.Result.Identity : recorded;
-
-    // ---- clients that wait at this site ----
-
-    /// <summary>Keeps the service's response to an operation until <see cref="StopAwaiting"/>.</summary>
-    public void Await(OperationId id, CallOptions options) => _awaited[id] = (options, null);
-
-    public bool IsAwaited(OperationId id) => _awaited.ContainsKey(id);
-
-    public BufferedResponse? ResponseTo(OperationId id) => _awaited.GetValueOrDefault(id).Response;
-
-    public void StopAwaiting(OperationId id) => _awaited.TryRemove(id, out _);
 
     // ---- called under the group's lock ----
 
@@ -156,7 +144,7 @@ internal sealed class OperationDispatcher
     {
         _problems.TryRemove(id, out _);
         _outcomes.TryRemove(id, out _);
-        _doubted.TryRemove(id, out _);
+        Reporter.Forget(id);
         _begun.Remove(id);
         _retried.Remove(id);
         _withSiteCredential.Remove(id);
@@ -207,14 +195,15 @@ internal sealed class OperationDispatcher
             await _group.TableCaughtUpAsync(_parts.Closing);
 
             // An outcome that an earlier run has proposed must not count once this run has read the service anew.
-            if (run.Decides && run.MayBeExecuted) await ClaimAsync(state);
+            if (run.Decides && run.MayBeExecuted) await Reporter.ClaimAsync(state);
             var claim = _group.Read(_ => state.Claim);
 
             // An operation that turns out to be forgotten is begun anew, as one that may have been executed.
             if (run.IsNext && (!TurnsOutForgotten(state) || run.MayBeExecuted))
             {
-                if (state.IsRefused) await ReportRefusedAsync(run);
-                else await RecordAsync(state, run.Decides, await ExecuteAsync(run), claim);
+                if (state.IsRefused) await Reporter.ReportRefusedAsync(state, await FindExecutedAsync(run));
+                else if (run.Decides) await Reporter.ReportDecidedAsync(state, await ExecuteAsync(run), claim);
+                else await Reporter.ReportFollowedAsync(state, await ExecuteAsync(run));
             }
         }
         catch (Exception) when (_parts.Closing.IsCancellationRequested)
@@ -261,27 +250,20 @@ internal sealed class OperationDispatcher
         }
     }
 
+    private async Task<ServiceResult?> FindExecutedAsync(Run run) =>
+        run.MayBeExecuted ? await _parts.Shared.Executor.FindExecutedAsync(run, OutcomeOf(run.State.Id)) : null;
+
     private async Task<ExecutionOutcome> ExecuteAsync(Run run)
     {
         var id = run.State.Id;
         if (_outcomes.TryGetValue(id, out var known) && known.Kind == OutcomeKind.Done) return known;
         if (run.WhyNotAllowed is { } reason) return Refuse(run, reason, 403);
-        if (!run.Decides && !IsRetried(id) && _replicas.WhyInConflict(run.Operation) is { } conflict) return Refuse(run, conflict, 0);
-        var mayDecline = run is { Decides: true, State.View: { Operator: Operation.Strong, IsRepair: false } };
-        if (mayDecline && await DeclineAsync(run) is { } declined) return declined;
-        if (run.Decides && await _payloads.ReadAsync(run.State) is var operation && operation.IsOptimistic()
-            && await Objections.FindAsync(run, operation, _replicas.Of(run.State)) is { } objected)
-        {
-            return objected;
-        }
-
-        if (!run.Decides && run.Operation is var view && (view.After.Length > 0 || _parts.Shared.Context.IsOfRun(view)))
-            await AwaitRunsAsync(run);
+        if (await (run.Decides ? PrepareToDecideAsync(run) : PrepareToFollowAsync(run)) is { } unsent) return unsent;
         if (await _deletions.PassAsync(run.State, run) is { } outOfOrder) return outOfOrder;
         _waits.TryRemove(id, out _);
         await Reads.PassAsync(run.State);
         var outcome = await _parts.Shared.Executor.RunAsync(run);
-        if (outcome.Response is not null && _awaited.TryGetValue(id, out var client)) _awaited[id] = (client.Options, outcome.Response);
+        if (outcome.Response is not null) Clients.Of(id)?.Response = outcome.Response;
         _waits.TryRemove(id, out _);
 
         // The outcome is kept until all sites are done, which may take days. The response is not.
@@ -290,22 +272,47 @@ internal sealed class OperationDispatcher
         return outcome;
     }
 
+    // Null when the operation is to be executed.
+    private async ValueTask<ExecutionOutcome?> PrepareToDecideAsync(Run run)
+    {
+        var mayDecline = run.State.View is { Operator: Operation.Strong, IsRepair: false };
+        if (mayDecline && await DeclineAsync(run) is { } declined) return declined;
+
+        var operation = await _payloads.ReadAsync(run.State);
+        return operation.IsOptimistic()
+            ? await Objections.FindAsync(run, operation, _replicas.Of(run.State), Clients.Of(operation.Id)?.Objection)
+            : null;
+    }
+
+    // Null when the operation is to be executed.
+    private async ValueTask<ExecutionOutcome?> PrepareToFollowAsync(Run run)
+    {
+        var view = run.Operation;
+        if (!IsRetried(view.Id) && _replicas.WhyInConflict(view) is { } conflict) return Refuse(run, conflict, 0);
+        if (RunGate.Concerns(view.Kind, view.After)) await AwaitRunsAsync(run);
+
+        // A site that was cut off gets a run's create before the deletion that may call it off.
+        var context = _parts.Shared.Context;
+        if (view.Kind == OperationKind.Create && context.IsOfRun(view) && context.IsOfBacklog(view))
+        {
+            using var deadline = context.GroupDeadlineIn(Bounds.FollowPauseMaxMs, _parts.Closing);
+            await _member.BarrierAsync(deadline.Token).IgnoringErrors();
+        }
+
+        return null;
+    }
+
     private async Task AwaitRunsAsync(Run run)
     {
-        var (context, pauseMs) = (_parts.Shared.Context, 0);
-        while (_parts.Shared.Waits is { } waits && await waits.WhyWaitingAsync(_groupId, run.Operation) is { } reason)
+        var retry = new RetryState(_parts.Time.GetTimestamp(), run.MayBeExecuted);
+        while (await _parts.Shared.Runs.WhyWaitingAsync(_groupId, run.Operation, retry) is { } reason)
         {
             run.ReportWaiting(reason);
-            await Task.Delay(TimeSpan.FromMilliseconds(pauseMs = UntilRunEnds.After(pauseMs)), _parts.Time, _parts.Closing);
+            await Task.Delay(TimeSpan.FromMilliseconds(retry.NextPauseMs()), _parts.Time, _parts.Closing);
             if (!run.IsDue) throw new OperationCanceledException();
         }
 
         _waits.TryRemove(run.State.Id, out _);
-
-        // A site that was cut off gets a run's create before the deletion that may call it off.
-        if (run.State.Kind != OperationKind.Create || !context.IsOfRun(run.Operation) || !context.IsOfBacklog(run.Operation)) return;
-        using var deadline = context.GroupDeadlineIn(Bounds.FollowPauseMaxMs, _parts.Closing);
-        await _member.BarrierAsync(deadline.Token).IgnoringErrors();
     }
 
     // Under '&&' only a sound replica decides. What some site may have executed cannot be dropped, so another site gets it.
@@ -322,10 +329,8 @@ internal sealed class OperationDispatcher
         if (_replicas.FitDeciderOf(state, out var isUp) is not { } other)
             return ExecutionOutcome.InDoubt($"no site can decide it: {reason}");
         run.ReportWaiting($"{other} is to decide it, since {reason}");
-        if (isUp)
-            await _member.RecordAsync(new DeciderEntry(state.Id, site, other), () => state.Decider != site || state.Decision is not null);
-        else
-            await Task.Delay(TimeSpan.FromMilliseconds(Bounds.DeciderSilentMaxMs), _parts.Time, _parts.Closing);
+        if (isUp) await Reporter.HandOverAsync(state, other);
+        else await Task.Delay(TimeSpan.FromMilliseconds(Bounds.DeciderSilentMaxMs), _parts.Time, _parts.Closing);
         throw new OperationCanceledException();
     }
 
@@ -338,53 +343,6 @@ internal sealed class OperationDispatcher
         return run.MayBeExecuted && (run.Decides || !isRepeatable)
             ? ExecutionOutcome.InDoubt($"it may have been executed, and is not repeated: {reason}")
             : ExecutionOutcome.Without(run.Decides ? OutcomeKind.NotExecuted : OutcomeKind.Refused, status, reason);
-    }
-
-    // ---- recording ----
-
-    // Another site has refused the operation in the place of this one. What this site has executed, only a person can take back.
-    private async Task ReportRefusedAsync(Run run)
-    {
-        var (state, site) = (run.State, _parts.Site);
-        var executed = run.MayBeExecuted
-            ? await _parts.Shared.Executor.FindExecutedAsync(run, _outcomes.GetValueOrDefault(state.Id))
-            : null;
-        if (executed is not null) NoteDoubt(state.Id, new OperationInDoubt(state.View, executed.Excerpt));
-        var entry = executed is null
-            ? new AppliedEntry(state.Id, site, SiteResult.Skipped, new ServiceResult(0, "", ""))
-            : new AppliedEntry(state.Id, site, SiteResult.InDoubt, executed);
-        await _member.RecordAsync(entry, () => state.StepAt(site) != SiteStep.Pending);
-    }
-
-    private void NoteDoubt(OperationId id, ReplicationEvent doubt)
-    {
-        _doubted[id] = true;
-        _parts.Events.Publish(doubt);
-    }
-
-    private Task ClaimAsync(OperationState state)
-    {
-        var (site, before) = (_parts.Site, _group.Read(_ => state.Claim));
-        return _member.RecordAsync(
-            new DeciderEntry(state.Id, site, site), () => state.Claim != before || state.Decision is not null || state.Decider != site);
-    }
-
-    private Task RecordAsync(OperationState state, bool decides, ExecutionOutcome outcome, long claim)
-    {
-        // A plain success is batched with others, unless the replicant's next operation waits for it.
-        if (!decides && outcome is { Kind: OutcomeKind.Done, Result.Excerpt: "" }
-            && (_reports.IsFar || _group.Read(now => now.QueueOf(state.Key).Count <= 1)))
-        {
-            return _reports.AddAsync(state.Id, outcome.Result);
-        }
-
-        var site = _parts.Site;
-        if (outcome.Kind == OutcomeKind.InDoubt) NoteDoubt(state.Id, OperationInDoubt.Of(state.View, outcome.Result));
-        GroupEntry entry = decides && outcome.Decision is { } decision
-            ? new OutcomeEntry(state.Id, site, decision, outcome.MetaId, outcome.Result, claim)
-            : new AppliedEntry(state.Id, site, outcome.SiteResult, outcome.Result);
-        return _member.RecordAsync(
-            entry, () => decides ? state.Decision is not null || state.Decider != site : state.StepAt(site) != SiteStep.Pending);
     }
 
     /// <summary>One operation as the executor sees it.</summary>
@@ -428,7 +386,7 @@ internal sealed class OperationDispatcher
             var mayHaveReplica = state.Kind == OperationKind.Create || replicant?.LocalIds.ContainsKey(dispatcher._parts.Site) != false;
             var operation = dispatcher._parts.Shared.Context.Decode(await dispatcher._payloads.ReadAsync(state)) with
             {
-                Options = dispatcher._awaited.GetValueOrDefault(state.Id).Options ?? CallOptions.None,
+                Options = dispatcher.Clients.Of(state.Id)?.Options ?? CallOptions.None,
             };
             var (parent, isParentAwaited) = state.Kind == OperationKind.Create && !decides ? LackingParentOf(operation) : default;
             return Group.Read(now =>

@@ -33,6 +33,12 @@ internal sealed class DeletionOrder(DecodedOperation operation)
         $"{site} has not finished the earlier operation {earlier.Id}, and a deletion keeps its place in the order. "
         + $"Repeat this later or at another site; 'cheops operations' at {site} tells why");
 
+    /// <summary>Those of a protocol's unfinished earlier operations that come first, in their order.</summary>
+    /// <remarks>Only so many are looked at. In a long backlog, any of the others may be one that comes first.</remarks>
+    /// <param name="describe">Gives the arguments of <see cref="Follows"/>.</param>
+    public IEnumerable<T> PredecessorsAmong<T>(IEnumerable<T> earlier, Func<T, (OperationView View, Operation? Request)> describe) =>
+        earlier.Where((one, at) => at >= Bounds.EarlierReadMax || (describe(one) is var (view, request) && Follows(view, request)));
+
     /// <summary>Whether the operation must not be executed at a site before an earlier one is.</summary>
     /// <param name="earlier">The earlier operation.</param>
     /// <param name="request">Its request; null when that is not at hand.</param>

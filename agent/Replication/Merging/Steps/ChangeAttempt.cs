@@ -68,9 +68,15 @@ internal sealed class ChangeAttempt
     public TimeSpan Age => _parts.Context.Time.GetElapsedTime(Retry.StartedAt);
 
     /// <summary>Whether a refusal may only mean that another replicant's change comes first, or has come since the request.</summary>
-    public bool IsBlocked(BufferedResponse refusal) => _parts.Store.Read(() => Change.Request is not null
-        && ((_prerequisites.Passed != _passedBefore && Change.Kind != ChangeKind.Action && Age.TotalMilliseconds < Bounds.FollowPauseMinMs)
-            || _prerequisites.MayExplain(refusal, Slot, Change)));
+    public async Task<bool> IsBlockedAsync(BufferedResponse refusal)
+    {
+        if (Request is not { } request) return false;
+
+        var (isOvertaken, predecessors) =
+            _parts.Store.Read(() => (_prerequisites.Passed != _passedBefore, _prerequisites.PredecessorsOf(Slot, Change)));
+        return (isOvertaken && Change.Kind != ChangeKind.Action && Age.TotalMilliseconds < Bounds.FollowPauseMinMs)
+            || await RefusalCauses.FindAsync(_parts.Context, request, refusal, predecessors, readMax: predecessors.Count) is not null;
+    }
 
     public MergeExecution ExecutionOf(DecodedOperation request, Func<ExecutionJob, ExecutionJob>? edit = null)
     {
@@ -83,7 +89,7 @@ internal sealed class ChangeAttempt
             MayUseSiteCredential = _mayUseSiteCredential,
             BodyHolders = [Change.Site, .. store.Remaining.Remove(Change.Site)],
         };
-        return new(_parts, Slot, edit?.Invoke(job) ?? job) { IsBlocked = IsBlocked };
+        return new(_parts, Slot, edit?.Invoke(job) ?? job) { IsBlockedAsync = IsBlockedAsync };
     }
 
     /// <summary>Sends a request as it came. Null when it is to be tried again.</summary>

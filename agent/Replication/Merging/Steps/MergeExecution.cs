@@ -11,7 +11,7 @@ namespace Cheops.Agent.Replication.Merging.Steps;
 internal sealed class MergeExecution(StepParts parts, RecordSlot slot, ExecutionJob job) : IExecutionContext
 {
     /// <summary>Says whether a refusal may come of another replicant's earlier change; null where none is waited for.</summary>
-    public Func<BufferedResponse, bool>? IsBlocked { get; init; }
+    public Func<BufferedResponse, Task<bool>>? IsBlockedAsync { get; init; }
 
     public OperationView Operation => job.View;
 
@@ -21,7 +21,7 @@ internal sealed class MergeExecution(StepParts parts, RecordSlot slot, Execution
 
     public bool IsDue => true;
 
-    public bool ArePredecessorsDone => IsBlocked is null;
+    public bool ArePredecessorsDone => IsBlockedAsync is null;
 
     public bool IsDeletionQueued => IsSupersededByDeletion;
 
@@ -31,7 +31,7 @@ internal sealed class MergeExecution(StepParts parts, RecordSlot slot, Execution
     public Task<ExecutionJob> NextAttemptAsync() => Task.FromResult(job);
 
     public Task<bool> IsBlockedByPredecessorAsync(DecodedOperation operation, BufferedResponse refusal) =>
-        Task.FromResult(IsBlocked?.Invoke(refusal) == true);
+        IsBlockedAsync?.Invoke(refusal) ?? Task.FromResult(false);
 
     public bool IsBehindNestedOperation() => false;
 

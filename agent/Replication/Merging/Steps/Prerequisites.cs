@@ -92,30 +92,24 @@ internal sealed class Prerequisites(StepParts parts)
     /// <param name="isEarlier">Whether a change precedes the request.</param>
     public (RecordSlot Slot, OperationView Change)? AcrossDeletion(ReplicantKey key, DecodedOperation request, Func<Dot, bool> isEarlier)
     {
-        var (order, seen) = (new DeletionOrder(request), 0);
-        foreach (var other in request.Kind == OperationKind.Delete ? _unfinished : _deleting)
-        {
-            if (other.Key == key || other.Key.Service != key.Service) continue;
-            foreach (var earlier in LeftIn(other, Bounds.EarlierReadMax).TakeWhile(change => isEarlier(change.Dot)))
-            {
-                if (earlier.Request is null) continue;
-
-                // In a long backlog, a change that is not looked at may be one that comes first.
-                var view = parts.Store.ViewOf(other, earlier);
-                if (++seen > Bounds.EarlierReadMax || order.Follows(view, earlier.Request)) return (other, view);
-            }
-        }
-
-        return null;
+        var candidates =
+            from other in request.Kind == OperationKind.Delete ? _unfinished : _deleting
+            where other.Key != key && other.Key.Service == key.Service
+            from earlier in LeftIn(other, Bounds.EarlierReadMax).TakeWhile(change => isEarlier(change.Dot))
+            where earlier.Request is not null
+            select (Slot: other, View: parts.Store.ViewOf(other, earlier), earlier.Request);
+        var first = new DeletionOrder(request).PredecessorsAmong(candidates, static one => (one.View, one.Request)).FirstOrDefault();
+        return first.Slot is null ? null : (first.Slot, first.View);
     }
 
-    /// <summary>Whether a refusal may come of an earlier change that is still to be carried out here.</summary>
-    public bool MayExplain(BufferedResponse refusal, RecordSlot slot, Change change)
-    {
-        var own = DependenciesOf(change.Request!);
-        return All.Take(Bounds.NestedEarlierMax).Any(other => EarlierIn(other, slot, change) is { } earlier
-            && (own.MayBeCausedBy(refusal, parts.Store.ViewOf(other, earlier)) || own.IsRelatedTo(DependenciesOf(earlier.Request!))));
-    }
+    /// <summary>The earlier changes that other replicants are to carry out next. One of them may be the cause of a refusal.</summary>
+    public List<Predecessor> PredecessorsOf(RecordSlot slot, Change change) =>
+    [
+        .. from other in All.Take(Bounds.NestedEarlierMax)
+           let earlier = EarlierIn(other, slot, change)
+           where earlier is not null
+           select new Predecessor(parts.Store.ViewOf(other, earlier), () => new(earlier.Request!)),
+    ];
 
     // A service that chooses ids lists resources in the order of their creates, as with comments.
     private RecordSlot? PreviousCreate(RecordSlot slot, Change change)
@@ -150,6 +144,4 @@ internal sealed class Prerequisites(StepParts parts)
         && first.Dot.IsBefore(change.Dot)
             ? first
             : null;
-
-    private OperationDependencies DependenciesOf(Operation request) => new(parts.Context.Decode(request));
 }

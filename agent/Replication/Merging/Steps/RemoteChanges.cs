@@ -28,12 +28,11 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
             throw new IOException(reason);
         }
 
-        if (change is { Request: { } request, Kind: not ChangeKind.Reassertion } && parts.Shared.Waits is { } waits
-            && (change.Kind == ChangeKind.Deletion || OperationHeaders.AwaitedBy(request).Length > 0)
-            && await waits.WhyWaitingAsync(_store.Id, _store.ViewOf(attempt.Slot, change)) is { } wait)
+        if (change is { Request: { } request, Kind: not ChangeKind.Reassertion }
+            && RunGate.Concerns(request.Kind, OperationHeaders.AwaitedBy(request))
+            && await parts.Shared.Runs.WhyWaitingAsync(_store.Id, _store.ViewOf(attempt.Slot, change), attempt.Retry) is { } wait)
         {
             attempt.Slot.Waiting = wait;
-            attempt.Retry.NoteAwaitedRun(parts.Context.Time.GetTimestamp());
             return false;
         }
 

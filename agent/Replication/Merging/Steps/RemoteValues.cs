@@ -158,9 +158,8 @@ internal sealed class RemoteValues(StepParts parts)
         if (result.IsDone) return attempt.Pass(Merge);
         if (result.Refusal is not { } refusal) return attempt.Fail(409, $"the replica differs in {result.Lacking}", Merge);
 
-        // A service that has just started may not know its users and kinds yet.
-        var refusedFor = parts.Context.Time.GetElapsedTime(attempt.Retry.NoteRefusal(parts.Context.Time.GetTimestamp()));
-        if ((refusal.Status is 403 or 404 && refusedFor.TotalMilliseconds < Bounds.FollowRefusedMs) || attempt.IsBlocked(refusal))
+        var isLasting = TransientRefusals.IsLasting(attempt.Retry, parts.Context.Time);
+        if ((!isLasting && TransientRefusals.MayBeOfStartup(refusal)) || await attempt.IsBlockedAsync(refusal))
             throw new IOException($"its service answers {refusal.Status}");
 
         var refused = new ServiceResult(refusal.Status, "", Excerpts.Of(refusal));
@@ -175,11 +174,7 @@ internal sealed class RemoteValues(StepParts parts)
 
         // A site that has refused a change for its own reasons must not take it back everywhere after an edit of its own.
         var mayReassert = isInvalid && attempt.Unapplied is not { Kind: UnappliedState.Retried };
-        var present = !mayReassert || change.Request is null || read.Final().Document is not { } replica ? [] : _store.Read(() =>
-            slot.Record.ProgressOf(_site).Reassertions < Bounds.MergeInsistedMax
-                || (attempt.Unapplied is null && change.Kind != ChangeKind.Reassertion)
-                ? WritePlans.ToReassert(slot.Record, _site, change, written, replica)
-                : []);
+        var present = mayReassert ? ValuesToReassert(attempt, written, read) : [];
         if (present.Count == 0)
         {
             parts.Context.Events.Publish(new OperationRefused(_store.ViewOf(slot, change), refusal.Status, IsInDoubt: false));
@@ -202,6 +197,18 @@ internal sealed class RemoteValues(StepParts parts)
         void Merge(RecordEdit edit) => Merged(attempt, edit);
 
         bool Lost() => attempt.End(ExecutionOutcome.NoReplica($"the replica at {_site} is gone"));
+    }
+
+    // The replica's own values in the fields that the service has refused to change; none when the site has reasserted too often.
+    private List<Field> ValuesToReassert(ChangeAttempt attempt, List<Field> written, ReplicaRead read)
+    {
+        var (record, change) = (attempt.Slot.Record, attempt.Change);
+        if (change.Request is null || read.Final().Document is not { } replica) return [];
+
+        var isFirstRefusal = attempt.Unapplied is null && change.Kind != ChangeKind.Reassertion;
+        return _store.Read(() => isFirstRefusal || record.ProgressOf(_site).Reassertions < Bounds.MergeInsistedMax
+            ? WritePlans.ToReassert(record, _site, change, written, replica)
+            : []);
     }
 
     private bool HasOthersLeft(ChangeAttempt attempt) => _store.Read(() => attempt.Slot.Record.ProgressOf(_site) is var progress

@@ -1,0 +1,77 @@
+using System.Collections.Concurrent;
+
+namespace Cheops.Agent.Replication.Consensus.Groups;
+
+/// <summary>Records in a group's log what has become of an operation at this site. Each method completes when the log has it.</summary>
+internal sealed class OutcomeReporter(GroupFounding founding, GroupRunnerParts parts, GuardedState group, GroupMember member)
+{
+    private readonly string _site = parts.Site;
+    private readonly SuccessReporter _successes = new(founding, parts, group, member);
+    private readonly ConcurrentDictionary<OperationId, bool> _doubted = new();
+
+    /// <summary>Whether this run has reported a doubt about an open operation. It need not have executed it for that.</summary>
+    public bool HasDoubted(OperationId id) => _doubted.ContainsKey(id);
+
+    /// <summary>An operation is finished at all sites.</summary>
+    public void Forget(OperationId id) => _doubted.TryRemove(id, out _);
+
+    /// <summary>Claims an operation's decision anew. An outcome that was proposed under an earlier claim then counts for nothing.</summary>
+    public Task ClaimAsync(OperationState state)
+    {
+        var before = group.Read(_ => state.Claim);
+        return member.RecordAsync(
+            new DeciderEntry(state.Id, _site, _site), () => state.Claim != before || state.Decision is not null || state.Decider != _site);
+    }
+
+    /// <summary>Records that another site decides an operation in the place of this one.</summary>
+    public Task HandOverAsync(OperationState state, string decider) =>
+        member.RecordAsync(new DeciderEntry(state.Id, _site, decider), () => state.Decider != _site || state.Decision is not null);
+
+    /// <summary>Records a deciding site's outcome, under the claim that held when it began to execute the operation.</summary>
+    public Task ReportDecidedAsync(OperationState state, ExecutionOutcome outcome, long claim)
+    {
+        GroupEntry entry = outcome.Decision is { } decision
+            ? new OutcomeEntry(state.Id, _site, decision, outcome.MetaId, outcome.Result, claim)
+            : new AppliedEntry(state.Id, _site, outcome.SiteResult, outcome.Result);
+        NoteIfInDoubt(state, outcome);
+        return member.RecordAsync(entry, () => state.Decision is not null || state.Decider != _site);
+    }
+
+    /// <summary>Records a following site's outcome.</summary>
+    public Task ReportFollowedAsync(OperationState state, ExecutionOutcome outcome)
+    {
+        // A plain success is batched with others, unless the replicant's next operation waits for it.
+        if (outcome is { Kind: OutcomeKind.Done, Result.Excerpt: "" }
+            && (_successes.IsFar || group.Read(now => now.QueueOf(state.Key).Count <= 1)))
+        {
+            return _successes.AddAsync(state.Id, outcome.Result);
+        }
+
+        NoteIfInDoubt(state, outcome);
+        return RecordStepAsync(state, outcome.SiteResult, outcome.Result);
+    }
+
+    /// <summary>Records this site's step of an operation that another site has refused in its place.</summary>
+    /// <param name="executed">What this site may have executed, which only a person can take back; null for nothing.</param>
+    public Task ReportRefusedAsync(OperationState state, ServiceResult? executed)
+    {
+        if (executed is null) return RecordStepAsync(state, SiteResult.Skipped, new ServiceResult(0, "", ""));
+
+        NoteDoubt(state.Id, new OperationInDoubt(state.View, executed.Excerpt));
+        return RecordStepAsync(state, SiteResult.InDoubt, executed);
+    }
+
+    private Task RecordStepAsync(OperationState state, SiteResult step, ServiceResult result) =>
+        member.RecordAsync(new AppliedEntry(state.Id, _site, step, result), () => state.StepAt(_site) != SiteStep.Pending);
+
+    private void NoteIfInDoubt(OperationState state, ExecutionOutcome outcome)
+    {
+        if (outcome.Kind == OutcomeKind.InDoubt) NoteDoubt(state.Id, OperationInDoubt.Of(state.View, outcome.Result));
+    }
+
+    private void NoteDoubt(OperationId id, ReplicationEvent doubt)
+    {
+        _doubted[id] = true;
+        parts.Events.Publish(doubt);
+    }
+}
