@@ -1,6 +1,6 @@
 namespace Cheops.Agent.Profiles;
 
-/// <summary>What few kinds of resource have. Code that looks for one of these matches no path of a service whose kinds lack it.</summary>
+/// <summary>What a kind of resource may have. Code that looks for one of these matches no path of a service whose kinds lack it.</summary>
 [Flags]
 internal enum PathFeatures
 {
@@ -20,4 +20,7 @@ internal enum PathFeatures
 
     /// <inheritdoc cref="ResourceProfile.RecordedAs"/>
     RecordedAs = 16,
+
+    /// <summary>A kind has paths of its own, and is no convention.</summary>
+    Templates = 32,
 }

@@ -84,6 +84,15 @@ public sealed class PathMatcher
     /// <summary>Whether a path has enough segments to name an item in a collection, or something below one; false is certain.</summary>
     internal bool IsDeepEnoughForItem(ReadOnlySpan<byte> path) => path.Count((byte)'/') >= _itemDepthMin;
 
+    /// <summary>The kind of which a path may name an item; null for none. Most paths above a request's need no match for that.</summary>
+    internal ResourceProfile? KindOfItemAt(ReadOnlySpan<byte> path)
+    {
+        if (!Has(PathFeatures.Templates)) return path is [(byte)'/', _, ..] && !path.SequenceEqual("//"u8) ? _convention : null;
+        if (!Has(PathFeatures.Convention) && !IsDeepEnoughForItem(path)) return null;
+
+        return Match(path) is { Kind: PathKind.Item or PathKind.Convention } match ? match.Resource : null;
+    }
+
     /// <summary>Finds what a path names.</summary>
     /// <param name="path">The path as it came, without query, starting with a slash.</param>
     public PathMatch Match(ReadOnlySpan<byte> path)
@@ -104,7 +113,7 @@ public sealed class PathMatcher
     private static PathFeatures FeaturesOf(ResourceProfile resource)
     {
         var endsInSlash = resource.AlsoAt.Add(resource.Collection).Add(resource.Item).Any(static path => path.Text.EndsWith('/'));
-        return (resource.Collection.IsConvention ? PathFeatures.Convention : PathFeatures.None)
+        return (resource.Collection.IsConvention ? PathFeatures.Convention : PathFeatures.Templates)
             | (resource.HasSeveralPaths ? PathFeatures.SeveralPaths : PathFeatures.None)
             | (endsInSlash ? PathFeatures.TrailingSlash : PathFeatures.None)
             | (resource.ReadAt is not null ? PathFeatures.ReadAt : PathFeatures.None)

@@ -20,8 +20,9 @@ internal sealed class DifferenceCalls(DifferenceParts parts, OwnFieldKeeper keep
     private readonly ReplicationContext _context = parts.Context;
     private readonly AgentClient _client =
         parts.Context.ClientOf(LinkService, new(4 * Bounds.ResponseExcerptSizeMax, Bounds.SlowProbeTimeMaxMs));
+    private readonly Turns<ReplicantKey> _announcements = new();
 
-    // By replicant and site: the names that the site has got. Only who has the turn of the telling reads an entry.
+    // By replicant and site: the names that the site has got. Only who has the turn in _announcements reads an entry.
     private readonly ExpiringMap<string, string> _told =
         new(4 * Bounds.DifferingReplicantsMax, TimeSpan.FromMilliseconds(Bounds.DifferencesRetellMs), parts.Context.Time);
 
@@ -56,27 +57,20 @@ internal sealed class DifferenceCalls(DifferenceParts parts, OwnFieldKeeper keep
     public async Task TellAsync(ReplicantRecord record)
     {
         var subject = record.Key.ToString();
-        await parts.Turns.TakeAsync(subject, _context.Closing);
-        try
+        using var turn = await _announcements.TakeAsync(record.Key, _context.Closing);
+        if (parts.Table.Find(record) is not { } entry) return;
+        var (names, isAllTold) = (entry.Names.GetValueOrDefault(_context.Site, []), true);
+        if (names.Length == 0 && !entry.IsEndUntold) return;
+        var said = $"{record.CreatedBy} {string.Join('\n', names)}";
+        foreach (var site in record.LocalIds.Keys)
         {
-            if (parts.Table.Find(record) is not { } entry) return;
-            var (names, isAllTold) = (entry.Names.GetValueOrDefault(_context.Site, []), true);
-            if (names.Length == 0 && !entry.IsEndUntold) return;
-            var said = $"{record.CreatedBy} {string.Join('\n', names)}";
-            foreach (var site in record.LocalIds.Keys)
-            {
-                if (site == _context.Site || _told.Find($"{site} {subject}") == said) continue;
-                if (await AskAsync(site, NamesPath, record, parts.Documents.AsOperator(record), names, _context.Closing) is { Status: 200 })
-                    _told.Set($"{site} {subject}", said);
-                else isAllTold = false;
-            }
+            if (site == _context.Site || _told.Find($"{site} {subject}") == said) continue;
+            if (await AskAsync(site, NamesPath, record, parts.Documents.AsOperator(record), names, _context.Closing) is { Status: 200 })
+                _told.Set($"{site} {subject}", said);
+            else isAllTold = false;
+        }
 
-            if (isAllTold && entry.IsEndUntold) parts.Table.Edit(record, now => now.IsEndUntold &= now.Fields != entry.Fields);
-        }
-        finally
-        {
-            parts.Turns.End(subject);
-        }
+        if (isAllTold && entry.IsEndUntold) parts.Table.Edit(record, now => now.IsEndUntold &= now.Fields != entry.Fields);
     }
 
     /// <summary>Is called once a heartbeat.</summary>
@@ -115,8 +109,7 @@ internal sealed class DifferenceCalls(DifferenceParts parts, OwnFieldKeeper keep
 
     private async Task ResetHereAsync(ReplicantRecord record, DecodedOperation user, CancellationToken cancellation)
     {
-        await parts.Turns.TakeAsync(record.Key, cancellation);
-        try
+        using (await parts.Turns.TakeAsync(record.Key, cancellation))
         {
             if (parts.Table.Find(record) is { HasOwn: true } && record.LocalIds.ContainsKey(_context.Site))
             {
@@ -129,10 +122,6 @@ internal sealed class DifferenceCalls(DifferenceParts parts, OwnFieldKeeper keep
             // A site that has lost its data knows of no difference, and the others may.
             parts.Table.Edit(record, static entry => entry.IsEndUntold = true);
             await parts.SaveAsync(record, []);
-        }
-        finally
-        {
-            parts.Turns.End(record.Key);
         }
 
         await TellAsync(record).OrCancelled(cancellation).IgnoringErrors();
@@ -162,18 +151,11 @@ internal sealed class DifferenceCalls(DifferenceParts parts, OwnFieldKeeper keep
 
                 if ((entry.IsOverwritten || entry.Before.Length > 0) && record.LocalIds.ContainsKey(_context.Site))
                 {
-                    await parts.Turns.TakeAsync(record.Key, _context.Closing);
-                    try
-                    {
-                        var (now, user) = (parts.Table.Find(record), parts.Documents.AsOperator(record));
-                        if (now is { IsOverwritten: true }) await keeper.SettleAsync(record, user, now.Fields);
-                        else if (now is { Before.Length: > 0 } && (await parts.Documents.ReadAsync(record, user)).Document is { } replica)
-                            await parts.SaveAsync(record, parts.FieldsOf(record, replica));
-                    }
-                    finally
-                    {
-                        parts.Turns.End(record.Key);
-                    }
+                    using var turn = await parts.Turns.TakeAsync(record.Key, _context.Closing);
+                    var (now, user) = (parts.Table.Find(record), parts.Documents.AsOperator(record));
+                    if (now is { IsOverwritten: true }) await keeper.SettleAsync(record, user, now.Fields);
+                    else if (now is { Before.Length: > 0 } && (await parts.Documents.ReadAsync(record, user)).Document is { } replica)
+                        await parts.SaveAsync(record, parts.FieldsOf(record, replica));
                 }
 
                 await TellAsync(record);

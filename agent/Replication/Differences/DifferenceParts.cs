@@ -37,7 +37,7 @@ internal sealed class DifferenceParts(
     public ReplicaDocuments Documents { get; } = new(context, instance, requests, isActual: true);
 
     /// <summary>Each replica's turn. Two reads around a change show that change alone to whoever has it.</summary>
-    public Turns Turns { get; } = new();
+    public Turns<ReplicantKey> Turns { get; } = new();
 
     /// <summary>This site's own fields, with those of a change whose effect only the replica shows so far.</summary>
     /// <param name="record">The replicant.</param>

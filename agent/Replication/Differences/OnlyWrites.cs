@@ -47,15 +47,7 @@ internal sealed class OnlyWrites(DifferenceParts parts, DifferenceCalls calls) :
             await group.WaitAsync(last, now => !now.IsOpenAt(site), deadline.Token);
 
         WriteOutcome outcome;
-        await parts.Turns.TakeAsync(record.Key, _context.Closing);
-        try
-        {
-            outcome = await ChangeAsync(write, record, form);
-        }
-        finally
-        {
-            parts.Turns.End(record.Key);
-        }
+        using (await parts.Turns.TakeAsync(record.Key, _context.Closing)) outcome = await ChangeAsync(write, record, form);
 
         // The next common change is to warn, at whichever site it comes in.
         using var telling = _context.DeadlineIn(_context.TimeoutMs(Timeouts.ProbeMs, 1));

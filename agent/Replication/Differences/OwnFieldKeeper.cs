@@ -136,45 +136,38 @@ internal sealed class OwnFieldKeeper(DifferenceParts parts) : IOwnFields, IRepli
     private async Task<string?> KeepAsync(ExecutionJob job, bool ofControllers, Func<DecodedOperation, Task<bool>> send)
     {
         var (change, record) = (job.Operation, job.Replicant!);
-        await parts.Turns.TakeAsync(record.Key, _context.Closing);
-        try
+        using var turn = await parts.Turns.TakeAsync(record.Key, _context.Closing);
+        var entry = parts.Table.Find(record) is { HasOwn: true } found ? found : null;
+        var (changed, spared) = (ofControllers ? change.ChangedFields() : null, ofControllers ? change.SparedFields() : []);
+        if (entry is null && (changed is null || (job.Decides && change.Origin == _context.Site && spared.Count == 0)))
         {
-            var entry = parts.Table.Find(record) is { HasOwn: true } found ? found : null;
-            var (changed, spared) = (ofControllers ? change.ChangedFields() : null, ofControllers ? change.SparedFields() : []);
-            if (entry is null && (changed is null || (job.Decides && change.Origin == _context.Site && spared.Count == 0)))
-            {
-                await send(change);
-                return null;
-            }
-
-            // A deciding site's client gets the service's own error, and a refused credential has its own ways on.
-            var read = await parts.Documents.ReadAsync(record, change);
-            if (read.IsTransient && !job.Decides && read.Reply.Response is not { Status: 401 }) return read.Reply.Describe();
-            var (replica, fields) = (read.Document?.Json, parts.FieldsOf(record, read.Document));
-            if (replica is not null && !job.MayBeExecuted && entry is not { IsOverwritten: true }) fields = Present(fields, replica);
-            if (entry is not null && (replica is not null || entry.Before.Length == 0))
-                await parts.SaveAsync(record, fields, isOverwritten: entry.IsOverwritten);
-
-            var form = await parts.Documents.FormOfAsync(change, [.. job.BodyHolders]);
-            var (body, kept) = (ChangeBody.Of(_context, form), new List<OwnField>(fields));
-            if (changed is not null && replica is not null && body is not null)
-            {
-                foreach (var path in spared.Union(FieldValues.OfControllers(form.Shape, replica)))
-                {
-                    // A manifest would make its manager an owner of what it has never named.
-                    if (changed.Exists(other => FieldPointer.Overlap(path, other)) || (form.IsApply && !body.Names(path))) continue;
-                    if (!kept.Exists(field => FieldPointer.Overlap(path, field.Path))) kept.Add(FieldValues.In(replica, path));
-                }
-            }
-
-            if (await send(kept.Count > 0 && body is not null ? body.Sparing(kept, replica) : change) && fields.Count > 0)
-                await SettleAsync(record, change, WithNewCommon(fields, form, body, replica));
+            await send(change);
             return null;
         }
-        finally
+
+        // A deciding site's client gets the service's own error, and a refused credential has its own ways on.
+        var read = await parts.Documents.ReadAsync(record, change);
+        if (read.IsTransient && !job.Decides && read.Reply.Response is not { Status: 401 }) return read.Reply.Describe();
+        var (replica, fields) = (read.Document?.Json, parts.FieldsOf(record, read.Document));
+        if (replica is not null && !job.MayBeExecuted && entry is not { IsOverwritten: true }) fields = Present(fields, replica);
+        if (entry is not null && (replica is not null || entry.Before.Length == 0))
+            await parts.SaveAsync(record, fields, isOverwritten: entry.IsOverwritten);
+
+        var form = await parts.Documents.FormOfAsync(change, [.. job.BodyHolders]);
+        var (body, kept) = (ChangeBody.Of(_context, form), new List<OwnField>(fields));
+        if (changed is not null && replica is not null && body is not null)
         {
-            parts.Turns.End(record.Key);
+            foreach (var path in spared.Union(FieldValues.OfControllers(form.Shape, replica)))
+            {
+                // A manifest would make its manager an owner of what it has never named.
+                if (changed.Exists(other => FieldPointer.Overlap(path, other)) || (form.IsApply && !body.Names(path))) continue;
+                if (!kept.Exists(field => FieldPointer.Overlap(path, field.Path))) kept.Add(FieldValues.In(replica, path));
+            }
         }
+
+        if (await send(kept.Count > 0 && body is not null ? body.Sparing(kept, replica) : change) && fields.Count > 0)
+            await SettleAsync(record, change, WithNewCommon(fields, form, body, replica));
+        return null;
     }
 
     /// <summary>Writes the own values again that a change has overwritten. The caller has the replica's turn.</summary>

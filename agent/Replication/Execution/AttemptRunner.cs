@@ -269,7 +269,7 @@ internal sealed class AttemptRunner(
     }
 
     // Most services do without the client's conditions, and a tag may depend on how a resource is read. So it is sent only on demand.
-    private bool TryOwnTag(ExecutionJob job, RetryState retry, BufferedResponse refusal) =>
+    private static bool TryOwnTag(ExecutionJob job, RetryState retry, BufferedResponse refusal) =>
         !retry.IsTagDemanded && (retry.IsTagDemanded = job.Operation.MayDemandTag(refusal.Status));
 
     private ExecutionOutcome StaysOwn(BufferedResponse refusal) =>

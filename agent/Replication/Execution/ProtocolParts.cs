@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Execution.Jobs;
+using Cheops.Agent.Replication.Execution.Ordering;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
-using Cheops.Agent.Replication.Runs;
 using Cheops.Proto.Operations;
 using Cheops.Store.Table;
 

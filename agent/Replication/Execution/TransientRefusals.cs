@@ -5,6 +5,7 @@ using Cheops.Agent.Replication.Execution.Senders;
 using Cheops.Agent.Replication.Instance.Revisions;
 using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Execution;

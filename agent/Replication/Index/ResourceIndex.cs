@@ -143,8 +143,7 @@ internal sealed class ResourceIndex : IReplicantIndex
         var paths = _profiles.For(service).Paths;
         while (!(path = path[..Math.Max(0, path.LastIndexOf((byte)'/'))]).IsEmpty)
         {
-            if (!paths.Has(PathFeatures.Convention) && !paths.IsDeepEnoughForItem(path)) return default;
-            if (paths.Match(path) is { Kind: PathKind.Item or PathKind.Convention, Resource: { Contains: "", HoldsOthers: false } }) break;
+            if (paths.KindOfItemAt(path) is { Contains: "", HoldsOthers: false }) break;
         }
 
         return path;

@@ -145,7 +145,7 @@ internal sealed class MergeGroup : ISiteGroup
         await CatchUpAsync(subject, cancellation);
         var isDeletion = operation.Kind == OperationKind.Delete && !operation.IsDoneAt(_parts.Site);
         var outcome = (isDeletion ? await _runner.PassDeletionAsync(operation, cancellation) : null)
-            ?? await MakeAsync(await Store.TakeTurnAsync(subject, cancellation), operation).WaitAsync(cancellation);
+            ?? await MakeAsync(await Store.TakeTurnAsync(subject, cancellation), subject, operation).WaitAsync(cancellation);
 
         var key = outcome.MetaId.Length > 0 ? operation.Replicant with { MetaId = outcome.MetaId } : operation.Replicant;
         var view = new OperationView(operation, 0, _parts.Site, Sites) { Key = key, Decision = outcome.Decision };
@@ -278,11 +278,11 @@ internal sealed class MergeGroup : ISiteGroup
             : null;
 
     // It goes on when the client has stopped waiting.
-    private async Task<ExecutionOutcome> MakeAsync(Turn turn, DecodedOperation operation)
+    private async Task<ExecutionOutcome> MakeAsync(Turn turn, ReplicantKey subject, DecodedOperation operation)
     {
         try
         {
-            using (turn) return await _local.MakeAsync(turn.Slot, operation);
+            using (turn) return await _local.MakeAsync(Store.Read(() => Store.SlotOf(subject)), operation);
         }
         catch (Exception e)
         {

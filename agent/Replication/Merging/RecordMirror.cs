@@ -50,7 +50,7 @@ internal sealed class RecordMirror
 
         // A request for a replicant that the index lacks would change this site's replica alone.
         var (slot, isExpected) = (_store.Find(key), _expected.TryGetValue(key, out var localId));
-        var isUnsettled = (slot is { Intent.Request.Kind: OperationKind.Create } && (isExpected || slot.LastTurn.IsCompleted))
+        var isUnsettled = (slot is { Intent.Request.Kind: OperationKind.Create } && (isExpected || !_store.Turns.IsTaken(key)))
             || (slot?.Begun is { } begun && slot.Record.Find(begun.Dot) is null);
         if (isUnsettled || _stale.Contains(key))
         {

@@ -22,7 +22,7 @@ internal sealed class NeedCarrier(
     NeedWithdrawal withdrawal)
 {
     private readonly string _site = context.Site;
-    private readonly Turns _turns = new();
+    private readonly Turns<ReplicantKey> _turns = new();
     private readonly NeedClaims _claims = new();
 
     /// <summary>Adds needs to a plan, each after what it needs itself.</summary>
@@ -147,34 +147,27 @@ internal sealed class NeedCarrier(
     // when another request has brought it.
     private async Task<string?> BringAsync(NeedPlan plan, NeedFinding found, CancellationToken cancellation)
     {
-        var hasWaited = await _turns.TakeAsync(found.Need.Key, cancellation);
+        using var turn = await _turns.TakeAsync(found.Need.Key, cancellation);
+        var now = turn.HasWaited || (found.Record is null && finder.RecordOf(found.Need.Key) is not null)
+            ? await finder.LookAsync(found.Need, plan.User, plan.Sites)
+            : found;
+        if (now.Lacking.Count + AwayOf(plan, now).Count == 0) return null;
+        if (now != found && await WhyNotBroughtAsync(plan, now) is { } reason) return reason.Length > 0 ? reason : now.Advise(_site);
+        var how = new Addition
+        {
+            User = plan.IsOfOperator ? null : plan.User,
+            Operator = plan.Operator,
+            Away = [.. AwayOf(plan, now)],
+            Progress = plan.Progress,
+        };
+        if (!plan.IsOfOperator) _claims.NoteBrought(now);
         try
         {
-            var now = hasWaited || (found.Record is null && finder.RecordOf(found.Need.Key) is not null)
-                ? await finder.LookAsync(found.Need, plan.User, plan.Sites)
-                : found;
-            if (now.Lacking.Count + AwayOf(plan, now).Count == 0) return null;
-            if (now != found && await WhyNotBroughtAsync(plan, now) is { } reason) return reason.Length > 0 ? reason : now.Advise(_site);
-            var how = new Addition
-            {
-                User = plan.IsOfOperator ? null : plan.User,
-                Operator = plan.Operator,
-                Away = [.. AwayOf(plan, now)],
-                Progress = plan.Progress,
-            };
-            if (!plan.IsOfOperator) _claims.NoteBrought(now);
-            try
-            {
-                return await additions.AddAsync(now.Key, [.. now.Lacking], how, cancellation);
-            }
-            finally
-            {
-                now.Copies = withdrawal.OperationsOf(now);
-            }
+            return await additions.AddAsync(now.Key, [.. now.Lacking], how, cancellation);
         }
         finally
         {
-            _turns.End(found.Need.Key);
+            now.Copies = withdrawal.OperationsOf(now);
         }
     }
 

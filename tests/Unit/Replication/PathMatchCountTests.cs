@@ -31,7 +31,7 @@ public sealed class PathMatchCountTests : CommandedSites
 
     [Theory]
     [InlineData("shop", 6)]
-    [InlineData("items", 14)]
+    [InlineData("items", 7)]
     public async Task A_create_matches_few_paths(string service, int matchesMax)
     {
         await SendAsync(service, "&", "POST", Things);
@@ -43,7 +43,7 @@ public sealed class PathMatchCountTests : CommandedSites
 
     [Theory]
     [InlineData("shop", 8)]
-    [InlineData("items", 12)]
+    [InlineData("items", 10)]
     public async Task A_mergeable_update_matches_few_paths(string service, int matchesMax)
     {
         var item = $"{Things}/{(await SendAsync(service, "&~", "POST", Things))["id"]}";

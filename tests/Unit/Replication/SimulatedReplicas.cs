@@ -253,6 +253,7 @@ internal sealed class SimulatedReplicas : IDisposable
                 Instance = instance,
                 Executor = new OperationExecutor(context, instance, requests, journal, new ReplicaVariants()),
                 Journal = journal,
+                Runs = new(waits: null, context.Time),
                 Silent = new SilentSites(mesh, all._time),
             };
             return new GroupRunnerParts(shared, _groups);

@@ -21,7 +21,7 @@ internal sealed class GroupProposer(
     /// <summary>Proposes an operation that entered at this site, and waits until it is decided.</summary>
     /// <remarks>
     /// The work goes on in <see cref="GroupRunner.ApplyAsync"/> when the entry is committed. The deciding site's
-    /// <see cref="OperationDispatcher"/> executes the operation and proposes the outcome, and that entry ends the wait here.
+    /// <see cref="OperationDispatcher"/> executes the operation and has its outcome proposed, and that entry ends the wait here.
     /// </remarks>
     /// <returns>The operation, and the response of this site's service if that is the one for the client.</returns>
     /// <exception cref="OperationCanceledException">The operation is not decided yet.</exception>

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Operations;

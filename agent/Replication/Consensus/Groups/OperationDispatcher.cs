@@ -3,6 +3,7 @@ using System.Text;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Consensus.State;
 using Cheops.Agent.Replication.Execution.Jobs;
+using Cheops.Agent.Replication.Execution.Ordering;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
 using Cheops.Proto;

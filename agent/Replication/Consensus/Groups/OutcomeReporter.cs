@@ -1,4 +1,9 @@
 using System.Collections.Concurrent;
+using Cheops.Agent.Replication.Consensus.State;
+using Cheops.Agent.Replication.Execution.Jobs;
+using Cheops.Agent.Replication.Model;
+using Cheops.Proto.Operations;
+using Cheops.Raft;
 
 namespace Cheops.Agent.Replication.Consensus.Groups;
 

@@ -1,4 +1,7 @@
 using System.Collections.Concurrent;
+using Cheops.Agent.Interception;
+using Cheops.Agent.Replication.Model;
+using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Consensus.Groups;
 

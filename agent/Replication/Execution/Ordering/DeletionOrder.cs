@@ -3,6 +3,7 @@ using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Changes;
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Execution.Ordering;

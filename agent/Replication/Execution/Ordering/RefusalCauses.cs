@@ -1,3 +1,7 @@
+using Cheops.Agent.Interception;
+using Cheops.Agent.Replication.Model;
+using Cheops.Proto.Operations;
+
 namespace Cheops.Agent.Replication.Execution.Ordering;
 
 /// <summary>An operation that comes earlier in its protocol's order, and that was unfinished here when a later one was sent.</summary>

@@ -1,3 +1,8 @@
+using Cheops.Agent.Replication.Execution.Jobs;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Runs;
+using Cheops.Proto.Operations;
+
 namespace Cheops.Agent.Replication.Execution.Ordering;
 
 /// <summary>Where a following site of any protocol asks <see cref="RunWaits"/>, before it executes an operation.</summary>

@@ -13,7 +13,7 @@ internal static class RecordHandovers
     public static string? StateOf(RecordStore store, Handover handover)
     {
         if (store.Find(handover.Key) is not { Record: var record } slot) return "";
-        if (slot is not { IsWorking: false, Intent: null, LastTurn.IsCompleted: true }) return null;
+        if (slot is not { IsWorking: false, Intent: null } || store.Turns.IsTaken(slot.Key)) return null;
 
         // Replicas that stay different must not keep a site from leaving.
         var mayDiffer = record.ProgressOf(store.Site).Deviates(Deviation.Reordered | Deviation.Stale | Deviation.Unverified);

@@ -1,5 +1,6 @@
 using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Execution.Jobs;
+using Cheops.Agent.Replication.Execution.Ordering;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Model;

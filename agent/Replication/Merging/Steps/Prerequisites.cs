@@ -1,4 +1,3 @@
-using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Execution.Ordering;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;

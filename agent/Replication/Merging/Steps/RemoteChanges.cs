@@ -1,6 +1,7 @@
 using System.Text;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Execution.Jobs;
+using Cheops.Agent.Replication.Execution.Ordering;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;

@@ -1,4 +1,5 @@
 using Cheops.Agent.Replication.Documents;
+using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Merging.Records;

@@ -56,6 +56,6 @@ internal sealed class SalvagedCreates(StepParts parts, EffectRecorder recorder)
     private static bool Ends(Change later, Change create) => later.Kind == ChangeKind.Deletion && create.Dot.IsBefore(later.Dot);
 
     private bool IsNowhere(ReplicantKey key, Change create) =>
-        !_store.Seen.Covers(create.Dot) && _store.Find(key) is null or { IsUnused: true }
+        !_store.Seen.Covers(create.Dot) && (_store.Find(key) is not { } slot || _store.IsUnused(slot))
         && (parts.Shared.Index.Find(key)?.Group ?? _store.Id) == _store.Id;
 }

@@ -3,11 +3,11 @@ using Cheops.Agent.Replication.Documents;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Execution.Ordering;
 using Cheops.Agent.Replication.Instance;
-using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Reconciliation;
+using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Documents;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
@@ -42,11 +42,11 @@ internal sealed record StepParts(ProtocolParts Shared, RecordStore Store, Replic
     };
 
     /// <summary>Keeps changes off what a request deletes with a container: it would destroy them unrecorded. Null for others.</summary>
-    public async Task<Permit?> HoldContentsAsync(DecodedOperation request)
+    public async Task<Turn?> HoldContentsAsync(DecodedOperation request)
     {
         if (request.Kind != OperationKind.Delete || request.ResourceProfile is not { Contains.Length: > 0 }) return null;
         var container = new OperationDependencies(request);
-        return await Store.HoldAsync(key => key != request.Replicant && container.Holds(key));
+        return await Store.Turns.HoldAsync(key => key != request.Replicant && container.Holds(key));
     }
 
     public Author AuthorOf(Operation request) => new(request.UserName(), Site, request.AtUnixMs);

@@ -64,7 +64,7 @@ internal sealed class StepRunner(StepParts parts, LocalChanges local, RemoteChan
     }
 
     // An intent is its client's own work as long as anybody has the turn.
-    private bool HasWork(RecordSlot slot) => (slot.Intent is not null && slot.LastTurn.IsCompleted) || NextOf(slot) is not null;
+    private bool HasWork(RecordSlot slot) => (slot.Intent is not null && !_store.Turns.IsTaken(slot.Key)) || NextOf(slot) is not null;
 
     private NextStep? NextOf(RecordSlot slot) => slot.Begun is { } begun && slot.Record.Find(begun.Dot) is null
         ? new(StepKind.CarryOut, begun)

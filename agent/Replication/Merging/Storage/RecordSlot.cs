@@ -33,9 +33,6 @@ internal sealed class RecordSlot
     /// <summary>The unfinished changes that may have been sent. Another may come before them, and end the worker by a doubt.</summary>
     public ImmutableHashSet<Dot> Sent { get; set; } = [];
 
-    /// <summary>Completes when the last who has asked for the replica's turn is done.</summary>
-    public Task LastTurn { get; set; } = Task.CompletedTask;
-
     /// <summary>Whether a worker is taking its steps.</summary>
     public bool IsWorking { get; set; }
 
@@ -51,7 +48,7 @@ internal sealed class RecordSlot
     /// <summary>Wakes those who wait for the slot to change; null while nobody does.</summary>
     public TaskCompletionSource? Watchers { get; set; }
 
-    public bool IsUnused => Record.IsEmpty && Intent is null && Begun is null && LastTurn.IsCompleted && !IsWorking;
+    public bool IsEmpty => Record.IsEmpty && Intent is null && Begun is null && !IsWorking;
 
     public Task Changed => (Watchers ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
 
@@ -60,12 +57,4 @@ internal sealed class RecordSlot
         Watchers?.SetResult();
         Watchers = null;
     }
-}
-
-/// <summary>The right to change a replica, until it is disposed of.</summary>
-internal sealed class Turn(RecordSlot slot, Action release) : IDisposable
-{
-    public RecordSlot Slot => slot;
-
-    public void Dispose() => release();
 }

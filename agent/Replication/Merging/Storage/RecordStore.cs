@@ -1,27 +1,31 @@
 using System.Collections.Immutable;
-using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Model;
-using Cheops.Proto;
+using Cheops.Agent.Support;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Merging.Storage;
 
 /// <summary>The records of one set of sites. They are in memory, and each step of them is a frame in the log.</summary>
 /// <remarks>Memory runs ahead of the disk, so nothing is sent, acknowledged or carried out before <see cref="SyncAsync"/>.</remarks>
-/// <param name="site">This site.</param>
-/// <param name="sites">The group's sites, in ordinal order.</param>
-/// <param name="log">The log of all groups.</param>
-/// <param name="writer">This run's writer.</param>
-internal sealed class RecordStore(string site, ImmutableArray<string> sites, MergeLog log, long writer)
+internal sealed class RecordStore
 {
     private readonly Dictionary<ReplicantKey, RecordSlot> _slots = [];
     private readonly List<ReadOnlyMemory<byte>> _frames = [];
     private readonly List<RecordSlot> _changed = [];
-    private readonly List<Hold> _holds = [];
+    private readonly MergeLog _log;
+    private readonly long _writer;
     private int _depth;
 
-    private sealed record Hold(Func<ReplicantKey, bool> Covers, Task Ended);
+    /// <param name="sites">The group's sites, in ordinal order.</param>
+    /// <param name="log">The log of all groups.</param>
+    /// <param name="writer">This run's writer.</param>
+    public RecordStore(string site, ImmutableArray<string> sites, MergeLog log, long writer)
+    {
+        (Site, Sites, Remaining, _log, _writer) = (site, sites, sites, log, writer);
+        (Id, Epochs, Tail) = (GroupId.Of(sites.AsSpan(), Operation.Mergeable), new int[sites.Length], new(log.Storage.TailSizeMax));
+        Turns = new(Gate, key => Transact(() => _changed.Add(SlotOf(key))));
+    }
 
     /// <summary>Tells of each fact that comes, changes or goes, also while the log is read. It runs under the lock.</summary>
     public Action<RecordSlot, Fact?, Fact?>? FactChanged { get; set; }
@@ -32,17 +36,17 @@ internal sealed class RecordStore(string site, ImmutableArray<string> sites, Mer
     /// <summary>Guards everything of the group. It is never held across an await.</summary>
     public Lock Gate { get; } = new();
 
-    public GroupId Id { get; } = GroupId.Of(sites.AsSpan(), Operation.Mergeable);
+    public GroupId Id { get; }
 
-    public string Site => site;
+    public string Site { get; }
 
-    public ImmutableArray<string> Sites { get; } = sites;
+    public ImmutableArray<string> Sites { get; }
 
     /// <summary>The sites that were not removed. Nothing waits for the others.</summary>
-    public ImmutableArray<string> Remaining { get; set; } = sites;
+    public ImmutableArray<string> Remaining { get; set; }
 
     /// <summary>For each of <see cref="Sites"/>, how often it was removed or taken back.</summary>
-    public int[] Epochs { get; } = new int[sites.Length];
+    public int[] Epochs { get; }
 
     /// <summary>This site's epoch when it last made up for an absence.</summary>
     public int MendedEpoch { get; set; }
@@ -62,25 +66,30 @@ internal sealed class RecordStore(string site, ImmutableArray<string> sites, Mer
     /// <summary>Since this site has lost data: the highest number that each site knew when it was first heard. Else null.</summary>
     public Dictionary<string, long>? HeardSinceLoss { get; set; }
 
-    public bool HasHeardAll => HeardSinceLoss is null || Remaining.All(one => one == site || HeardSinceLoss.ContainsKey(one));
+    public bool HasHeardAll => HeardSinceLoss is null || Remaining.All(one => one == Site || HeardSinceLoss.ContainsKey(one));
 
     public bool HasHeardNone => HeardSinceLoss is { Count: 0 } && !HasHeardAll;
 
-    public DeltaTail Tail { get; } = new(log.Storage.TailSizeMax);
+    /// <summary>The right to change each replica. The end of a turn counts as a change of the replica's slot.</summary>
+    public Turns<ReplicantKey> Turns { get; }
+
+    public DeltaTail Tail { get; }
 
     public IReadOnlyCollection<RecordSlot> Slots => _slots.Values;
 
     /// <summary>Why nothing can be recorded now; null when it can.</summary>
-    public IOException? Problem => log.Problem;
+    public IOException? Problem => _log.Problem;
 
     public RecordSlot? Find(ReplicantKey key) => _slots.GetValueOrDefault(key);
 
     public RecordSlot SlotOf(ReplicantKey key) =>
         Find(key) ?? (_slots[key] = new(key, (slot, former, now) => FactChanged?.Invoke(slot, former, now)));
 
+    public bool IsUnused(RecordSlot slot) => slot.IsEmpty && !Turns.IsTaken(slot.Key);
+
     public void DropIfUnused(RecordSlot slot)
     {
-        if (slot.IsUnused && Find(slot.Key) == slot) _slots.Remove(slot.Key);
+        if (IsUnused(slot) && Find(slot.Key) == slot) _slots.Remove(slot.Key);
     }
 
     public T Read<T>(Func<T> read)
@@ -92,69 +101,18 @@ internal sealed class RecordStore(string site, ImmutableArray<string> sites, Mer
     public bool MayBeForgotten(Change change) =>
         HeardSinceLoss is { } heard && (!heard.TryGetValue(change.Site, out var highest) || change.Dot.Number <= highest);
 
-    public ReplicantRecord? ReplicantOf(RecordSlot slot) => Read(() => RecordViews.ReplicantAt(slot.Record, site, Id, Remaining));
+    public ReplicantRecord? ReplicantOf(RecordSlot slot) => Read(() => RecordViews.ReplicantAt(slot.Record, Site, Id, Remaining));
 
     public OperationView ViewOf(RecordSlot slot, Change change) =>
         Read(() => RecordViews.OperationOf(slot.Record, change, Sites, Remaining));
 
     /// <summary>Waits until all who have asked before are done with a replica.</summary>
+    /// <remarks>The replica has a slot for as long as its turn is taken.</remarks>
     public async Task<Turn> TakeTurnAsync(ReplicantKey key, CancellationToken cancellation)
     {
-        var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        RecordSlot slot;
-        Task before;
-        while (true)
-        {
-            Hold? hold;
-            lock (Gate)
-            {
-                if ((hold = _holds.Find(one => one.Covers(key))) is null)
-                {
-                    slot = SlotOf(key);
-                    (before, slot.LastTurn) = (slot.LastTurn, done.Task);
-                    break;
-                }
-            }
-
-            await hold.Ended.OrCancelled(cancellation);
-        }
-
-        try
-        {
-            if (!before.IsCompleted) await before.OrCancelled(cancellation);
-            return new(slot, Release);
-        }
-        catch (OperationCanceledException)
-        {
-            _ = PassOnAsync();
-            throw;
-        }
-
-        async Task PassOnAsync()
-        {
-            await before;
-            Release();
-        }
-
-        void Release() => Transact(() =>
-        {
-            done.SetResult();
-            _changed.Add(slot);
-        });
-    }
-
-    /// <summary>Waits for the turns of some replicas, and gives out no more until it is disposed of, also for new replicas.</summary>
-    public async Task<Permit> HoldAsync(Func<ReplicantKey, bool> covers)
-    {
-        var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        var hold = new Hold(covers, ended.Task);
-        lock (Gate) _holds.Add(hold);
-        while (Read(() => Slots.FirstOrDefault(slot => !slot.LastTurn.IsCompleted && covers(slot.Key))?.LastTurn) is { } turn) await turn;
-        return new(() =>
-        {
-            lock (Gate) _holds.Remove(hold);
-            ended.SetResult();
-        });
+        var turn = await Turns.TakeAsync(key, cancellation);
+        lock (Gate) SlotOf(key);
+        return turn;
     }
 
     /// <summary>Runs several steps under the lock. A crash leaves all of them or none.</summary>
@@ -178,7 +136,7 @@ internal sealed class RecordStore(string site, ImmutableArray<string> sites, Mer
     public void Edit(ReplicantKey key, Action<RecordEdit> change) => Transact(() =>
     {
         var slot = SlotOf(key);
-        var edit = new RecordEdit(slot.Record, site, new Dot(writer, Seen.Highest));
+        var edit = new RecordEdit(slot.Record, Site, new Dot(_writer, Seen.Highest));
         change(edit);
         if (edit.Finish() is { } delta) Apply(delta);
         else _changed.Add(slot);
@@ -189,7 +147,7 @@ internal sealed class RecordStore(string site, ImmutableArray<string> sites, Mer
     public void Apply(Delta delta)
     {
         var frame = StoreFrames.OfDelta(Id, delta);
-        if (delta.Dot.Writer == writer && !StoreFrames.IsReadable(frame)) throw GroupException.NotReadable(null, isOfExecuted: true);
+        if (delta.Dot.Writer == _writer && !StoreFrames.IsReadable(frame)) throw GroupException.NotReadable(null, isOfExecuted: true);
         _frames.Add(frame);
         _changed.Add(Replay(delta, frame[StoreFrames.HeadSize..].ToArray()));
     }
@@ -236,13 +194,13 @@ internal sealed class RecordStore(string site, ImmutableArray<string> sites, Mer
     public async Task SyncAsync()
     {
         var seen = Read(() => Seen);
-        await log.SyncAsync();
+        await _log.SyncAsync();
         lock (Gate) Durable = Durable.With(seen);
     }
 
     private void Commit()
     {
-        log.Append(_frames);
+        _log.Append(_frames);
         _frames.Clear();
         RecordSlot[] changed = [.. _changed.Distinct()];
         _changed.Clear();

@@ -62,7 +62,7 @@ public sealed class StoredDataTests : IDisposable
 
         var ruling = new Ruling(new(4, 1), "B", Resolve.Done, new('1', Bounds.LocalIdSizeMax + 1), IsForWaiting: false);
         Assert.False(Assert.Throws<GroupException>(() => store.Edit(Key, edit => edit.Add(ruling))).SurelyNotCommitted);
-        Assert.True(store.SlotOf(Key).IsUnused && store.Seen.Dots.IsEmpty);
+        Assert.True(store.IsUnused(store.SlotOf(Key)) && store.Seen.Dots.IsEmpty);
     }
 
     [Theory]
