@@ -4,6 +4,7 @@ using System.Text;
 using Cheops.Agent.Api;
 using Cheops.Agent.Membership.State;
 using Cheops.Agent.Progress;
+using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Text;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
@@ -53,7 +54,7 @@ internal sealed class MembersApi(string site, Members members, LongCommands comm
         try
         {
             // Off the thread that reads from sockets: there are keys to make and files to write.
-            await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+            await Scheduling.Yield();
             return request.Path switch
             {
                 InvitationsPath => await InviteAsync(request.Query),

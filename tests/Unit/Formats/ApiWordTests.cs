@@ -186,6 +186,58 @@ public sealed class ApiWordTests : RecordedSites
     }
 
     [Fact]
+    public async Task A_replicant_is_described_and_changed_and_other_readers_get_no_values()
+    {
+        var (order, _) = await CreateAsync("/v1/orders", "{}");
+        await CreateAsync(Maps, Map("web"));
+        await RecordApiAsync("by the query", $"GET replicants?name={order}");
+        await SendAsync("Site1", $"PATCH {Web}", Map("web", "own"), "only(Site2)");
+        await RecordBothAsync("own fields", "GET replicants/web");
+        await RecordApiAsync("check of own fields", "POST replicants/check?name=web", "Site2");
+        await RecordApiAsync("repair of own fields", Command(Web, "repair"), "Site2");
+        await RecordApiAsync("reset", Command(Web, "reset?site=Site2"));
+        await RecordApiAsync("mode", Command(Web, "mode?operator=%26%26"));
+        await RecordApiAsync("a site is added to a strong one", Command(Web, "sites?add=Site3"));
+        await RecordApiAsync("deep", Command(order, "sites?add=Site3&deep=1"));
+        await RecordApiAsync("nothing is at risk", "GET replicants/at-risk");
+
+        await CreateAsync("/v1/tags", """{"id":"red"}""");
+        At("Site2").Objects["/v1/tags/red"]["by"] = "drifted";
+        await ApiAsync("Site1", "POST replicants/check?name=red");
+        await RecordBothAsync("differing", "GET replicants?search=red");
+
+        At("Site2").Refuse("PUT", 422);
+        await CreateAsync("/v1/tags", """{"id":"blue"}""");
+        await SendAsync("Site1", "PUT /v1/tags/blue?key=hush", """{"id":"blue","by":"ann"}""");
+        await RecordBothAsync("failed", "GET replicants/blue?look=0");
+        At("Site2").Refuse("PUT", 503);
+        await SendAsync("Site1", "PUT /v1/tags/blue", """{"id":"blue","by":"bob"}""");
+        await RecordBothAsync("waiting", "GET operations", "Site2");
+        await RecordApiAsync("retry of all", "POST operations/retry?all=1&site=Site2");
+        Golden.Check("api-details");
+    }
+
+    [Fact]
+    public async Task Conflicts_are_listed_and_ended()
+    {
+        await CreateAsync("/v1/tags", """{"id":"red","by":"all"}""", "Site1 &~ Site2");
+        await RecordApiAsync("peers", "GET groups");
+        CutOff("Site2");
+        await SendAsync("Site1", "PATCH /v1/tags/red", """{"by":"<ann>"}""");
+        await SendAsync("Site2", "PATCH /v1/tags/red", """{"by":"bob"}""");
+        CutOff("Site2", isCut: false);
+        await Sites.PassAsync(30_000);
+        var id = (string)(await RecordApiAsync("one", "GET conflicts"))["conflicts"]![0]!["id"]!;
+        Golden.Name(id, "conflict");
+        await RecordApiAsync("by any reader", "GET conflicts", mayChange: false);
+        await RecordBothAsync("by its id", $"GET conflicts/{id}");
+        At("Site1").Refuse("P", 422);
+        await RecordApiAsync("not restored", "POST conflicts/restore");
+        await RecordApiAsync("dismissed", "POST conflicts/dismiss");
+        Golden.Check("api-conflicts");
+    }
+
+    [Fact]
     public void Sites_are_listed_with_their_states()
     {
         var now = Sites.Time.GetUtcNow();
@@ -216,5 +268,11 @@ public sealed class ApiWordTests : RecordedSites
         Golden.Add("sites", Shown(api.Answer(HttpMethod.Get, "/_cheops/v1/sites"u8)));
         Golden.Add("another method", Shown(api.Answer(HttpMethod.Post, "/_cheops/v1/sites"u8)));
         Golden.Check("api-sites");
+    }
+
+    private async Task RecordBothAsync(string title, string request, string site = "Site1")
+    {
+        await RecordApiAsync(title, request, site);
+        await RecordApiAsync($"{title}, by any reader", request, site, mayChange: false);
     }
 }

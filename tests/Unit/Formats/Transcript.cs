@@ -51,6 +51,7 @@ internal sealed partial class Transcript
     {
         text = Signatures().Replace(text, "<signature>");
         text = Ids().Replace(text, id => _names.GetValueOrDefault(id.Value, IsLiteral(id.Value) ? id.Value : "<id>"));
+        text = ConflictIds().Replace(text, id => _names.GetValueOrDefault(id.Value, id.Value));
         text = Times().Replace(Milliseconds().Replace(MetaIds().Replace(text, "<meta-id>"), "<ms>"), "<time>");
         return Indexes().Replace(text, "<n>");
     }
@@ -74,6 +75,9 @@ internal sealed partial class Transcript
 
     [GeneratedRegex(@"\b[0-9a-f]{32}\b")]
     private static partial Regex Ids();
+
+    [GeneratedRegex(@"\b[0-9a-f]{12}\b")]
+    private static partial Regex ConflictIds();
 
     // The numbers that agents make begin at 2^40.
     [GeneratedRegex(@"(?<=\W|%2F|\\0)(?!1700000000000)[1-9]\d{12,15}\b")]
