@@ -1,3 +1,4 @@
+using Cheops.Agent.Api.Contracts;
 using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Mesh;
@@ -87,16 +88,14 @@ public sealed class AgentApi(IAgentStatus status, TimeProvider time, TimeSpan si
     private ApiAnswer Ready()
     {
         var readiness = status.Readiness;
-        return ApiAnswer.Json(readiness.IsReady ? 200 : 503, json =>
+        return ApiAnswer.Json(readiness.IsReady ? 200 : 503, new ReadyResponse
         {
-            json.WriteBoolean("ready", readiness.IsReady);
-            if (!readiness.IsReady) json.WriteString("reason", readiness.Reason);
-            json.WriteString("site", status.Site);
-            json.WriteBoolean("listenersBound", readiness.ListenersBound);
-            json.WriteBoolean("draining", readiness.IsDraining);
-            json.WriteStartArray("services");
-            foreach (var service in readiness.Services) json.WriteStringValue(service);
-            json.WriteEndArray();
+            Ready = readiness.IsReady,
+            Reason = Omitted.IfEmpty(readiness.Reason),
+            Site = status.Site,
+            ListenersBound = readiness.ListenersBound,
+            Draining = readiness.IsDraining,
+            Services = [.. readiness.Services],
         });
     }
 
@@ -111,14 +110,8 @@ public sealed class AgentApi(IAgentStatus status, TimeProvider time, TimeSpan si
     private ApiAnswer Sites()
     {
         var now = time.GetUtcNow();
-        return ApiAnswer.Json(200, json =>
-        {
-            json.WriteString("site", status.Site);
-            json.WriteString("time", now);
-            json.WriteStartArray("sites");
-            foreach (var site in status.Sites) SiteJson.Write(json, site, now, silentAfter);
-            json.WriteEndArray();
-        });
+        var sites = status.Sites.Select(site => SiteInfos.Of(site, now, silentAfter));
+        return ApiAnswer.Json(200, new SitesResponse { Site = status.Site, Time = now, Sites = sites });
     }
 
     private ApiAnswer Explain(string query)

@@ -1,7 +1,5 @@
-using System.Buffers;
 using System.Text;
-using System.Text.Encodings.Web;
-using System.Text.Json;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Proto.Http;
 using Cheops.Proto.Problems;
 
@@ -17,24 +15,14 @@ public sealed record ApiAnswer(int Status, string MediaType, ReadOnlyMemory<byte
     /// <summary>What failed; null for an answer that tells of no failure.</summary>
     public Problem? Problem { get; private init; }
 
-    private static readonly JsonWriterOptions JsonOptions = new() { Indented = true, Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
-
     /// <summary>Text.</summary>
     public static ApiAnswer Text(int status, string text) => new(status, "text/plain; charset=utf-8", Encoding.UTF8.GetBytes(text));
 
-    /// <summary>A JSON object.</summary>
-    public static ApiAnswer Json(int status, Action<Utf8JsonWriter> members)
+    /// <summary>A record as JSON. What is <see cref="Confidential"/> stays in it only for a reader who may change something.</summary>
+    internal static ApiAnswer Json(int status, ApiBody body, ApiRequest? reader = null)
     {
-        var buffer = new ArrayBufferWriter<byte>(1024);
-        using (var writer = new Utf8JsonWriter(buffer, JsonOptions))
-        {
-            writer.WriteStartObject();
-            members(writer);
-            writer.WriteEndObject();
-        }
-
-        buffer.Write("\n"u8);
-        return new ApiAnswer(status, "application/json", buffer.WrittenMemory);
+        if (reader is not { MayChange: true }) Confidential.Redact(body);
+        return new ApiAnswer(status, "application/json", ApiJson.Write(body));
     }
 
     /// <summary>What stands for the API where a service is named.</summary>

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text;
-using System.Text.Json;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Progress;
 using Cheops.Agent.Support;
 using Cheops.Proto;
@@ -69,7 +69,7 @@ internal sealed class LongCommands(string site, TimeProvider time) : IApiSection
         var id = request.Path[Path.Length..].Trim('/');
         List<Run> runs;
         lock (_gate) runs = _runs.FindAll(run => id.Length > 0 ? run.Id == id : !run.Ended.Task.IsCompleted);
-        if (id.Length == 0) return List(runs, request);
+        if (id.Length == 0) return ApiAnswer.Json(200, new CommandsResponse { Site = site, Commands = runs.Select(Describe) }, request);
         if (runs is not [var found])
         {
             const string Detail = "no command has this id: it ended a while ago, or the agent was restarted. Repeat the command";
@@ -85,7 +85,7 @@ internal sealed class LongCommands(string site, TimeProvider time) : IApiSection
             await found.Ended.Task.OrCancelled(deadline.Token).IgnoringErrors();
         }
 
-        return ApiAnswer.Json(200, json => Write(json, found, request));
+        return ApiAnswer.Json(200, Describe(found), request);
     }
 
     // An asynchronous request is answered before any of its work is done.
@@ -106,49 +106,27 @@ internal sealed class LongCommands(string site, TimeProvider time) : IApiSection
         lock (_gate) _runs.Remove(run);
     }
 
-    private static ApiAnswer Accepted(Run run) => ApiAnswer.Json(202, json => json.WriteString("progress", $"{Path}/{run.Id}"));
+    private static ApiAnswer Accepted(Run run) => ApiAnswer.Json(202, new CommandAcceptedResponse { Progress = $"{Path}/{run.Id}" });
 
     private ApiAnswer TooMany() => ApiAnswer.Failure(
         site, 503, "not-done", "It is not done", $"{Bounds.LongCommandsMax} long commands are running at {site}; {Path} lists them");
 
-    private ApiAnswer List(List<Run> runs, ApiRequest reader) => ApiAnswer.Json(200, json =>
+    private static ProgressResponse Describe(Run run)
     {
-        json.WriteString("site", site);
-        json.WriteStartArray("commands");
-        foreach (var run in runs)
-        {
-            json.WriteStartObject();
-            Write(json, run, reader);
-            json.WriteEndObject();
-        }
-
-        json.WriteEndArray();
-    });
-
-    private static void Write(Utf8JsonWriter json, Run run, ApiRequest reader)
-    {
-        json.WriteString("id", run.Id);
-        json.WriteString("command", run.Command);
-        json.WriteString("subject", run.Subject);
-        json.WriteString("startedAt", run.StartedAt);
+        var progress = new ProgressResponse { Id = run.Id, Command = run.Command, Subject = run.Subject, StartedAt = run.StartedAt };
         if (run.Response is { } response)
         {
-            json.WriteNumber("status", response.Status);
-            json.WriteBoolean("final", !run.Progress.IsUnfinished);
-            json.WriteConfidential(reader, "response", Encoding.UTF8.GetString(response.Body.Span));
-            return;
+            (progress.Status, progress.Final) = (response.Status, !run.Progress.IsUnfinished);
+            progress.Response = Omitted.IfEmpty(Encoding.UTF8.GetString(response.Body.Span));
+            return progress;
         }
 
         var view = run.Progress.View();
-        json.WriteString("phase", view.Phase);
-        json.WriteStartArray("sites");
-        foreach (var name in view.Sites) json.WriteStringValue(name);
-        json.WriteEndArray();
-        json.WriteConfidential(reader, "reason", view.Reason);
-        if (view.ItemsTotal > 0) json.WriteNumber("itemsDone", view.ItemsDone);
-        if (view.ItemsTotal > 0) json.WriteNumber("itemsTotal", view.ItemsTotal);
-        if (view.BytesDone + view.BytesTotal > 0) json.WriteNumber("bytesDone", view.BytesDone);
-        if (view.BytesTotal > 0) json.WriteNumber("bytesTotal", view.BytesTotal);
+        (progress.Phase, progress.Sites, progress.Reason) = (view.Phase, view.Sites, Omitted.IfEmpty(view.Reason));
+        if (view.ItemsTotal > 0) (progress.ItemsDone, progress.ItemsTotal) = (view.ItemsDone, view.ItemsTotal);
+        if (view.BytesDone + view.BytesTotal > 0) progress.BytesDone = view.BytesDone;
+        if (view.BytesTotal > 0) progress.BytesTotal = view.BytesTotal;
+        return progress;
     }
 
     private sealed class Run(

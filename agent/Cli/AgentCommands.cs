@@ -1,3 +1,4 @@
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Api;
 using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Hosting;
@@ -109,17 +110,12 @@ internal static partial class AgentCommands
             settings = settings with { Warnings = [.. settings.Warnings, .. user.MistakesOf(mesh)] };
         if (invocation.WantsJson)
         {
-            var answer = ApiAnswer.Json(0, json =>
+            invocation.Out.Write(ApiJson.Print(new SettingsCheckOutput
             {
-                json.WriteBoolean("ok", settings is not null);
-                json.WriteStartArray("mistakes");
-                foreach (var mistake in mistakes) json.WriteStringValue(mistake);
-                json.WriteEndArray();
-                json.WriteStartArray("warnings");
-                foreach (var warning in settings?.Warnings ?? []) json.WriteStringValue(warning.ToString());
-                json.WriteEndArray();
-            });
-            invocation.Out.Write(System.Text.Encoding.UTF8.GetString(answer.Body.Span));
+                Ok = settings is not null,
+                Mistakes = [.. mistakes],
+                Warnings = [.. (settings?.Warnings ?? []).Select(static warning => warning.ToString())],
+            }));
             return settings is null ? ExitCode.Mistake : ExitCode.Ok;
         }
 

@@ -1,9 +1,8 @@
-using System.Globalization;
-using System.Text.Json;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Cli.Replication;
 using Cheops.Agent.Health;
-using static Cheops.Agent.Cli.Core.ApiJson;
+using static Cheops.Agent.Cli.Core.ApiText;
 
 namespace Cheops.Agent.Cli;
 
@@ -22,7 +21,7 @@ internal static class IncidentCommands
         Details = "Each may have cost a change. It stays, also over restarts, until 'cheops incidents dismiss'.",
         Options = [CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
         Examples = ["cheops incidents", "cheops incidents -o json | jq '.incidents[].summary'"],
-        Run = static invocation => ReplicationRequests.ShowAsync(invocation, IncidentsApi.Path, Describe),
+        Run = static invocation => ReplicationRequests.ShowAsync<IncidentsResponse>(invocation, IncidentsApi.Path, Describe),
     };
 
     /// <summary><c>cheops incidents dismiss</c>.</summary>
@@ -48,21 +47,15 @@ internal static class IncidentCommands
         };
         return target is null
             ? Task.FromResult(invocation.Fail(ExitCode.Mistake, "give either an incident's ID or --all"))
-            : ReplicationRequests.ChangeAsync(invocation, target, body => invocation.WantsJson ? body : Format(body, DescribeEnded));
+            : ReplicationRequests.ChangeAsync(invocation, target, invocation.WantsJson ? null : DescribeEnded);
     }
 
-    private static string DescribeEnded(JsonElement root) =>
-        Texts(root, "ended") is [_, ..] ended ? string.Concat(ended.Select(static id => $"{id} is dismissed\n")) : None;
+    private static string DescribeEnded(ApiReply reply) => reply.Read<IncidentsEndedResponse>().Ended is [_, ..] ended
+        ? string.Concat(ended.Select(static id => $"{id} is dismissed\n"))
+        : None;
 
-    private static string Describe(JsonElement root)
-    {
-        var rows = new List<string[]>();
-        foreach (var incident in root.GetProperty("incidents").EnumerateArray())
-        {
-            var at = incident.GetProperty("at").GetDateTimeOffset().ToString("u", CultureInfo.InvariantCulture);
-            rows.Add([Text(incident, "id"), at, Text(incident, "summary")]);
-        }
-
-        return rows.Count == 0 ? None : TextTable.Format(["INCIDENT", "AT", "SUMMARY"], rows);
-    }
+    private static string Describe(IncidentsResponse list) => list.Incidents.Any()
+        ? TextTable.Format(
+            ["INCIDENT", "AT", "SUMMARY"], [.. list.Incidents.Select(static one => new[] { one.Id, Time(one.At), one.Summary })])
+        : None;
 }

@@ -1,5 +1,5 @@
-using System.Text.Json;
 using Cheops.Agent.Api;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Cli.LongRunning;
 using Cheops.Agent.Membership;
@@ -58,18 +58,17 @@ internal static class JoinCommand
             Afterwards = "The agent goes on joining. Repeat the command with the same line and --wait to follow it",
         }.SendAsync();
         if (reply.Status != 200) return MembershipCommands.Failed(invocation, reply);
-        using var document = JsonDocument.Parse(reply.Body);
-        var (sites, barred) = (ApiJson.Texts(document.RootElement, "sites"), ApiJson.Texts(document.RootElement, "barred"));
+        var joined = reply.Read<JoinResponse>();
 
         command.Afterwards = $"{line.Site} has joined, and its agent goes on linking; 'cheops sites' shows the links";
-        var links = await AwaitLinksAsync(command, sites, barred);
+        var links = await AwaitLinksAsync(command, joined.Sites, joined.Barred ?? []);
         command.Clear();
-        SitesCommand.Print(invocation, links.Body);
+        SitesCommand.Print(invocation, links.Reply);
         var unlinked = $"It has no link with {string.Join(", ", links.Unlinked)} yet: the table or the agent's log says why";
         var next = links.Unlinked.Count > 0 ? unlinked
             : Screen.IsUsedBy(invocation) ? $"Requests can name other sites now, such as by the header 'Scope: {line.Inviter}'."
             : $"Requests may name the sites now, such as with the field Scope: SERVICE: {line.Inviter}";
-        await invocation.Out.WriteLineAsync(isOffline || document.RootElement.GetProperty("new").GetBoolean()
+        await invocation.Out.WriteLineAsync(isOffline || joined.New
             ? $"{line.Site} has joined. {next}"
             : $"{line.Site} had joined already; nothing was changed{(links.Unlinked.Count > 0 ? $". {unlinked}" : "")}");
         if (links.Unlinked.Count == 0) return ExitCode.Ok;
@@ -98,17 +97,15 @@ internal static class JoinCommand
         while (true)
         {
             var reply = await command.ReplyAsync(command.Client.GetAsync(AgentApi.SitesPath));
-            using var document = JsonDocument.Parse(reply.Body);
             var (unlinked, hopeless, reason) = (new HashSet<string>(sites), new HashSet<string>(barred), "");
-            foreach (var site in ApiJson.Items(document.RootElement, "sites"))
+            foreach (var site in reply.Status == 200 ? reply.Read<SitesResponse>().Sites : [])
             {
-                var (name, state) = (ApiJson.Text(site, "name"), ApiJson.Text(site, "state"));
-                if (state is "up" or "idle") unlinked.Remove(name);
-                else if (state == "incompatible") hopeless.Add(name);
-                else if (reason.Length == 0 && ApiJson.Text(site, "reason") is var why and not "-") reason = $"{name}: {why}";
+                if (site.State is "up" or "idle") unlinked.Remove(site.Name);
+                else if (site.State == "incompatible") hopeless.Add(site.Name);
+                else if (reason.Length == 0 && site.Reason is not null) reason = ApiText.Text($"{site.Name}: {site.Reason}");
             }
 
-            var links = new Links(reply.Body, [.. sites.Where(unlinked.Contains)]);
+            var links = new Links(reply, [.. sites.Where(unlinked.Contains)]);
             if (unlinked.Count == 0 || (command.Waits ? links.Unlinked.TrueForAll(hopeless.Contains) : command.Elapsed > end)) return links;
             command.Show(new(Phase.Linking)
             {
@@ -160,10 +157,10 @@ internal static class JoinCommand
         return ExitCode.Ok;
     }
 
-    private sealed class Links(string body, List<string> unlinked)
+    private sealed class Links(ApiReply reply, List<string> unlinked)
     {
         /// <summary>The API's list of sites.</summary>
-        public string Body => body;
+        public ApiReply Reply => reply;
 
         public List<string> Unlinked => unlinked;
     }

@@ -1,5 +1,5 @@
 using System.Globalization;
-using System.Text.Json;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Membership;
 using Cheops.Proto;
@@ -73,25 +73,30 @@ internal static class MembershipCommands
         var reply = await client.PostAsync(
             string.Create(CultureInfo.InvariantCulture, $"{MembersApi.InvitationsPath}?site={Uri.EscapeDataString(site)}&seconds={seconds}{(invocation.Has(Again) ? "&again=1" : "")}{AddressOf(invocation)}"), Bounds.JoinTimeMaxMs);
         if (reply.Status != 200) return Failed(invocation, reply);
-        using var document = JsonDocument.Parse(reply.Body);
-        var line = document.RootElement.GetProperty("line").GetString()!;
+        var invited = reply.Read<InviteResponse>();
         if (invocation.WantsJson)
         {
             await invocation.Out.WriteAsync(reply.Body);
             return ExitCode.Ok;
         }
 
-        await invocation.Out.WriteLineAsync(line);
-        if (document.RootElement.GetProperty("takers").GetString() is { Length: > 0 } takers) await invocation.Error.WriteLineAsync($"others do not reach this site: {site} enters by {takers}, where 'cheops invites' lists it");
-        if (document.RootElement.TryGetProperty("note", out var note)) await invocation.Error.WriteLineAsync(note.GetString());
-        if (document.RootElement.TryGetProperty("notHonouredBy", out var dissenting))
+        await invocation.Out.WriteLineAsync(invited.Line);
+        if (invited.Takers.Length > 0)
         {
-            var names = string.Join(", ", dissenting.EnumerateArray().Select(one => one.GetString()));
+            await invocation.Error.WriteLineAsync(
+                $"others do not reach this site: {site} enters by {invited.Takers}, where 'cheops invites' lists it");
+        }
+
+        if (invited.Note is { } note) await invocation.Error.WriteLineAsync(note);
+        if (invited.NotHonouredBy is { } dissenting)
+        {
+            var names = string.Join(", ", dissenting);
             await invocation.Error.WriteLineAsync(
                 $"{site} will not be linked with {names}, where this site's invitations do not count (CHEOPS_ADMINS there)");
         }
 
-        await invocation.Error.WriteLineAsync($"good once, for {site}, until {document.RootElement.GetProperty("until").GetDateTimeOffset():yyyy-MM-dd HH:mm} UTC; at that machine: cheops join 'THE LINE ABOVE'");
+        await invocation.Error.WriteLineAsync(
+            $"good once, for {site}, until {invited.Until:yyyy-MM-dd HH:mm} UTC; at that machine: cheops join 'THE LINE ABOVE'");
         return ExitCode.Ok;
     }
 
@@ -113,25 +118,22 @@ internal static class MembershipCommands
         if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
         var reply = await client.GetAsync(MembersApi.InvitationsPath);
         if (reply.Status != 200) return Failed(invocation, reply);
-        Screen.Print(invocation, reply.Body, InvitationsTable, DrawInvitations);
+        Screen.Print<InvitationsResponse>(invocation, reply, InvitationsTable, DrawInvitations);
         return ExitCode.Ok;
     }
 
-    private static string InvitationsTable(JsonElement root) => TextTable.Format(
+    private static string InvitationsTable(InvitationsResponse list) => TextTable.Format(
         ["SITE", "STATE", "GOOD UNTIL"],
-        [.. root.GetProperty("invitations").EnumerateArray().Select(static one => new[]
-        {
-            ApiJson.Raw(one, "site"), ApiJson.Raw(one, "state"), $"{one.GetProperty("until").GetDateTimeOffset():yyyy-MM-dd HH:mm} UTC",
-        })]);
+        [.. list.Invitations.Select(static one => new[] { one.Site, one.State, $"{one.Until:yyyy-MM-dd HH:mm} UTC" })]);
 
-    private static void DrawInvitations(Screen screen, JsonElement root)
+    private static void DrawInvitations(Screen screen, InvitationsResponse list)
     {
         var table = new TerminalTable("SITE", "STATE", "EXPIRES");
-        foreach (var one in root.GetProperty("invitations").EnumerateArray())
+        foreach (var one in list.Invitations)
         {
-            var (state, since) = (ApiJson.Text(one, "state"), screen.Since(one, "until"));
+            var (state, since) = (one.State, screen.Since(one.Until));
             var expires = state is "used" or "withdrawn" ? "-" : since < TimeSpan.Zero ? $"in {Age.Of(-since)}" : $"{Age.Of(since)} ago";
-            table.Add(ApiJson.Text(one, "site"), new(state, state == "expired" ? Style.Warning : Style.Plain), expires);
+            table.Add(one.Site, new(state, state == "expired" ? Style.Warning : Style.Plain), expires);
         }
 
         screen.Add(table, "No invitations.");
@@ -151,8 +153,7 @@ internal static class MembershipCommands
         if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
         var reply = await client.PostAsync($"{MembersApi.LeftPath}{(invocation.Has(Force) ? "?force=1" : "")}", Bounds.SiteRemovalAnswerTimeMaxMs + Bounds.JoinTimeMaxMs);
         if (reply.Status != 200) return Failed(invocation, reply);
-        using var document = JsonDocument.Parse(reply.Body);
-        var away = string.Join(", ", document.RootElement.GetProperty("away").EnumerateArray().Select(one => one.GetString()));
+        var away = string.Join(", ", reply.Read<LeaveResponse>().Away);
         await invocation.Out.WriteLineAsync($"this site has left the mesh, and serves alone; to come back it needs a new invitation{(away.Length > 0 ? $". Away now, and told when they are back: {away}" : "")}");
         return ExitCode.Ok;
     }

@@ -1,4 +1,4 @@
-using System.Text.Json;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Membership;
@@ -51,8 +51,7 @@ internal static class MeshCommands
         var isKey = invocation.Has(NewKey);
         var reply = await client.PostAsync($"{MembersApi.RenewedPath}{(isKey ? "?key=1" : "")}", Bounds.JoinTimeMaxMs);
         if (reply.Status != 200) return MembershipCommands.Failed(invocation, reply);
-        using var document = JsonDocument.Parse(reply.Body);
-        var missing = string.Join(", ", document.RootElement.GetProperty("missing").EnumerateArray().Select(one => one.GetString()));
+        var missing = string.Join(", ", reply.Read<RenewResponse>().Missing);
         await invocation.Out.WriteLineAsync(isKey ? "this site has new keys, and whoever has the former ones is removed" : "the certificates were renewed");
         if (missing.Length > 0) await invocation.Out.WriteLineAsync($"not reached: {missing}; {(isKey ? "they learn of it from the others" : "what they gave stays good until they are asked again")}");
         return ExitCode.Ok;

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using System.Text.Json;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Pinging;
 using Cheops.Proto;
@@ -33,45 +33,36 @@ internal static class PingCommand
         var query = $"site={Uri.EscapeDataString(invocation.Positionals[0])}{(invocation.Has(NoRate) ? "&rate=0" : "")}";
         var reply = await client.PostAsync($"{PingApi.Path}?{query}", Bounds.PingTimeMaxMs);
         if (reply.Status != 200) return MembershipCommands.Failed(invocation, reply);
-        try
-        {
-            using var document = JsonDocument.Parse(reply.Body);
-            var isOk = document.RootElement.GetProperty("ok").GetBoolean();
-            await invocation.Out.WriteAsync(invocation.WantsJson ? reply.Body : Lines(document.RootElement));
-            return isOk ? ExitCode.Ok : ExitCode.Failed;
-        }
-        catch (Exception e) when (e is JsonException or KeyNotFoundException or InvalidOperationException)
-        {
-            throw new ApiUnreachableException("what answers is no agent: it tells of no link", e);
-        }
+        var ping = reply.Read<PingResponse>("what answers is no agent: it tells of no link");
+        await invocation.Out.WriteAsync(invocation.WantsJson ? reply.Body : Lines(ping));
+        return ping.Ok ? ExitCode.Ok : ExitCode.Failed;
     }
 
-    private static string Lines(JsonElement ping)
+    private static string Lines(PingResponse ping)
     {
         var text = new StringBuilder();
-        Add("way", "way", static way => way.GetString());
-        Add("not direct", "notDirect", Failure);
-        Add("round trip", "roundTripMs", static ms => string.Create(CultureInfo.InvariantCulture, $"{ms.GetDouble():0.0} ms"));
-        Add("sending", "sending", Rate);
-        Add("receiving", "receiving", Rate);
-        Add("used", "bytes", static bytes => bytes.GetInt64() > 0 ? $"{bytes.GetInt64() / 1000} kB" : null);
-        Add("note", "note", static note => note.GetString());
-        Add("fails at", "failed", Failure);
+        Add("way", ping.Way);
+        Add("not direct", Failure(ping.NotDirect));
+        Add("round trip", ping.RoundTripMs is { } ms ? string.Create(CultureInfo.InvariantCulture, $"{ms:0.0} ms") : null);
+        Add("sending", Rate(ping.Sending));
+        Add("receiving", Rate(ping.Receiving));
+        Add("used", ping.Bytes > 0 ? $"{ping.Bytes / 1000} kB" : null);
+        Add("note", ping.Note);
+        Add("fails at", Failure(ping.Failed));
         return text.ToString();
 
-        void Add(string label, string name, Func<JsonElement, string?> show)
+        void Add(string label, string? value)
         {
-            if (ping.TryGetProperty(name, out var value) && show(value) is { } shown) text.Append(label.PadRight(12)).AppendLine(shown);
+            if (value is not null) text.Append(label.PadRight(12)).AppendLine(value);
         }
     }
 
-    private static string Failure(JsonElement failure) =>
-        $"{failure.GetProperty("step").GetString()}: {failure.GetProperty("detail").GetString()}";
+    private static string? Failure(PingFailureInfo? failure) => failure is null ? null : $"{failure.Step}: {failure.Detail}";
 
-    private static string Rate(JsonElement rate)
+    private static string? Rate(RateInfo? rate)
     {
-        var bits = rate.GetProperty("bitsPerSecond").GetInt64();
+        if (rate is not { BitsPerSecond: var bits }) return null;
         var figure = bits < 1_000_000 ? $"{bits / 1000} kbit/s" : string.Create(CultureInfo.InvariantCulture, $"{bits / 1e6:0.0} Mbit/s");
-        return rate.GetProperty("atLeast").GetBoolean() ? $"at least {figure}" : figure;
+        return rate.AtLeast ? $"at least {figure}" : figure;
     }
 }

@@ -1,5 +1,5 @@
-using System.Text.Json;
 using Cheops.Agent.Api;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Cli.Core;
 using Cheops.Proto;
 
@@ -39,52 +39,33 @@ internal static class RemoveSiteCommand
         var reply = await client.PostAsync(target, Bounds.SiteRemovalAnswerTimeMaxMs);
         if (reply.Status == 422) return invocation.Fail(ExitCode.Mistake, reply.Reason());
         if (reply.Status != 200) return invocation.Fail(ExitCode.Failed, reply.Reason());
-        try
-        {
-            using var document = JsonDocument.Parse(reply.Body);
-            var names = document.RootElement.TryGetProperty("forGood", out var forGood) && forGood.GetBoolean()
-                ? Dissenting(await client.GetAsync(AgentApi.SitesPath))
-                : "";
-            var (text, isDone) = Tell(document.RootElement, isDisputed: names.Length > 0);
-            await invocation.Out.WriteAsync(invocation.WantsJson ? reply.Body : text);
-            if (names.Length > 0)
-            {
-                await invocation.Error.WriteLineAsync(
-                    $"{invocation.Positionals[0]} stays a member at {names}, where this site's removals do not count "
-                    + "(CHEOPS_ADMINS there), unless the command is also run there or at one of their admin sites");
-                isDone = false;
-            }
+        var removal = reply.Read<SiteRemovalResponse>();
+        var names = removal.ForGood ? Dissenting(await client.GetAsync(AgentApi.SitesPath)) : "";
+        var (text, isDone) = Tell(removal, isDisputed: names.Length > 0);
+        await invocation.Out.WriteAsync(invocation.WantsJson ? reply.Body : text);
+        if (names.Length == 0) return isDone ? ExitCode.Ok : ExitCode.Failed;
 
-            return isDone ? ExitCode.Ok : ExitCode.Failed;
-        }
-        catch (Exception e) when (e is JsonException or KeyNotFoundException or InvalidOperationException)
-        {
-            throw new ApiUnreachableException("what answers is no agent that replicates", e);
-        }
+        await invocation.Error.WriteLineAsync(
+            $"{invocation.Positionals[0]} stays a member at {names}, where this site's removals do not count "
+            + "(CHEOPS_ADMINS there), unless the command is also run there or at one of their admin sites");
+        return ExitCode.Failed;
     }
 
-    private static string Dissenting(ApiReply sites)
-    {
-        if (sites.Status != 200) return "";
-        using var document = JsonDocument.Parse(sites.Body);
-        return string.Join(", ", document.RootElement.GetProperty("sites").EnumerateArray()
-            .Where(one => one.TryGetProperty("honoursThisSite", out _)).Select(one => one.GetProperty("name").GetString()));
-    }
+    private static string Dissenting(ApiReply sites) => sites.Status != 200
+        ? ""
+        : string.Join(", ", sites.Read<SitesResponse>().Sites.Where(one => one.HonoursThisSite == false).Select(one => one.Name));
 
     /// <summary>What is said for people, and whether all was done.</summary>
-    internal static (string Text, bool IsDone) Tell(JsonElement root, bool isDisputed = false)
+    internal static (string Text, bool IsDone) Tell(SiteRemovalResponse removal, bool isDisputed = false)
     {
-        var (site, isDone) = (root.GetProperty("site").GetString(), root.GetProperty("done").GetBoolean());
-        var isForGood = root.TryGetProperty("forGood", out var told) && told.GetBoolean();
-        var isDecided = root.GetProperty("groups").EnumerateArray().All(one => one.GetProperty("removed").GetBoolean());
-        var groups = root.GetProperty("groups").EnumerateArray().Select(one => new[]
+        var (site, isDone, isForGood) = (removal.Site, removal.Done, removal.ForGood);
+        var isDecided = removal.Groups.All(one => one.Removed);
+        var groups = removal.Groups.Select(one => new[]
         {
-            string.Join(" & ", one.GetProperty("sites").EnumerateArray().Select(member => member.GetString())),
-            one.GetProperty("removed").GetBoolean() ? "removed" : isForGood ? "not yet" : "refused",
-            one.TryGetProperty("reason", out var reason) ? reason.GetString()! : "-",
+            string.Join(" & ", one.Sites), one.Removed ? "removed" : isForGood ? "not yet" : "refused", one.Reason ?? "-",
         });
-        var others = root.GetProperty("withoutAnswer").EnumerateArray()
-            .Select(one => new[] { $"others of {one.GetProperty("site").GetString()}", isForGood ? "not yet" : "not known", one.GetProperty("reason").GetString()! });
+        var others = removal.WithoutAnswer
+            .Select(one => new[] { $"others of {one.Site}", isForGood ? "not yet" : "not known", one.Reason });
         string[][] rows = [.. groups, .. others];
         var table = rows.Length == 0 ? "" : TextTable.Format(["GROUP", "RESULT", "REASON"], rows);
         var end = (isForGood, isDone) switch

@@ -1,6 +1,6 @@
 using System.Globalization;
-using System.Text.Json;
 using Cheops.Agent.Api;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Mesh;
 
@@ -32,38 +32,38 @@ internal static class SitesCommand
         if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
         var reply = await client.GetAsync(AgentApi.SitesPath);
         if (reply.Status != 200) return invocation.Fail(ExitCode.Failed, reply.Reason());
-        Print(invocation, reply.Body);
+        Print(invocation, reply);
         return ExitCode.Ok;
     }
 
     /// <summary>Prints the API's list of sites.</summary>
-    internal static void Print(Invocation invocation, string body)
+    internal static void Print(Invocation invocation, ApiReply reply)
     {
-        if (Screen.IsUsedBy(invocation)) Screen.Print(invocation, body, null, Draw);
-        else invocation.Out.Write(invocation.WantsJson ? body : Table(body));
+        if (Screen.IsUsedBy(invocation)) Screen.Print<SitesResponse>(invocation, reply, null, Draw);
+        else invocation.Out.Write(invocation.WantsJson ? reply.Body : Table(reply));
     }
 
-    private static void Draw(Screen screen, JsonElement root)
+    private static void Draw(Screen screen, SitesResponse list)
     {
         var table = new TerminalTable(screen.Columns(6, "SITE", "STATE", "LINK", "ROUND TRIP", "HEARD", "SERVICES", "AGENT"))
         {
             CutColumn = 5,
         };
         var unreachable = "";
-        foreach (var site in root.GetProperty("sites").EnumerateArray())
+        foreach (var site in list.Sites)
         {
-            var (name, state, isSelf) = (Text(site, "name"), Text(site, "state"), site.GetProperty("self").GetBoolean());
+            var (name, state, isSelf) = (site.Name, site.State, site.Self);
             var isReachable = SiteStates.IsReachable(state);
             var row = table.Add(screen.Columns<Styled>(
                 6,
                 name,
                 new(state, state is "up" or "idle" ? Style.Plain : isReachable ? Style.Warning : Style.Error),
                 isSelf ? "this site" : LinkOf(site, isReachable && state != "idle"),
-                isReachable && Number(site, "roundTripMs") is { } ms ? string.Create(CultureInfo.InvariantCulture, $"{ms:0.0} ms") : "-",
-                isSelf ? "-" : Number(site, "heardSecondsAgo") is { } seconds ? $"{Core.Age.OfSeconds(seconds)} ago" : "never",
+                isReachable && site.RoundTripMs is { } ms ? string.Create(CultureInfo.InvariantCulture, $"{ms:0.0} ms") : "-",
+                isSelf ? "-" : site.HeardSecondsAgo?.Seconds is { } seconds ? $"{Core.Age.OfSeconds(seconds)} ago" : "never",
                 ServicesOf(site, withVersions: screen.IsWide),
-                Text(site, "agentVersion")));
-            if (ApiJson.Has(site, "reason")) row.Note(Text(site, "reason"), isReachable ? Style.Warning : Style.Error);
+                ApiText.Text(site.AgentVersion)));
+            if (site.Reason is { } reason) row.Note(reason, isReachable ? Style.Warning : Style.Error);
             foreach (var trouble in TroublesOf(site)) row.Note(trouble, Style.Error);
             foreach (var rights in RightsOf(site)) row.Note(rights, Style.Quiet);
             if (!isReachable && !isSelf && unreachable.Length == 0) unreachable = name;
@@ -75,85 +75,62 @@ internal static class SitesCommand
         screen.Advise($"To see why {unreachable} is unreachable:", screen.Command("ping", unreachable));
     }
 
-    private static string LinkOf(JsonElement site, bool isLinked) =>
-        !isLinked ? "none"
-        : (ApiJson.Has(site, "through") ? $"through {Text(site, "through")}" : "direct") + (IsUnproven(site) ? ", unproven" : "");
+    private static string LinkOf(SiteInfo site, bool isLinked) =>
+        !isLinked ? "none" : (site.Through is { } relay ? $"through {relay}" : "direct") + (site.Proven == false ? ", unproven" : "");
 
-    private static bool IsUnproven(JsonElement site) => site.TryGetProperty("proven", out var proven) && !proven.GetBoolean();
-
-    private static string ServicesOf(JsonElement site, bool withVersions)
+    private static string ServicesOf(SiteInfo site, bool withVersions)
     {
-        var services = site.GetProperty("services").EnumerateObject()
-            .Select(one => withVersions && one.Value.GetString() is { Length: > 0 } version ? $"{one.Name} {version}" : one.Name);
+        var services = site.Services.Keys
+            .Select(name => withVersions && site.Services[name] is { Length: > 0 } version ? $"{name} {version}" : name);
         return string.Join(", ", services) is { Length: > 0 } list ? list : "-";
     }
 
-    private static IEnumerable<string> TroublesOf(JsonElement site) =>
-        ApiJson.Members(site, "notAnswering").Select(one => $"{one.Name} does not answer: {one.Value.GetString()}");
+    private static IEnumerable<string> TroublesOf(SiteInfo site) =>
+        site.NotAnswering is { } reasons ? reasons.Keys.Select(service => $"{service} does not answer: {reasons[service]}") : [];
 
-    private static string[] RightsOf(JsonElement site) =>
-        [.. Narrowed(site, "allows", "allows this site"), .. Narrowed(site, "allowedHere", "allowed here")];
+    private static string[] RightsOf(SiteInfo site) =>
+        [.. Narrowed(site.Allows, "allows this site"), .. Narrowed(site.AllowedHere, "allowed here")];
 
-    internal static string Table(string body)
-    {
-        try
-        {
-            using var document = JsonDocument.Parse(body);
-            var rows = document.RootElement.GetProperty("sites").EnumerateArray().Select(Row).ToArray();
-            return TextTable.Format(["SITE", "STATE", "ROUND TRIP", "HEARD", "SERVICES", "AGENT", "REASON"], rows);
-        }
-        catch (Exception e) when (e is JsonException or KeyNotFoundException or InvalidOperationException)
-        {
-            throw new ApiUnreachableException("what answers is no agent: it lists no sites", e);
-        }
-    }
+    internal static string Table(ApiReply reply) => TextTable.Format(
+        ["SITE", "STATE", "ROUND TRIP", "HEARD", "SERVICES", "AGENT", "REASON"],
+        [.. reply.Read<SitesResponse>("what answers is no agent: it lists no sites").Sites.Select(Row)]);
 
-    private static string[] Row(JsonElement site)
-    {
-        var isSelf = site.GetProperty("self").GetBoolean();
-        return
-        [
-            site.GetProperty("name").GetString()!,
-            site.GetProperty("state").GetString()!,
-            Number(site, "roundTripMs") is { } ms ? string.Create(CultureInfo.InvariantCulture, $"{ms:0.0##} ms ({Age(Number(site, "roundTripSecondsAgo"))})") : "-",
-            isSelf ? "this site" : Age(Number(site, "heardSecondsAgo")),
-            ServicesOf(site, withVersions: true),
-            Text(site, "agentVersion"),
-            ReasonOf(site),
-        ];
-    }
+    private static string[] Row(SiteInfo site) =>
+    [
+        site.Name,
+        site.State,
+        site.RoundTripMs is { } ms ? string.Create(CultureInfo.InvariantCulture, $"{ms:0.0##} ms ({Age(site.RoundTripSecondsAgo)})") : "-",
+        site.Self ? "this site" : Age(site.HeardSecondsAgo),
+        ServicesOf(site, withVersions: true),
+        ApiText.Text(site.AgentVersion),
+        ReasonOf(site),
+    ];
 
-    private static string ReasonOf(JsonElement site)
+    private static string ReasonOf(SiteInfo site)
     {
         var all = new List<string>();
-        if (Text(site, "through") is var through and not "-") all.Add($"through {through}");
-        if (Text(site, "reason") is var reason and not "-") all.Add(reason);
+        if (site.Through is { } relay) all.Add($"through {relay}");
+        if (site.Reason is { } reason) all.Add(reason);
         all.AddRange(TroublesOf(site));
-        if (IsUnproven(site)) all.Add("unproven");
+        if (site.Proven == false) all.Add("unproven");
         all.AddRange(RightsOf(site));
         return all.Count == 0 ? "-" : string.Join("; ", all);
     }
 
     // Nothing is said where all services may be written.
-    private static string[] Narrowed(JsonElement site, string name, string words)
+    private static string[] Narrowed(Dictionary<string, string>? grant, string words)
     {
-        if (!site.TryGetProperty(name, out var grant)) return [];
+        if (grant is null) return [];
         var levels = new List<string>();
-        foreach (var level in grant.EnumerateObject())
-            levels.Add(level.Name == Grant.Others ? level.Value.GetString()! : $"{level.Name} {level.Value.GetString()}");
+        foreach (var (service, level) in grant) levels.Add(service == Grant.Others ? level : $"{service} {level}");
         return levels is ["write"] ? [] : [$"{words}: {string.Join(", ", levels)}"];
     }
 
-    private static double? Number(JsonElement site, string name) =>
-        site.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.Number ? value.GetDouble() : null;
-
-    private static string Text(JsonElement site, string name) => site.TryGetProperty(name, out var value) ? value.GetString() ?? "-" : "-";
-
-    private static string Age(double? seconds) => seconds switch
+    private static string Age(SecondsAgo? age) => age?.Seconds switch
     {
         null => "never",
-        < 120 => string.Create(CultureInfo.InvariantCulture, $"{seconds:0.0} s ago"),
-        < 7200 => string.Create(CultureInfo.InvariantCulture, $"{seconds / 60:0} min ago"),
-        _ => string.Create(CultureInfo.InvariantCulture, $"{seconds / 3600:0} h ago"),
+        < 120 and var seconds => string.Create(CultureInfo.InvariantCulture, $"{seconds:0.0} s ago"),
+        < 7200 and var seconds => string.Create(CultureInfo.InvariantCulture, $"{seconds / 60:0} min ago"),
+        var seconds => string.Create(CultureInfo.InvariantCulture, $"{seconds / 3600:0} h ago"),
     };
 }

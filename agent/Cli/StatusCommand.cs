@@ -1,5 +1,5 @@
-using System.Text.Json;
 using Cheops.Agent.Api;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Health;
 
@@ -32,12 +32,9 @@ internal static class StatusCommand
         if (reply.Status == 404)
             return invocation.Fail(ExitCode.Unreachable, "no agent of 0.2.0 or later responds; after an upgrade, restart the agent");
         if (sites.Status != 200) return invocation.Fail(ExitCode.Unreachable, sites.Reason());
-        Screen.Print(invocation, reply.Body, null, (screen, status) =>
-        {
-            using var known = JsonDocument.Parse(sites.Body);
-            new StatusScreen(screen, isWhole: invocation.Value(CommonOptions.Output) == "wide").Draw(status, known.RootElement);
-        });
-        var alerts = ApiJson.Format(reply.Body, static status => status.GetProperty("alerts").EnumerateArray().ToList());
-        return alerts.Count == 0 ? ExitCode.Ok : ExitCode.Failed;
+        var isWhole = invocation.Value(CommonOptions.Output) == "wide";
+        Screen.Print<StatusResponse>(
+            invocation, reply, null, (screen, status) => new StatusScreen(screen, isWhole).Draw(status, sites.Read<SitesResponse>()));
+        return reply.Read<StatusResponse>().Alerts.Any() ? ExitCode.Failed : ExitCode.Ok;
     }
 }

@@ -1,7 +1,7 @@
 using System.Globalization;
-using System.Text.Json;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Cli.Core;
-using static Cheops.Agent.Cli.Core.ApiJson;
+using static Cheops.Agent.Cli.Core.ApiText;
 
 namespace Cheops.Agent.Cli;
 
@@ -19,88 +19,83 @@ internal sealed class StatusScreen(Screen screen, bool isWhole)
 
     private readonly StyledText _text = screen.Text;
 
-    public void Draw(JsonElement status, JsonElement sites)
+    public void Draw(StatusResponse status, SitesResponse sites)
     {
-        var alerts = Items(status, "alerts").Select(static alert => new Element(alert)).ToList();
-        var style = alerts.Count == 0 ? Style.Good : alerts.Exists(static alert => alert.IsCritical) ? Style.Error : Style.Warning;
-        _text.Line(Text(status, "summary"), style).Line();
-        AppendSites([.. Items(sites, "sites").Select(static site => new Element(site))], alerts);
-        AppendWaiting([.. Items(status, "waiting").Select(static one => new Element(one))]);
+        var alerts = status.Alerts.ToList();
+        var style = alerts.Count == 0 ? Style.Good : alerts.Exists(IsCritical) ? Style.Error : Style.Warning;
+        _text.Line(Text(status.Summary), style).Line();
+        AppendSites([.. sites.Sites], alerts);
+        AppendWaiting([.. status.Waiting]);
         AppendAlerts(alerts);
     }
 
-    private void AppendSites(List<Element> sites, List<Element> alerts)
+    private static bool IsCritical(AlertInfo alert) => alert.Severity == "critical";
+
+    private void AppendSites(List<SiteInfo> sites, List<AlertInfo> alerts)
     {
-        var troubled = alerts.Select(static alert => alert["peer"]).ToHashSet();
+        var troubled = alerts.Select(static alert => alert.Peer).ToHashSet();
         var table = new TerminalTable("SITE", "STATE", "LINK", "SERVICES") { CutColumn = 3 };
         var shown = sites.OrderBy(
-            site => (site.IsSelf ? "a " : troubled.Contains(site["name"]) ? "b " : "c ") + site["name"], NaturalOrder.Instance);
+            site => (site.Self ? "a " : troubled.Contains(site.Name) ? "b " : "c ") + site.Name, NaturalOrder.Instance);
         foreach (var site in shown.Take(Most(SitesMax)))
         {
-            var state = new Styled(site["state"], site["state"] is "up" or "idle" ? Style.Plain : Style.Error);
-            table.Add(site["name"], state, LinkOf(site), ServicesOf(site));
+            var state = new Styled(site.State, site.State is "up" or "idle" ? Style.Plain : Style.Error);
+            table.Add(site.Name, state, LinkOf(site), ServicesOf(site));
         }
 
         _text.Append(table.Render(screen.Width));
         AppendMore("", sites.Count, SitesMax);
     }
 
-    private static string LinkOf(Element site)
+    private static string LinkOf(SiteInfo site)
     {
-        if (site.IsSelf) return "this site";
-        if (site["state"] == "idle") return "on demand";
-        if (site["state"] is not ("up" or "draining"))
-            return site.Number("heardSecondsAgo") is { } seconds ? $"heard {Age.OfSeconds(seconds)} ago" : "never heard";
-        var way = Has(site.Json, "through") ? $"through {site["through"]}" : "direct";
-        return site.Number("roundTripMs") is { } ms ? $"{way}, {ms.ToString(ms < 10 ? "0.0" : "0", CultureInfo.InvariantCulture)} ms" : way;
+        if (site.Self) return "this site";
+        if (site.State == "idle") return "on demand";
+        if (site.State is not ("up" or "draining"))
+            return site.HeardSecondsAgo?.Seconds is { } seconds ? $"heard {Age.OfSeconds(seconds)} ago" : "never heard";
+        var way = site.Through is { } relay ? $"through {relay}" : "direct";
+        return site.RoundTripMs is { } ms ? $"{way}, {ms.ToString(ms < 10 ? "0.0" : "0", CultureInfo.InvariantCulture)} ms" : way;
     }
 
-    private static Styled ServicesOf(Element site)
+    private static Styled ServicesOf(SiteInfo site)
     {
-        if (!site.IsSelf && site["state"] != "up") return "-";
-        var down = site.Json.TryGetProperty("notAnswering", out var troubles) ? NamesIn(troubles) : [];
-        var names = NamesIn(site.Json.GetProperty("services")).Except(down).Concat(down.Select(static name => $"{name} (down)"));
+        if (!site.Self && site.State != "up") return "-";
+        var down = (site.NotAnswering ?? []).Keys;
+        var names = site.Services.Keys.Except(down).Concat(down.Select(static name => $"{name} (down)"));
         return new(string.Join(", ", names) is { Length: > 0 } all ? all : "-", down.Count > 0 ? Style.Error : Style.Plain);
     }
 
-    private static List<string> NamesIn(JsonElement members)
-    {
-        var names = new List<string>();
-        foreach (var member in members.EnumerateObject()) names.Add(member.Name);
-        return names;
-    }
-
-    private void AppendWaiting(List<Element> waiting)
+    private void AppendWaiting(List<WaitingInfo> waiting)
     {
         if (waiting.Count == 0) return;
         _text.Line().Line("Waiting:", Style.Strong);
-        waiting.Sort(static (one, other) => Nullable.Compare(other.Number("oldestSeconds"), one.Number("oldestSeconds")));
+        waiting.Sort(static (one, other) => other.OldestSeconds.CompareTo(one.OldestSeconds));
         foreach (var one in waiting.Take(Most(WaitingMax)))
         {
-            var (count, age) = (Number(one.Json, "operations"), Age.OfSeconds(one.Number("oldestSeconds") ?? 0));
-            _text.Line(count == "1"
-                ? $"  1 operation at {one["site"]}, for {age}"
-                : $"  {count} operations at {one["site"]}, the oldest for {age}");
+            var (site, age) = (Text(one.Site), Age.OfSeconds(one.OldestSeconds));
+            _text.Line(one.Operations == 1
+                ? $"  1 operation at {site}, for {age}"
+                : $"  {Number(one.Operations)} operations at {site}, the oldest for {age}");
         }
 
         AppendMore("  ", waiting.Count, WaitingMax);
-        AppendCommand(waiting[0]["command"]);
+        AppendCommand(Text(waiting[0].Command));
     }
 
-    private void AppendAlerts(List<Element> alerts)
+    private void AppendAlerts(List<AlertInfo> alerts)
     {
         if (alerts.Count == 0) return;
         _text.Line().Line("Needs attention:", Style.Strong);
-        var kinds = alerts.Select(static alert => alert["name"]).Distinct().ToList();
+        var kinds = alerts.Select(static alert => alert.Name).Distinct().ToList();
         foreach (var kind in kinds)
         {
-            var alike = alerts.FindAll(alert => alert["name"] == kind);
+            var alike = alerts.FindAll(alert => alert.Name == kind);
             var (isExplained, most) = (kinds.Count <= Most(ExplainedMax), kinds.Count <= 2 * ExplainedMax ? AlikeMax : 1);
             foreach (var alert in alike.Take(Most(most)))
-                _text.Append($"  {alert["severity"]}: ", alert.IsCritical ? Style.Error : Style.Warning).Line(alert["summary"]);
+                _text.Append($"  {Text(alert.Severity)}: ", IsCritical(alert) ? Style.Error : Style.Warning).Line(Text(alert.Summary));
             AppendMore("  ", alike.Count, most);
-            if (isExplained) AppendWrapped(alike[0]["advice"]);
-            var commands = Texts(alike[0].Json, "commands");
+            if (isExplained) AppendWrapped(Text(alike[0].Advice));
+            var commands = alike[0].Commands;
             foreach (var command in commands.Take(isExplained ? commands.Length : 1)) AppendCommand(command);
         }
 
@@ -131,19 +126,5 @@ internal sealed class StatusScreen(Screen screen, bool isWhole)
         }
 
         _text.Line(line, Style.Quiet);
-    }
-
-    private sealed class Element(JsonElement json)
-    {
-        public JsonElement Json => json;
-
-        public bool IsSelf => json.GetProperty("self").GetBoolean();
-
-        public bool IsCritical => this["severity"] == "critical";
-
-        public string this[string name] => Text(json, name);
-
-        public double? Number(string name) =>
-            json.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.Number ? value.GetDouble() : null;
     }
 }

@@ -1,6 +1,5 @@
 using System.Runtime.InteropServices;
-using System.Text;
-using Cheops.Agent.Api;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Hosting;
 
@@ -22,14 +21,13 @@ internal static class VersionCommand
     {
         if (invocation.WantsJson)
         {
-            var answer = ApiAnswer.Json(0, json =>
+            invocation.Out.Write(ApiJson.Print(new VersionOutput
             {
-                json.WriteString("version", AgentVersion.Text);
-                json.WriteString("commit", AgentVersion.Commit);
-                json.WriteString("platform", RuntimeInformation.RuntimeIdentifier);
-                json.WriteString("runtime", RuntimeInformation.FrameworkDescription);
-            });
-            invocation.Out.Write(Encoding.UTF8.GetString(answer.Body.Span));
+                Version = AgentVersion.Text,
+                Commit = AgentVersion.Commit,
+                Platform = RuntimeInformation.RuntimeIdentifier,
+                Runtime = RuntimeInformation.FrameworkDescription,
+            }));
         }
         else
         {

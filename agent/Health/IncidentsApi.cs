@@ -1,3 +1,4 @@
+using Cheops.Agent.Api.Contracts;
 using System.Collections.Immutable;
 using Cheops.Agent.Api;
 using Cheops.Agent.Translation.Text;
@@ -28,20 +29,10 @@ internal sealed class IncidentsApi(string site, IncidentBook book) : IApiSection
             site, 404, "not-found", "There is nothing here", $"{Path} takes GET, and POST at /dismiss and /ID/dismiss"),
     });
 
-    private ApiAnswer List() => ApiAnswer.Json(200, json =>
+    private ApiAnswer List() => ApiAnswer.Json(200, new IncidentsResponse
     {
-        json.WriteString("site", site);
-        json.WriteStartArray("incidents");
-        foreach (var incident in book.All)
-        {
-            json.WriteStartObject();
-            json.WriteString("id", incident.Id);
-            json.WriteString("at", incident.At);
-            json.WriteString("summary", incident.Summary);
-            json.WriteEndObject();
-        }
-
-        json.WriteEndArray();
+        Site = site,
+        Incidents = book.All.Select(static one => new IncidentInfo { Id = one.Id, At = one.At, Summary = one.Summary }),
     });
 
     private ApiAnswer Dismiss(ImmutableArray<Incident> incidents)
@@ -56,11 +47,6 @@ internal sealed class IncidentsApi(string site, IncidentBook book) : IApiSection
             return ApiAnswer.Failure(site, 507, "disk-full", "There is no room to record it", detail);
         }
 
-        return ApiAnswer.Json(200, json =>
-        {
-            json.WriteStartArray("ended");
-            foreach (var incident in incidents) json.WriteStringValue(incident.Id);
-            json.WriteEndArray();
-        });
+        return ApiAnswer.Json(200, new IncidentsEndedResponse { Ended = [.. incidents.Select(static one => one.Id)] });
     }
 }

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using System.Text.Json;
 using Cheops.Agent.Api;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Proto.Http;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
@@ -18,51 +18,43 @@ internal sealed class StatusApi(string site, string version, Func<Vitals> vitals
     public ValueTask<ApiAnswer> AnswerAsync(ApiRequest request) => new(request switch
     {
         { Path: not Path } => ApiAnswer.Failure(site, 404, "not-found", "There is nothing here", $"{Path} has nothing below it"),
-        { Method: HttpMethod.Get or HttpMethod.Head } => ApiAnswer.Json(200, json => Write(json, vitals())),
+        { Method: HttpMethod.Get or HttpMethod.Head } => ApiAnswer.Json(200, Describe(vitals())),
         _ => ApiAnswer.Failure(
             site, 405, "method-not-allowed", "The status is only read", $"{Path} takes GET and HEAD",
             new FieldLines().Add("Allow"u8, "GET, HEAD")),
     });
 
-    private void Write(Utf8JsonWriter json, Vitals now)
+    private StatusResponse Describe(Vitals now)
     {
         var alerts = AlertRules.Holding(now);
-        json.WriteString("site", site);
-        json.WriteString("time", now.At);
-        json.WriteString("version", version);
-        json.WriteBoolean("ok", alerts.Count == 0);
-        json.WriteString("summary", alerts.Count == 0 ? AllIsWell(now) : NeedsAttention(alerts));
-        json.WriteStartArray("waiting");
-        foreach (var member in now.Replication.Members.Where(static member => member.Pending.Count > 0))
+        return new()
         {
-            json.WriteStartObject();
-            json.WriteString("site", member.Site);
-            json.WriteNumber("operations", member.Pending.Count);
-            json.WriteNumber("oldestSeconds", member.Pending.AgeSeconds(now.At));
-            json.WriteString("command", "cheops operations");
-            json.WriteEndObject();
-        }
-
-        json.WriteEndArray();
-        json.WriteStartArray("alerts");
-        foreach (var alert in alerts) Write(json, alert);
-        json.WriteEndArray();
+            Site = site,
+            Time = now.At,
+            Version = version,
+            Ok = alerts.Count == 0,
+            Summary = alerts.Count == 0 ? AllIsWell(now) : NeedsAttention(alerts),
+            Waiting = now.Replication.Members.Where(static member => member.Pending.Count > 0).Select(member => new WaitingInfo
+            {
+                Site = member.Site,
+                Operations = member.Pending.Count,
+                OldestSeconds = member.Pending.AgeSeconds(now.At),
+                Command = "cheops operations",
+            }),
+            Alerts = alerts.Select(InfoOf),
+        };
     }
 
-    private static void Write(Utf8JsonWriter json, Alert alert)
+    private static AlertInfo InfoOf(Alert alert) => new()
     {
-        json.WriteStartObject();
-        json.WriteString("name", alert.Rule.Name);
-        json.WriteString("severity", alert.Rule.Severity);
-        json.WriteString("topic", alert.Rule.Topic);
-        if (alert.Reading.Site is { Length: > 0 } peer) json.WriteString("peer", peer);
-        json.WriteString("summary", alert.Text.Summary);
-        json.WriteString("advice", alert.Text.Advice);
-        json.WriteStartArray("commands");
-        foreach (var command in alert.Text.Commands) json.WriteStringValue(command);
-        json.WriteEndArray();
-        json.WriteEndObject();
-    }
+        Name = alert.Rule.Name,
+        Severity = alert.Rule.Severity,
+        Topic = alert.Rule.Topic,
+        Peer = Omitted.IfEmpty(alert.Reading.Site),
+        Summary = alert.Text.Summary,
+        Advice = alert.Text.Advice,
+        Commands = [.. alert.Text.Commands],
+    };
 
     private string AllIsWell(Vitals now)
     {

@@ -1,3 +1,4 @@
+using Cheops.Agent.Api.Contracts;
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text;
@@ -82,16 +83,19 @@ internal sealed class MembersApi(string site, Members members, LongCommands comm
             return Failure(422, "bad-query", "The time is none", "seconds is a number from 1 to 2678400 (31 days)");
         if (Addresses(query, out var addresses) is { } wrong) return wrong;
         var line = await members.InviteAsync(name, TimeSpan.FromSeconds(seconds), addresses, query.GetValueOrDefault("again", "") is "1" or "true");
-        return ApiAnswer.Json(200, json =>
+        var isInviter = line.Inviter == site;
+        return ApiAnswer.Json(200, new InviteResponse
         {
-            json.WriteString("site", name);
-            json.WriteString("line", line.Text());
-            json.WriteString("takers", line.Inviter == site ? "" : string.Join(", ", line.All.Select(one => one.Inviter)));
-            json.WriteString("until", time.GetUtcNow().AddSeconds(seconds));
-            if (hasOwnServer && line.Inviter == site)
-                json.WriteString("note", $"the server of CHEOPS_NATS_URL needs no change: the agent runs another one for invited sites. Let TCP through to it, at {string.Join(", ", line.Addresses)}");
-            WriteAll(json, "addresses", line.Addresses);
-            if (members.NotHonouredBy.ToArray() is { Length: > 0 } dissenting) WriteAll(json, "notHonouredBy", dissenting);
+            Site = name,
+            Line = line.Text(),
+            Takers = isInviter ? "" : string.Join(", ", line.All.Select(one => one.Inviter)),
+            Until = time.GetUtcNow().AddSeconds(seconds),
+            Note = hasOwnServer && isInviter
+                ? "the server of CHEOPS_NATS_URL needs no change: the agent runs another one for invited sites. "
+                    + $"Let TCP through to it, at {string.Join(", ", line.Addresses)}"
+                : null,
+            Addresses = [.. line.Addresses],
+            NotHonouredBy = Omitted.IfEmpty([.. members.NotHonouredBy]),
         });
     }
 
@@ -103,34 +107,27 @@ internal sealed class MembersApi(string site, Members members, LongCommands comm
             : null;
     }
 
-    private static void WriteAll(System.Text.Json.Utf8JsonWriter json, string name, IEnumerable<string> values)
-    {
-        json.WriteStartArray(name);
-        foreach (var value in values) json.WriteStringValue(value);
-        json.WriteEndArray();
-    }
-
     private ApiAnswer List()
     {
         var now = time.GetUtcNow().ToUnixTimeMilliseconds();
-        return ApiAnswer.Json(200, json =>
+        var invitations = (members.State?.Invitations ?? []).Select(one => new InvitationInfo
         {
-            json.WriteStartArray("invitations");
-            foreach (var one in members.State?.Invitations ?? [])
-            {
-                json.WriteStartObject();
-                json.WriteString("site", one.Site);
-                json.WriteString("state", one.IsForKnown ? "for the known site" : one.UsedBy.Length > 0 ? "used" : one.IsWithdrawn ? "withdrawn" : one.IsOpen(now) ? "open" : "expired");
-                json.WriteString("until", DateTimeOffset.FromUnixTimeMilliseconds(one.Until));
-                json.WriteEndObject();
-            }
-
-            json.WriteEndArray();
+            Site = one.Site,
+            State = StateOf(one, now),
+            Until = DateTimeOffset.FromUnixTimeMilliseconds(one.Until),
         });
+        return ApiAnswer.Json(200, new InvitationsResponse { Invitations = invitations });
     }
 
+    private static string StateOf(Invitation invitation, long nowUnixMs) =>
+        invitation.IsForKnown ? "for the known site"
+        : invitation.UsedBy.Length > 0 ? "used"
+        : invitation.IsWithdrawn ? "withdrawn"
+        : invitation.IsOpen(nowUnixMs) ? "open"
+        : "expired";
+
     private ApiAnswer Withdraw(string name) => members.Withdraw(name)
-        ? ApiAnswer.Json(200, json => json.WriteString("site", name))
+        ? ApiAnswer.Json(200, new WithdrawResponse { Site = name })
         : Failure(422, "not-done", "It is not done", $"{site} has no open invitation for '{Shown.Of(name)}'; cheops invites lists them. One that another site took over is withdrawn there");
 
     private async Task<ApiAnswer> JoinAsync(ApiRequest request, CommandProgress? progress)
@@ -138,35 +135,27 @@ internal sealed class MembersApi(string site, Members members, LongCommands comm
         if (JoinLine.TryRead(Encoding.UTF8.GetString(request.Body.Span), out var line) is { } mistake) return Failure(422, "not-done", "It is not done", mistake);
         if (Addresses(request.Query, out var addresses) is { } wrong) return wrong;
         var isNew = await members.JoinAsync(line!, addresses, CancellationToken.None, progress);
-        return ApiAnswer.Json(200, json =>
+        string[] others = [.. (members.State?.Others ?? []).Select(other => other.Site).Order(StringComparer.Ordinal)];
+        return ApiAnswer.Json(200, new JoinResponse
         {
-            json.WriteString("site", site);
-            json.WriteBoolean("new", isNew);
-            json.WriteString("inviter", line!.Inviter);
-            string[] others = [.. (members.State?.Others ?? []).Select(other => other.Site).Order(StringComparer.Ordinal)];
-            WriteAll(json, "sites", others);
-            if (Array.FindAll(others, other => members.BarOf(other) is not null) is [_, ..] barred) WriteAll(json, "barred", barred);
+            Site = site,
+            New = isNew,
+            Inviter = line!.Inviter,
+            Sites = others,
+            Barred = Omitted.IfEmpty(Array.FindAll(others, other => members.BarOf(other) is not null)),
         });
     }
 
     private async Task<ApiAnswer> LeaveAsync(bool force)
     {
         var away = await members.LeaveAsync(force);
-        return ApiAnswer.Json(200, json =>
-        {
-            json.WriteString("site", site);
-            WriteAll(json, "away", away);
-        });
+        return ApiAnswer.Json(200, new LeaveResponse { Site = site, Away = [.. away] });
     }
 
     private async Task<ApiAnswer> RenewAsync(bool key)
     {
         var missing = key ? await members.RenewKeyAsync() : await members.RenewAsync();
-        return ApiAnswer.Json(200, json =>
-        {
-            json.WriteString("site", site);
-            WriteAll(json, "missing", missing);
-        });
+        return ApiAnswer.Json(200, new RenewResponse { Site = site, Missing = [.. missing] });
     }
 
     private ApiAnswer Failure(int status, string kind, string title, string detail) => ApiAnswer.Failure(site, status, kind, title, detail);

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using System.Text.Json;
 using Cheops.Agent.Api;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Text;
@@ -58,19 +58,19 @@ internal sealed class PingApi(IAgentStatus agent, LinkMeter meter, Func<string, 
         var notDirect = figures.Failure is null && site is { Through.Length: > 0, IsOccasional: false } && dialing is not null
             ? await dialing.WhyNotAsync(agent.Site, name, "there is no direct link")
             : null;
-        return ApiAnswer.Json(200, json =>
+        return ApiAnswer.Json(200, new PingResponse
         {
-            json.WriteString("site", name);
-            json.WriteBoolean("ok", figures.Failure is null);
-            json.WriteString("way", WayTo(site, dialing));
-            if (site.Through.Length > 0) json.WriteString("through", site.Through);
-            if (figures.RoundTrip is { } roundTrip) json.WriteNumber("roundTripMs", Math.Round(roundTrip.TotalMilliseconds, 3));
-            Write(json, "sending", figures.Sending);
-            Write(json, "receiving", figures.Receiving);
-            json.WriteNumber("bytes", figures.Bytes);
-            if (figures.Note is { } note) json.WriteString("note", note);
-            Write(json, "failed", figures.Failure);
-            Write(json, "notDirect", notDirect);
+            Site = name,
+            Ok = figures.Failure is null,
+            Way = WayTo(site, dialing),
+            Through = Omitted.IfEmpty(site.Through),
+            RoundTripMs = figures.RoundTrip is { } roundTrip ? Math.Round(roundTrip.TotalMilliseconds, 3) : null,
+            Sending = InfoOf(figures.Sending),
+            Receiving = InfoOf(figures.Receiving),
+            Bytes = figures.Bytes,
+            Note = figures.Note,
+            Failed = InfoOf(figures.Failure),
+            NotDirect = InfoOf(notDirect),
         });
     }
 
@@ -82,21 +82,9 @@ internal sealed class PingApi(IAgentStatus agent, LinkMeter meter, Func<string, 
         : site.IsOccasional ? "through another site"
         : $"direct: {dialing.Describe(site.Name)}";
 
-    private static void Write(Utf8JsonWriter json, string name, LinkRate? rate)
-    {
-        if (rate is null) return;
-        json.WriteStartObject(name);
-        json.WriteNumber("bitsPerSecond", rate.BitsPerSecond);
-        json.WriteBoolean("atLeast", rate.IsLeast);
-        json.WriteEndObject();
-    }
+    private static RateInfo? InfoOf(LinkRate? rate) =>
+        rate is null ? null : new() { BitsPerSecond = rate.BitsPerSecond, AtLeast = rate.IsLeast };
 
-    private static void Write(Utf8JsonWriter json, string name, PingFailure? failure)
-    {
-        if (failure is null) return;
-        json.WriteStartObject(name);
-        json.WriteString("step", Steps[(int)failure.Step]);
-        json.WriteString("detail", failure.Detail);
-        json.WriteEndObject();
-    }
+    private static PingFailureInfo? InfoOf(PingFailure? failure) =>
+        failure is null ? null : new() { Step = Steps[(int)failure.Step], Detail = failure.Detail };
 }

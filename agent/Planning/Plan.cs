@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Text.Json;
 using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Planning;
@@ -14,22 +13,11 @@ public abstract record Plan
     {
     }
 
-    /// <summary>Writes the plan as JSON: <c>{"site": …}</c>, <c>{"first": […]}</c>, <c>{"all": […], "operator": …}</c> or <c>{"spread": […]}</c>.</summary>
-    public abstract void WriteTo(Utf8JsonWriter json);
-
     /// <summary>The plan in one line of ASCII, for logs and the <c>Cheops-Plan</c> header.</summary>
     public abstract override string ToString();
 
     private protected static string Join(ImmutableArray<Plan> plans, string joiner) =>
         string.Join(joiner, plans.Select(plan => plan is SitePlan ? plan.ToString() : $"({plan})"));
-
-    private protected static void WriteArray(Utf8JsonWriter json, string name, ImmutableArray<Plan> plans)
-    {
-        json.WriteStartArray(name);
-        foreach (var plan in plans)
-            plan.WriteTo(json);
-        json.WriteEndArray();
-    }
 
     private protected static int HashOf(int seed, ImmutableArray<Plan> plans)
     {
@@ -47,15 +35,6 @@ public abstract record Plan
 public sealed record SitePlan(string Site, bool IsLocal) : Plan
 {
     /// <inheritdoc/>
-    public override void WriteTo(Utf8JsonWriter json)
-    {
-        json.WriteStartObject();
-        json.WriteString("site", Site);
-        json.WriteBoolean("local", IsLocal);
-        json.WriteEndObject();
-    }
-
-    /// <inheritdoc/>
     public override string ToString() => Site;
 }
 
@@ -63,14 +42,6 @@ public sealed record SitePlan(string Site, bool IsLocal) : Plan
 /// <param name="Alternatives">Two or more, none twice, none itself a <see cref="FirstPlan"/>.</param>
 public sealed record FirstPlan(ImmutableArray<Plan> Alternatives) : Plan
 {
-    /// <inheritdoc/>
-    public override void WriteTo(Utf8JsonWriter json)
-    {
-        json.WriteStartObject();
-        WriteArray(json, "first", Alternatives);
-        json.WriteEndObject();
-    }
-
     /// <inheritdoc/>
     public override string ToString() => Join(Alternatives, "; ");
 
@@ -91,17 +62,6 @@ public sealed record AllPlan(ReplicationOperator Operator, ImmutableArray<Plan> 
     public Location? Layout { get; init; }
 
     /// <inheritdoc/>
-    public override void WriteTo(Utf8JsonWriter json)
-    {
-        json.WriteStartObject();
-        WriteArray(json, "all", Replicas);
-        json.WriteString("operator", ScopePrinter.PrintOperator(Operator));
-        if (Replicant is not null)
-            json.WriteString("replicant", Replicant.MetaId);
-        json.WriteEndObject();
-    }
-
-    /// <inheritdoc/>
     public override string ToString() => Join(Replicas, $" {ScopePrinter.PrintOperator(Operator)} ");
 
     /// <inheritdoc/>
@@ -116,14 +76,6 @@ public sealed record AllPlan(ReplicationOperator Operator, ImmutableArray<Plan> 
 /// <param name="Parts">Two or more, none twice, none itself a <see cref="SpreadPlan"/>.</param>
 public sealed record SpreadPlan(ImmutableArray<Plan> Parts) : Plan
 {
-    /// <inheritdoc/>
-    public override void WriteTo(Utf8JsonWriter json)
-    {
-        json.WriteStartObject();
-        WriteArray(json, "spread", Parts);
-        json.WriteEndObject();
-    }
-
     /// <inheritdoc/>
     public override string ToString() => Join(Parts, " % ");
 

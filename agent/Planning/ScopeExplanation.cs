@@ -1,12 +1,10 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text;
-using System.Text.Encodings.Web;
-using System.Text.Json;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Settings;
-using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Proto.Scopes;
 
@@ -18,13 +16,6 @@ namespace Cheops.Agent.Planning;
 /// <param name="Json">The same for programs: one JSON object.</param>
 public sealed record ScopeExplanation(bool IsPlanned, string Text, string Json)
 {
-    private static readonly JsonWriterOptions JsonOptions = new()
-    {
-        Indented = true,
-        MaxDepth = Bounds.ScopeLengthMax,
-        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
-    };
-
     /// <summary>Explains a scope.</summary>
     /// <param name="text">The scope as the user wrote it.</param>
     /// <param name="service">The service a client would address.</param>
@@ -55,20 +46,20 @@ public sealed record ScopeExplanation(bool IsPlanned, string Text, string Json)
         return new ScopeExplanation(
             result.IsPlanned,
             TextOf(scope, service, planner.Site, result, obstacle, measured, speeds, notes),
-            JsonOf(scope, service, planner.Site, result, obstacle, measured, speeds, notes));
+            JsonOf(ResponseOf(scope, service, planner.Site, result, obstacle, measured, speeds, notes)));
     }
 
-    private readonly record struct Measurement(string From, string To, TimeSpan RoundTrip, TimeSpan? Age, SiteState State);
+    private sealed record Measurement(string From, string To, TimeSpan RoundTrip, TimeSpan? Age, SiteState State);
 
     private static ScopeExplanation Mistaken(string text, ScopeError error)
     {
-        var json = WriteObject(writer =>
+        var json = JsonOf(new ScopeMistakeResponse
         {
-            writer.WriteString("error", error.Message);
-            writer.WriteString("kind", error.Kind.ToString());
-            writer.WriteNumber("column", error.ColumnFromOne);
-            writer.WriteString("found", error.Found);
-            writer.WriteString("expected", error.Expected);
+            Error = error.Message,
+            Kind = error.Kind.ToString(),
+            Column = error.ColumnFromOne,
+            Found = error.Found,
+            Expected = error.Expected,
         });
         return new ScopeExplanation(false, $"{error.Message}\n  {error.Caret(text).Replace("\n", "\n  ", StringComparison.Ordinal)}\n", json);
     }
@@ -113,62 +104,34 @@ public sealed record ScopeExplanation(bool IsPlanned, string Text, string Json)
         return text.ToString();
     }
 
-    private static string JsonOf(
+    private static ExplainResponse ResponseOf(
         Scope scope, string service, string here, PlanResult result, string? obstacle, List<Measurement> measured, List<SiteSpeed> speeds,
-        ImmutableArray<string> notes) => WriteObject(writer =>
+        ImmutableArray<string> notes) => new()
+        {
+            Scope = scope.ToString(),
+            Service = service,
+            Site = here,
+            Tree = scope.Bindings.ToDictionary(binding => binding.Service.Length == 0 ? service : binding.Service, TreeInfos.Of),
+            Plan = result.IsPlanned ? TreeInfos.Of(result.Plan) : null,
+            Refusal = result.IsPlanned
+                ? null
+                : new() { Kind = result.Refusal.Kind.ToString(), Status = result.Refusal.Status, Detail = result.Refusal.Detail },
+            Obstacle = obstacle,
+            Latencies = measured.ConvertAll(InfoOf),
+            Speeds = speeds.Count == 0 ? null : speeds.Select(SpeedText.InfoOf),
+            Notes = [.. notes],
+        };
+
+    private static LatencyInfo InfoOf(Measurement measured) => new()
     {
-        writer.WriteString("scope", scope.ToString());
-        writer.WriteString("service", service);
-        writer.WriteString("site", here);
-        writer.WriteStartObject("tree");
-        foreach (var binding in scope.Bindings)
-        {
-            writer.WritePropertyName(binding.Service.Length == 0 ? service : binding.Service);
-            TreeJson.Write(writer, binding.Location, binding.Mode);
-        }
+        From = measured.From,
+        To = measured.To,
+        RoundTripMs = measured.RoundTrip.TotalMilliseconds,
+        AgeSeconds = measured.Age is { } age ? Math.Round(age.TotalSeconds, 3) : null,
+        State = measured.State.ToString().ToLowerInvariant(),
+    };
 
-        writer.WriteEndObject();
-        writer.WritePropertyName("plan");
-        if (result.IsPlanned)
-            result.Plan.WriteTo(writer);
-        else
-            writer.WriteNullValue();
-        if (!result.IsPlanned)
-        {
-            writer.WriteStartObject("refusal");
-            writer.WriteString("kind", result.Refusal.Kind.ToString());
-            writer.WriteNumber("status", result.Refusal.Status);
-            writer.WriteString("detail", result.Refusal.Detail);
-            writer.WriteEndObject();
-        }
-
-        if (obstacle is not null)
-            writer.WriteString("obstacle", obstacle);
-        WriteMeasurements(writer, measured);
-        SpeedText.Write(writer, speeds);
-        writer.WriteStartArray("notes");
-        foreach (var note in notes)
-            writer.WriteStringValue(note);
-        writer.WriteEndArray();
-    });
-
-    private static void WriteMeasurements(Utf8JsonWriter writer, List<Measurement> measured)
-    {
-        writer.WriteStartArray("latencies");
-        foreach (var (from, to, roundTrip, age, state) in measured)
-        {
-            writer.WriteStartObject();
-            writer.WriteString("from", from);
-            writer.WriteString("to", to);
-            writer.WriteNumber("roundTripMs", roundTrip.TotalMilliseconds);
-            if (age is { } known)
-                writer.WriteNumber("ageSeconds", Math.Round(known.TotalSeconds, 3));
-            writer.WriteString("state", state.ToString().ToLowerInvariant());
-            writer.WriteEndObject();
-        }
-
-        writer.WriteEndArray();
-    }
+    private static string JsonOf(ApiBody body) => ApiJson.Print(body).TrimEnd('\n');
 
     // Round-trip times from here to every site of the plan, and those that decided an around() elsewhere.
     private static List<Measurement> MeasurementsOf(
@@ -215,17 +178,4 @@ public sealed record ScopeExplanation(bool IsPlanned, string Text, string Json)
     }
 
     private static TimeSpan Round(TimeSpan roundTrip) => TimeSpan.FromTicks(roundTrip.Ticks / 100 * 100);
-
-    private static string WriteObject(Action<Utf8JsonWriter> write)
-    {
-        using var buffer = new MemoryStream();
-        using (var writer = new Utf8JsonWriter(buffer, JsonOptions))
-        {
-            writer.WriteStartObject();
-            write(writer);
-            writer.WriteEndObject();
-        }
-
-        return Encoding.UTF8.GetString(buffer.GetBuffer().AsSpan(0, (int)buffer.Length));
-    }
 }

@@ -1,5 +1,5 @@
 using System.Text;
-using System.Text.Json;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Planning;
@@ -21,26 +21,17 @@ internal static class SpeedText
         }
     }
 
-    public static void Write(Utf8JsonWriter json, List<SiteSpeed> speeds)
+    public static SpeedInfo InfoOf(SiteSpeed speed) => new()
     {
-        if (speeds.Count == 0) return;
-        json.WriteStartArray("speeds");
-        foreach (var speed in speeds)
-        {
-            json.WriteStartObject();
-            json.WriteString("site", speed.Site);
-            json.WriteBoolean("available", !speed.IsAway);
-            if (!speed.IsAway) json.WriteNumber("countedMs", Math.Round(speed.CountedMs, 3));
-            json.WriteNumber("requests", speed.Count);
-            json.WriteNumber("failures", speed.Failures);
-            if (speed.Count > speed.Failures) json.WriteNumber("medianMs", Math.Round(speed.MedianMs, 3));
-            if (speed.StalledMs > 0) json.WriteNumber("stalledMs", Math.Round(speed.StalledMs, 3));
-            if (speed.Count > 0) json.WriteNumber("ageSeconds", Math.Round(speed.AgeMs / 1000, 3));
-            json.WriteEndObject();
-        }
-
-        json.WriteEndArray();
-    }
+        Site = speed.Site,
+        Available = !speed.IsAway,
+        CountedMs = speed.IsAway ? null : Math.Round(speed.CountedMs, 3),
+        Requests = speed.Count,
+        Failures = speed.Failures,
+        MedianMs = speed.Count > speed.Failures ? Math.Round(speed.MedianMs, 3) : null,
+        StalledMs = speed.StalledMs > 0 ? Math.Round(speed.StalledMs, 3) : null,
+        AgeSeconds = speed.Count > 0 ? Math.Round(speed.AgeMs / 1000, 3) : null,
+    };
 
     private static string Print(double ms) => ScopePrinter.PrintDuration(TimeSpan.FromTicks((long)Math.Round(ms * 10) * 1000));
 }

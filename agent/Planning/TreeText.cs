@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Text;
-using System.Text.Json;
 using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Planning;
@@ -75,50 +74,4 @@ internal static class TreeText
         ReplicationOperator.Divided => "divide between",
         _ => "replicate, mergeable",
     };
-}
-
-/// <summary>Writes locations as JSON, in the shape of <see cref="Plan.WriteTo"/>.</summary>
-internal static class TreeJson
-{
-    public static void Write(Utf8JsonWriter json, Location location, ScopeMode mode = ScopeMode.Plain)
-    {
-        json.WriteStartObject();
-        if (mode != ScopeMode.Plain) json.WriteString("mode", ScopePrinter.PrintMode(mode));
-        switch (location)
-        {
-            case AroundLocation around:
-                json.WriteString("around", around.Center.Name);
-                json.WriteNumber("withinMs", around.Within.TotalMilliseconds);
-                break;
-            case SiteLocation site:
-                json.WriteString("site", site.Name);
-                break;
-            case FastestLocation:
-                WriteParts(json, "fastest", location);
-                break;
-            case EachLocation:
-                WriteParts(json, "each", location);
-                break;
-            case FirstLocation:
-                WriteParts(json, "first", location);
-                break;
-            case AllLocation all:
-                WriteParts(json, "all", location);
-                json.WriteString("operator", ScopePrinter.PrintOperator(all.Operator));
-                break;
-            case SpreadLocation:
-                WriteParts(json, "spread", location);
-                break;
-        }
-
-        json.WriteEndObject();
-    }
-
-    private static void WriteParts(Utf8JsonWriter json, string name, Location location)
-    {
-        json.WriteStartArray(name);
-        foreach (var part in TreeText.PartsOf(location))
-            Write(json, part);
-        json.WriteEndArray();
-    }
 }

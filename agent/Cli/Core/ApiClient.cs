@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
-using System.Text.Json;
 using Cheops.Agent.Settings;
 using Cheops.Agent.Support;
 using Cheops.Agent.Transport;
@@ -10,31 +9,12 @@ using Cheops.Proto.Http;
 
 namespace Cheops.Agent.Cli.Core;
 
-/// <summary>An answer of an agent's API.</summary>
-internal sealed record ApiReply(int Status, string Body)
-{
-    /// <summary>Why the request has failed, as the agent says it.</summary>
-    public string Reason()
-    {
-        try
-        {
-            using var document = JsonDocument.Parse(Body);
-            foreach (var name in new[] { "reason", "detail", "error" })
-            {
-                if (document.RootElement.TryGetProperty(name, out var text)) return Printable.Line(text.ToString());
-            }
-        }
-        catch (JsonException)
-        {
-            // Told by the status alone.
-        }
-
-        return $"the agent answered {Status}";
-    }
-}
-
 /// <summary>The agent was not reached, or what answered is none.</summary>
-internal sealed class ApiUnreachableException(string message, Exception? inner = null) : IOException(message, inner);
+internal sealed class ApiUnreachableException(string message, Exception? inner = null) : IOException(message, inner)
+{
+    /// <summary>Whether a whole response has come, with a malformed body. Waiting does not mend that.</summary>
+    public bool IsMalformed { get; init; }
+}
 
 /// <summary>Asks an agent's API: one request on a connection of its own.</summary>
 internal sealed class ApiClient(HostPort address, TimeProvider time)

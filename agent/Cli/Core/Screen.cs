@@ -1,4 +1,4 @@
-using System.Text.Json;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Translation.Text;
 
 namespace Cheops.Agent.Cli.Core;
@@ -20,21 +20,20 @@ internal sealed class Screen(Invocation invocation)
     public static bool IsUsedBy(Invocation invocation) => invocation.Context.OutTerminal is not null && !invocation.WantsJson;
 
     /// <summary>Prints a response of the API as JSON, for a person, or as text for scripts.</summary>
-    /// <param name="invocation">The command.</param>
-    /// <param name="body">The response.</param>
     /// <param name="plain">Gives the text for scripts; null where that is the screen without styles.</param>
     /// <param name="draw">Fills the screen; null where a person gets the text for scripts.</param>
-    public static void Print(Invocation invocation, string body, Func<JsonElement, string>? plain, Action<Screen, JsonElement>? draw)
+    public static void Print<T>(Invocation invocation, ApiReply reply, Func<T, string>? plain, Action<Screen, T>? draw)
+        where T : ApiBody
     {
-        if (invocation.WantsJson) invocation.Out.Write(body);
-        else if (plain is not null && (draw is null || !IsUsedBy(invocation))) invocation.Out.Write(ApiJson.Format(body, plain));
-        else if (invocation.Context.OutTerminal is { } terminal) terminal.Write(ApiJson.Format(body, Draw));
-        else invocation.Out.Write(ApiJson.Format(body, Draw).ToString());
+        if (invocation.WantsJson) invocation.Out.Write(reply.Body);
+        else if (plain is not null && (draw is null || !IsUsedBy(invocation))) invocation.Out.Write(plain(reply.Read<T>()));
+        else if (invocation.Context.OutTerminal is { } terminal) terminal.Write(Draw());
+        else invocation.Out.Write(Draw().ToString());
 
-        StyledText Draw(JsonElement root)
+        StyledText Draw()
         {
             var screen = new Screen(invocation);
-            draw!(screen, root);
+            draw!(screen, reply.Read<T>());
             return screen.Text;
         }
     }
@@ -55,10 +54,10 @@ internal sealed class Screen(Invocation invocation)
     /// <summary>A replicant's path with its last segment as <see cref="Id"/> gives it.</summary>
     public string Path(string path) => path[..(path.LastIndexOf('/') + 1)] + Id(path[(path.LastIndexOf('/') + 1)..]);
 
-    /// <summary>How long ago a member's time is; negative for the future.</summary>
-    public TimeSpan Since(JsonElement of, string name) => _now - of.GetProperty(name).GetDateTimeOffset();
+    /// <summary>How long ago a time is; negative for the future.</summary>
+    public TimeSpan Since(DateTimeOffset at) => _now - at;
 
-    public string AgeOf(JsonElement of, string name) => Age.Of(Since(of, name));
+    public string AgeOf(DateTimeOffset at) => Age.Of(Since(at));
 
     /// <summary>The first <paramref name="narrow"/> of a row's cells or headings; all of them when <see cref="IsWide"/>.</summary>
     public T[] Columns<T>(int narrow, params T[] all)
@@ -81,9 +80,9 @@ internal sealed class Screen(Invocation invocation)
     }
 
     /// <summary>Says so if the agent has cut a list.</summary>
-    public void AddIfCut(JsonElement list, string what)
+    public void AddIfCut(bool isCut, string what)
     {
-        if (list.GetProperty("more").GetBoolean()) Text.Line($"There are more {what} than these: --limit N shows more.", Style.Warning);
+        if (isCut) Text.Line($"There are more {what} than these: --limit N shows more.", Style.Warning);
     }
 
     /// <summary>Adds a sentence, and below it a command on a line of its own.</summary>

@@ -1,5 +1,5 @@
-using System.Text.Json;
 using Cheops.Agent.Api;
+using Cheops.Agent.Api.Contracts;
 
 namespace Cheops.Agent.Cli.Core;
 
@@ -14,7 +14,7 @@ internal sealed class SiteStates
     public static async Task<SiteStates> AskAsync(ApiClient client)
     {
         var reply = await client.GetAsync(AgentApi.SitesPath);
-        return reply.Status == 200 ? ApiJson.Format(reply.Body, Read) : throw new ApiUnreachableException(reply.Reason());
+        return reply.Status == 200 ? Of(reply.Read<SitesResponse>()) : throw new ApiUnreachableException(reply.Reason());
     }
 
     /// <summary>The state of a site that is unreachable, such as <c>down</c>; empty for one that is reachable.</summary>
@@ -22,14 +22,13 @@ internal sealed class SiteStates
 
     public bool IsUnresponsive(string site, string service) => _trouble.ContainsKey($"{site} {service}");
 
-    private static SiteStates Read(JsonElement root)
+    private static SiteStates Of(SitesResponse response)
     {
         var states = new SiteStates();
-        foreach (var site in root.GetProperty("sites").EnumerateArray())
+        foreach (var site in response.Sites)
         {
-            var (name, state) = (ApiJson.Text(site, "name"), ApiJson.Text(site, "state"));
-            states._trouble[name] = IsReachable(state) ? "" : state;
-            foreach (var service in ApiJson.Members(site, "notAnswering")) states._trouble[$"{name} {service.Name}"] = "";
+            states._trouble[site.Name] = IsReachable(site.State) ? "" : ApiText.Text(site.State);
+            foreach (var (service, _) in site.NotAnswering ?? []) states._trouble[$"{site.Name} {service}"] = "";
         }
 
         return states;

@@ -1,5 +1,5 @@
-using System.Text.Json;
 using Cheops.Agent.Api;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Progress;
 using Cheops.Proto;
@@ -59,7 +59,7 @@ internal sealed class LongRequest(LongCommand command, string target, int timeMa
                 await command.PauseAsync(pauseMs);
                 pauseMs = Math.Min(2 * pauseMs, Bounds.CommandRepeatPauseMaxMs);
             }
-            catch (ApiUnreachableException) when (hasResponded && IsAwaited(ref awaySince))
+            catch (ApiUnreachableException e) when (!e.IsMalformed && hasResponded && IsAwaited(ref awaySince))
             {
                 command.Show(new(Phase.Waiting) { Reason = "the agent does not respond" });
                 command.Afterwards = $"Operations that are recorded go on when the agent is back. {Repeat}";
@@ -91,7 +91,7 @@ internal sealed class LongRequest(LongCommand command, string target, int timeMa
             if (!IsAgentOlder) command.Show(new(Phase.Working));
             var query = $"{(target.Contains('?', StringComparison.Ordinal) ? "&" : "?")}async=1{(command.Waits ? "&unlimited=1" : "")}";
             reply = await command.ReplyAsync(command.Client.PostAsync(target + query, timeMaxMs, Body));
-            if (reply.Status == 202) _progress = ApiJson.Format(reply.Body, static root => StringOf(root, "progress"));
+            if (reply.Status == 202) _progress = reply.Read<CommandAcceptedResponse>().Progress;
             IsAgentOlder = _progress.Length == 0;
             _isFinal = IsAgentOlder && !OlderAgents.IsUnfinished(reply);
             return IsAgentOlder ? reply : null;
@@ -106,32 +106,33 @@ internal sealed class LongRequest(LongCommand command, string target, int timeMa
             return reply;
         }
 
-        using var document = JsonDocument.Parse(reply.Body);
-        var root = document.RootElement;
-        if (root.TryGetProperty("status", out var status))
+        var progress = reply.Read<ProgressResponse>();
+        if (progress is { Status: { } status, Final: { } isFinal })
         {
-            (_progress, _isFinal) = ("", root.GetProperty("final").GetBoolean());
-            return new(status.GetInt32(), StringOf(root, "response"));
+            (_progress, _isFinal) = ("", isFinal);
+            return new((int)status, progress.Response ?? "");
         }
 
         command.Afterwards = Afterwards;
-        command.Show(new(StringOf(root, "phase"))
-        {
-            Sites = ApiJson.Texts(root, "sites"),
-            Reason = StringOf(root, "reason"),
-            ItemsDone = NumberOf(root, "itemsDone"),
-            ItemsTotal = NumberOf(root, "itemsTotal"),
-            BytesDone = NumberOf(root, "bytesDone"),
-            BytesTotal = NumberOf(root, "bytesTotal"),
-        });
+        command.Show(ViewOf(progress));
         return null;
     }
 
-    private static string ReasonIn(ApiReply reply) => reply.Status >= 400
-        ? reply.Reason()
-        : ApiJson.Format(reply.Body, static root => ApiJson.Texts(root, "problems") is [var first, ..] ? first : StringOf(root, "problem"));
+    private static ProgressView ViewOf(ProgressResponse progress) => new(progress.Phase ?? throw ApiReply.Malformed())
+    {
+        Sites = progress.Sites ?? [],
+        Reason = progress.Reason ?? "",
+        ItemsDone = progress.ItemsDone ?? 0,
+        ItemsTotal = progress.ItemsTotal ?? 0,
+        BytesDone = progress.BytesDone ?? 0,
+        BytesTotal = progress.BytesTotal ?? 0,
+    };
 
-    private static string StringOf(JsonElement of, string name) => of.TryGetProperty(name, out var value) ? value.GetString() ?? "" : "";
-
-    private static long NumberOf(JsonElement of, string name) => of.TryGetProperty(name, out var value) ? value.GetInt64() : 0;
+    // Of the long commands, only a change of sites responds with 202.
+    private static string ReasonIn(ApiReply reply)
+    {
+        if (reply.Status != 202) return reply.Status >= 400 ? reply.Reason() : "";
+        var change = reply.Read<SiteChangeResponse>();
+        return change.Problems is [var first, ..] ? first : change.Problem ?? "";
+    }
 }

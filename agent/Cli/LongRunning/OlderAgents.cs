@@ -1,7 +1,8 @@
-using System.Text.Json;
 using Cheops.Agent.Api;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Cli.Core;
 using Cheops.Proto;
+using static Cheops.Agent.Cli.Core.ApiText;
 
 namespace Cheops.Agent.Cli.LongRunning;
 
@@ -19,8 +20,7 @@ internal static class OlderAgents
     public static bool IsUnfinished(ApiReply reply)
     {
         if (reply.Status != 202) return reply.Status == 504 || (reply.Status is 409 or 503 && IsTransient(reply.Reason()));
-        using var document = JsonDocument.Parse(reply.Body);
-        return Array.TrueForAll(ApiJson.Texts(document.RootElement, "problems"), IsTransient);
+        return Array.TrueForAll(reply.Read<SiteChangeResponse>().Problems ?? [], IsTransient);
     }
 
     /// <summary>
@@ -30,32 +30,31 @@ internal static class OlderAgents
     /// <exception cref="IOException">One of them has failed, or is in doubt.</exception>
     public static async Task AwaitOperationsAsync(LongCommand command, ApiReply unfinished)
     {
-        var named = ApiJson.Format(unfinished.Body, static root =>
-            $"\n{ApiJson.Text(root, "path")}: \n{ApiJson.Text(root, "problem")}\n{string.Join('\n', ApiJson.Texts(root, "problems"))}");
+        var change = unfinished.Read<SiteChangeResponse>();
+        var named = $"\n{Text(change.Path)}: \n{Text(change.Problem)}\n{string.Join('\n', change.Problems ?? [])}";
         for (var isOpen = true; isOpen;)
         {
             var reply = await command.ReplyAsync(command.Client.GetAsync($"{ReplicationPaths.Operations}?look=0"));
             if (reply.Status != 200) throw new IOException(reply.Reason());
-            using var document = JsonDocument.Parse(reply.Body);
             isOpen = false;
-            foreach (var operation in ApiJson.Items(document.RootElement, "operations"))
+            foreach (var operation in reply.Read<OperationsResponse>().Operations)
             {
-                if (!named.Contains($"\n{ApiJson.Text(operation, "replicant")}: ", StringComparison.Ordinal)) continue;
-                isOpen |= !operation.GetProperty("finished").GetBoolean();
-                foreach (var site in operation.GetProperty("sites").EnumerateObject()) RequireNoFailure(operation, site);
+                if (!named.Contains($"\n{Text(operation.Replicant)}: ", StringComparison.Ordinal)) continue;
+                isOpen |= !operation.Finished;
+                foreach (var (site, step) in operation.Sites) RequireNoFailure(operation, site, step);
             }
 
             if (isOpen) await command.PauseAsync(Bounds.HeartbeatMs);
         }
     }
 
-    private static void RequireNoFailure(JsonElement operation, JsonProperty site)
+    private static void RequireNoFailure(OperationInfo operation, string site, StepInfo step)
     {
-        if (ApiJson.Text(site.Value, "step") is not (("failed" or "in-doubt") and var step)) return;
-        var response = ApiJson.Text(site.Value, "answer") is var said and not "-" ? $" ({said})" : "";
+        if (step.Step is not ("failed" or "in-doubt")) return;
+        var response = step.Answer is null ? "" : $" ({Text(step.Answer)})";
         throw new IOException(
-            $"{ApiJson.Text(operation, "request")} {(step == "failed" ? "has failed" : "is in doubt")} at {site.Name}{response}. "
-            + $"Remove the cause, and run 'cheops operations retry {ApiJson.Text(operation, "id")} --site {site.Name}'");
+            $"{Text(operation.Request)} {(step.Step == "failed" ? "has failed" : "is in doubt")} at {site}{response}. "
+            + $"Remove the cause, and run 'cheops operations retry {Text(operation.Id)} --site {site}'");
     }
 
     private static bool IsTransient(string problem) => Array.Exists(Transient, words => problem.Contains(words, StringComparison.Ordinal));

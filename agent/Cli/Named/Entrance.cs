@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
-using System.Text.Json;
+using System.Text;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Proto.Http;
 
 namespace Cheops.Agent.Cli.Named;
@@ -77,29 +78,15 @@ internal sealed record Entrance(string Url, int At)
 
     private static Entrance? Read(ReadOnlyMemory<byte> answer, string url, int at)
     {
-        try
-        {
-            using var document = JsonDocument.Parse(answer);
-            var problem = document.RootElement;
-
-            // OpenStack's clients want it within an error.
-            if (problem.TryGetProperty("error", out var inner)) problem = inner;
-            if (!problem.GetProperty("type").GetString()!.StartsWith("urn:cheops:problem:", StringComparison.Ordinal)) return null;
-            var sites = NamesIn(problem, "sites");
-            return new Entrance(url, at)
-            {
-                Site = problem.GetProperty("site").GetString()!,
-                Service = problem.GetProperty("service").GetString()!,
-                Sites = sites,
-                Serving = problem.TryGetProperty("serving", out _) ? NamesIn(problem, "serving") : sites,
-            };
-        }
-        catch (Exception e) when (e is JsonException or KeyNotFoundException or InvalidOperationException)
-        {
+        var response = ApiJson.TryRead<UnknownSiteResponse>(Encoding.UTF8.GetString(answer.Span));
+        if ((response?.Error ?? response) is not { Type: { } type, Site: { } site, Service: { } service, Sites: { } sites } problem)
             return null;
-        }
+        return !type.StartsWith("urn:cheops:problem:", StringComparison.Ordinal) ? null : new Entrance(url, at)
+        {
+            Site = site,
+            Service = service,
+            Sites = [.. sites.Order(StringComparer.Ordinal)],
+            Serving = [.. (problem.Serving ?? sites).Order(StringComparer.Ordinal)],
+        };
     }
-
-    private static ImmutableArray<string> NamesIn(JsonElement problem, string member) =>
-        [.. problem.GetProperty(member).EnumerateArray().Select(site => site.GetString()!).Order(StringComparer.Ordinal)];
 }

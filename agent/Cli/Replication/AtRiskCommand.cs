@@ -1,5 +1,5 @@
-using System.Text.Json;
 using Cheops.Agent.Api;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Cli.Core;
 
 namespace Cheops.Agent.Cli.Replication;
@@ -21,7 +21,7 @@ internal static class AtRiskCommand
             """,
         Options = [Service, Limit, CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
         Examples = ["cheops replicants at-risk", "cheops replicants at-risk -o json | jq '.resources[].path'"],
-        Run = static invocation => ReplicationRequests.ShowAsync(
+        Run = static invocation => ReplicationRequests.ShowAsync<AtRiskResponse>(
             invocation,
             $"{ReplicationPaths.Replicants}/at-risk?service={Uri.EscapeDataString(invocation.Value(Service) ?? "")}"
             + $"&limit={Uri.EscapeDataString(invocation.Value(Limit) ?? "")}",
@@ -29,19 +29,15 @@ internal static class AtRiskCommand
             ReplicantsScreen.AtRisk),
     };
 
-    private static string Table(JsonElement list)
+    private static string Table(AtRiskResponse list)
     {
         var rows = new List<string[]>();
-        foreach (var resource in list.GetProperty("resources").EnumerateArray())
+        foreach (var resource in list.Resources)
         {
-            foreach (var need in resource.GetProperty("reliesOn").EnumerateArray())
-                rows.Add([Of(resource, "service"), Of(resource, "path"), $"{Of(need, "service")} {Of(need, "path")}", Of(need, "site")]);
+            foreach (var loan in resource.ReliesOn) rows.Add([resource.Service, resource.Path, $"{loan.Service} {loan.Path}", loan.Site]);
         }
 
-        return rows.Count == 0 ? $"nothing at {Of(list, "site")} relies on a site that is away\n"
-            : TextTable.Format(["SERVICE", "RESOURCE", "RELIES ON", "AWAY"], rows)
-            + (list.GetProperty("more").GetBoolean() ? "there are more: --limit\n" : "");
-
-        static string Of(JsonElement holder, string member) => holder.GetProperty(member).GetString()!;
+        return rows.Count == 0 ? $"nothing at {list.Site} relies on a site that is away\n"
+            : TextTable.Format(["SERVICE", "RESOURCE", "RELIES ON", "AWAY"], rows) + (list.More ? "there are more: --limit\n" : "");
     }
 }

@@ -1,6 +1,6 @@
 using System.Globalization;
-using System.Text.Json;
 using Cheops.Agent.Api;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Cli.LongRunning;
 using Cheops.Proto;
@@ -43,28 +43,29 @@ internal static class CheckReplicantsCommand
         var request = RequestOf(invocation, command, invocation.Value(Limit));
         var reply = await request.SendAsync();
         var wantsAll = command.Waits && !invocation.Has(Limit);
-        if (wantsAll && request.IsAgentOlder && reply.Status == 200 && ApiJson.Format(reply.Body, Rest) == AtLimit)
+        if (wantsAll && request.IsAgentOlder && reply.Status == 200 && RestOf(invocation, reply.Read<CheckResponse>()) == AtLimit)
             reply = await RequestOf(invocation, command, $"{LimitMax}").SendAsync();
         if (reply.Status != 200) return invocation.Fail(reply.Status == 422 ? ExitCode.Mistake : ExitCode.Failed, reply.Reason());
 
         // What the user has limited is complete at that limit. What is unchecked for any other reason may differ.
-        var rest = ApiJson.Format(reply.Body, Rest);
+        var check = reply.Read<CheckResponse>();
+        var rest = RestOf(invocation, check);
         if (rest.Length > 0 && command.Waits && (wantsAll || rest != AtLimit)) rest = OfOlderAgent;
-        var exitCode = await PrintAsync(invocation, reply, rest);
+        var exitCode = await PrintAsync(invocation, reply, check, rest);
         if (rest == AtLimit) command.SuggestWaiting("--wait checks all of them");
         if (rest is "" or AtLimit) return exitCode;
         return invocation.WantsJson ? invocation.Fail(ExitCode.Failed, rest) : ExitCode.Failed;
-
-        // Why some are not checked; empty when all are.
-        string Rest(JsonElement root)
-        {
-            var limit = invocation.Value(Limit) is { } given ? int.Parse(given, CultureInfo.InvariantCulture) : LimitDefault;
-            var count = ApiJson.Items(root, "replicants").Count() + ApiJson.Items(root, "forgotten").Count() + CountOf(root, "unlisted");
-            return !root.GetProperty("more").GetBoolean() ? "" : count >= Math.Min(limit, LimitMax) ? AtLimit : OutOfTime;
-        }
     }
 
-    private static int CountOf(JsonElement root, string name) => root.TryGetProperty(name, out var count) ? count.GetInt32() : 0;
+    // Why some are not checked; empty when all are.
+    private static string RestOf(Invocation invocation, CheckResponse check)
+    {
+        if (!check.More) return "";
+        var limit = invocation.Value(Limit) is { } given ? int.Parse(given, CultureInfo.InvariantCulture) : LimitDefault;
+        return CountOf(check) + (check.Forgotten?.Count() ?? 0) >= Math.Min(limit, LimitMax) ? AtLimit : OutOfTime;
+    }
+
+    private static long CountOf(CheckResponse check) => check.Replicants.Count() + (check.Unlisted ?? 0);
 
     private static LongRequest RequestOf(Invocation invocation, LongCommand command, string? limit)
     {
@@ -81,37 +82,34 @@ internal static class CheckReplicantsCommand
         };
     }
 
-    private static async Task<int> PrintAsync(Invocation invocation, ApiReply reply, string rest)
+    private static async Task<int> PrintAsync(Invocation invocation, ApiReply reply, CheckResponse check, string rest)
     {
-        using var told = JsonDocument.Parse(reply.Body);
-        var all = told.RootElement.GetProperty("replicants").EnumerateArray().ToArray();
-        string[][] wrong =
-        [
-            .. from replicant in all
-               from at in replicant.GetProperty("sites").EnumerateObject()
-               let state = at.Value.GetProperty("state").GetString()!
-               where state != "same"
-               select (string[])[replicant.GetProperty("path").GetString()!, at.Name, state,
-                   at.Value.TryGetProperty("detail", out var detail) ? detail.GetString()! : ""],
-        ];
+        var wrong = new List<string[]>();
+        foreach (var replicant in check.Replicants)
+        {
+            foreach (var (site, found) in replicant.Sites)
+            {
+                if (found.State != "same") wrong.Add([replicant.Path, site, found.State, found.Detail ?? ""]);
+            }
+        }
+
         if (invocation.WantsJson) await invocation.Out.WriteAsync(reply.Body);
         else
         {
-            var table = wrong.Length > 0 ? TextTable.Format(["REPLICANT", "SITE", "STATE", "DETAIL"], wrong) : "";
-            Screen.Print(invocation, reply.Body, _ => table, ReplicantsScreen.Findings);
-            foreach (var replicant in all) await invocation.Out.WriteAsync(RepairCommand.NotCompared(replicant));
-            if (told.RootElement.TryGetProperty("forgotten", out var forgotten))
-                await invocation.Out.WriteLineAsync($"{forgotten.GetArrayLength()} forgotten, since no site has a replica any more");
-            await invocation.Out.WriteLineAsync(SummaryOf(told.RootElement, wrong.Select(row => row[0]).Distinct().Count(), rest));
+            var table = wrong.Count > 0 ? TextTable.Format(["REPLICANT", "SITE", "STATE", "DETAIL"], wrong) : "";
+            Screen.Print<CheckResponse>(invocation, reply, _ => table, ReplicantsScreen.Findings);
+            foreach (var one in check.Replicants) await invocation.Out.WriteAsync(RepairCommand.NotCompared(one.Path, one.NotCompared));
+            if (check.Forgotten is { } forgotten)
+                await invocation.Out.WriteLineAsync($"{forgotten.Count()} forgotten, since no site has a replica any more");
+            await invocation.Out.WriteLineAsync(SummaryOf(check, wrong.Select(row => row[0]).Distinct().Count(), rest));
         }
 
-        return wrong.Length == 0 ? ExitCode.Ok : ExitCode.Failed;
+        return wrong.Count == 0 ? ExitCode.Ok : ExitCode.Failed;
     }
 
-    private static string SummaryOf(JsonElement root, int listedWrong, string rest)
+    private static string SummaryOf(CheckResponse check, int listedWrong, string rest)
     {
-        var count = ApiJson.Items(root, "replicants").Count() + CountOf(root, "unlisted");
-        var unlisted = CountOf(root, "unlistedWithFindings");
+        var (count, unlisted) = (CountOf(check), check.UnlistedWithFindings ?? 0);
         var result = listedWrong > 0 ? $", {listedWrong + unlisted} not as they should be"
             : count == 0 && rest.Length > 0 ? ""
             : ", all as they should be";

@@ -1,10 +1,8 @@
-using System.Globalization;
-using System.Text;
-using System.Text.Json;
 using Cheops.Agent.Api;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Cli.Core;
 using Cheops.Proto;
-using static Cheops.Agent.Cli.Core.ApiJson;
+using static Cheops.Agent.Cli.Core.ApiText;
 using static Cheops.Agent.Cli.Replication.ReplicationRequests;
 
 namespace Cheops.Agent.Cli.Replication;
@@ -35,8 +33,9 @@ internal static class ConflictCommands
         Options = [Limit, CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
         Examples = ["cheops conflicts", "cheops conflicts 5c1e0a7b93d2", "cheops conflicts -o json | jq '.conflicts[].path'"],
         Run = static invocation => invocation.Positionals is [var id]
-            ? ShowAsync(invocation, $"{Conflicts}/{Uri.EscapeDataString(id)}", static conflict => Describe(conflict, int.MaxValue))
-            : ShowAsync(invocation, invocation.Value(Limit) is { } limit ? $"{Conflicts}?limit={limit}" : Conflicts, DescribeAll, Draw),
+            ? ShowAsync<ConflictInfo>(invocation, $"{Conflicts}/{Uri.EscapeDataString(id)}", static one => Describe(one, int.MaxValue))
+            : ShowAsync<ConflictsResponse>(
+                invocation, invocation.Value(Limit) is { } limit ? $"{Conflicts}?limit={limit}" : Conflicts, DescribeAll, Draw),
     };
 
     /// <summary><c>cheops conflicts restore</c>.</summary>
@@ -78,74 +77,63 @@ internal static class ConflictCommands
         var reply = await client.PostAsync(target, Bounds.OperationWaitMaxMs + Bounds.ApiTimeMaxMs);
         if (reply.Status != 200) return Fail(invocation, reply);
 
-        var exitCode = ExitCode.Ok;
-        var told = Format(reply.Body, root =>
-        {
-            var text = new StringBuilder();
-            foreach (var id in root.GetProperty("ended").EnumerateArray()) text.Append(id.GetString()).Append(" is " + done + "\n");
-            foreach (var failed in root.GetProperty("failed").EnumerateArray())
-                exitCode = invocation.Fail(ExitCode.Failed, $"{Text(failed, "id")} is not {done}: {Text(failed, "reason")}");
-            return text.Length == 0 && exitCode == ExitCode.Ok ? "no conflicts\n" : text.ToString();
-        });
-        await invocation.Out.WriteAsync(invocation.WantsJson ? reply.Body : told);
+        var (result, exitCode) = (reply.Read<ConflictsEndedResponse>(), ExitCode.Ok);
+        foreach (var failed in result.Failed)
+            exitCode = invocation.Fail(ExitCode.Failed, $"{Text(failed.Id)} is not {done}: {Text(failed.Reason)}");
+        var text = result.Ended.Length == 0 && exitCode == ExitCode.Ok
+            ? "no conflicts\n"
+            : string.Concat(result.Ended.Select(id => $"{id} is {done}\n"));
+        await invocation.Out.WriteAsync(invocation.WantsJson ? reply.Body : text);
         return exitCode;
     }
 
-    private static string DescribeAll(JsonElement root)
-    {
-        var conflicts = new List<string>();
-        foreach (var conflict in root.GetProperty("conflicts").EnumerateArray()) conflicts.Add(Describe(conflict, ValueLengthMax));
-        return (conflicts.Count == 0 ? "no conflicts\n" : string.Join('\n', conflicts)) + More(root, "there are more conflicts than these");
-    }
+    private static string DescribeAll(ConflictsResponse list) =>
+        (list.Conflicts.Any() ? string.Join('\n', list.Conflicts.Select(static one => Describe(one, ValueLengthMax))) : "no conflicts\n")
+        + More(list.More, "there are more conflicts than these");
 
     // The agent lists the oldest first.
-    private static void Draw(Screen screen, JsonElement root)
+    private static void Draw(Screen screen, ConflictsResponse list)
     {
         var table = new TerminalTable("CONFLICT", "AGE", "SERVICE", "PATH", "FIELD") { CutColumn = 3, KeepsOrder = true };
-        var first = "";
-        foreach (var conflict in root.GetProperty("conflicts").EnumerateArray())
+        foreach (var conflict in list.Conflicts)
         {
-            var (id, age) = (Text(conflict, "id"), screen.AgeOf(conflict.GetProperty("lost"), "at"));
-            var row = table.Add(id, age, Text(conflict, "service"), screen.Path(Text(conflict, "path")), SubjectOf(conflict));
-            foreach (var side in (string[])["lost", "kept"])
-            {
-                if (!conflict.TryGetProperty(side, out var change)) continue;
-                var cells = Row(side, change, screen.IsWide ? int.MaxValue : ValueLengthMax);
-                var user = cells[3] == "-" ? "" : $" by {cells[3]}";
-                row.Note($"{side}: {cells[4]} (at {cells[2]}{user})", side == "lost" ? Style.Warning : Style.Plain);
-            }
-
-            if (Text(conflict, "reason") is not ("" or "-") and var reason) row.Note(reason);
-            if (first.Length == 0) first = id;
+            var age = screen.AgeOf(conflict.Lost.At);
+            var row = table.Add(conflict.Id, age, conflict.Service, screen.Path(Text(conflict.Path)), SubjectOf(conflict));
+            row.Note($"lost: {NoteOf(screen, conflict.Lost)}", Style.Warning);
+            if (conflict.Kept is { } kept) row.Note($"kept: {NoteOf(screen, kept)}");
+            if (conflict.Reason.Length > 0) row.Note(conflict.Reason);
         }
 
-        screen.Add(table, $"No conflicts at {Text(root, "site")}.");
-        screen.AddIfCut(root, "conflicts");
-        if (first.Length == 0) return;
+        screen.Add(table, $"No conflicts at {Text(list.Site)}.");
+        screen.AddIfCut(list.More, "conflicts");
+        if (list.Conflicts.FirstOrDefault() is not { } first) return;
         screen.Text.Line();
-        screen.Advise("To bring back what was lost:", screen.Command("conflicts restore", first));
-        screen.Advise("To drop it:", screen.Command("conflicts dismiss", first));
+        screen.Advise("To bring back what was lost:", screen.Command("conflicts restore", Text(first.Id)));
+        screen.Advise("To drop it:", screen.Command("conflicts dismiss", Text(first.Id)));
     }
 
-    private static string SubjectOf(JsonElement conflict) =>
-        Text(conflict, "field") is { Length: > 0 } field ? field : $"({Text(conflict, "kind")})";
+    private static string NoteOf(Screen screen, ConflictSideInfo side) =>
+        $"{ValueOf(side, screen.IsWide ? int.MaxValue : ValueLengthMax)} "
+        + $"(at {side.Site}{(side.User.Length > 0 ? $" by {side.User}" : "")})";
+
+    private static string SubjectOf(ConflictInfo conflict) => Text(conflict.Field.Length > 0 ? conflict.Field : $"({conflict.Kind})");
 
     // Paths, fields and values are each too long for a table of one line a conflict.
-    private static string Describe(JsonElement conflict, int valueLengthMax)
+    private static string Describe(ConflictInfo conflict, int valueLengthMax)
     {
-        var lost = Row("  lost", conflict.GetProperty("lost"), valueLengthMax);
-        return $"{Text(conflict, "id")}  {Text(conflict, "service")}  {Text(conflict, "path")}  {SubjectOf(conflict)}\n"
-            + TextTable.Format(lost, conflict.TryGetProperty("kept", out var kept) ? [Row("  kept", kept, valueLengthMax)] : [])
-            + (Text(conflict, "reason") is not ("" or "-") and var reason ? $"  {reason}\n" : "");
+        var lost = Row("  lost", conflict.Lost, valueLengthMax);
+        return $"{Text(conflict.Id)}  {Text(conflict.Service)}  {Text(conflict.Path)}  {SubjectOf(conflict)}\n"
+            + TextTable.Format(lost, conflict.Kept is { } kept ? [Row("  kept", kept, valueLengthMax)] : [])
+            + (conflict.Reason.Length > 0 ? $"  {Text(conflict.Reason)}\n" : "");
     }
 
-    private static string[] Row(string label, JsonElement side, int valueLengthMax)
+    private static string[] Row(string label, ConflictSideInfo side, int valueLengthMax) =>
+        [label, Time(side.At), Text(side.Site), side.User.Length > 0 ? Text(side.User) : "-", ValueOf(side, valueLengthMax)];
+
+    private static string ValueOf(ConflictSideInfo side, int lengthMax)
     {
-        var value = Text(side, "value");
-        if (value == Confidential.Hidden) value = $"({value})";
-        else if (value.Length > valueLengthMax)
-            value = value[..(valueLengthMax - (char.IsLowSurrogate(value[valueLengthMax]) ? 1 : 0))] + "…";
-        var at = side.GetProperty("at").GetDateTimeOffset().ToString("u", CultureInfo.InvariantCulture);
-        return [label, at, Text(side, "site"), Text(side, "user") is { Length: > 0 } user ? user : "-", value];
+        var value = Text(side.Value);
+        if (value == Confidential.Hidden) return $"({value})";
+        return value.Length <= lengthMax ? value : value[..(lengthMax - (char.IsLowSurrogate(value[lengthMax]) ? 1 : 0))] + "…";
     }
 }

@@ -1,8 +1,8 @@
-using System.Text.Json;
 using Cheops.Agent.Api;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Translation.Text;
-using static Cheops.Agent.Cli.Core.ApiJson;
+using static Cheops.Agent.Cli.Core.ApiText;
 using static Cheops.Agent.Cli.Replication.ReplicationRequests;
 
 namespace Cheops.Agent.Cli.Replication;
@@ -21,7 +21,7 @@ internal static class GroupCommands
             """,
         Options = [CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
         Examples = ["cheops groups", "cheops groups -o json"],
-        Run = invocation => ShowWithSitesAsync(invocation, ReplicationPaths.Groups, GroupsTable, GroupsScreen.List),
+        Run = invocation => ShowWithSitesAsync<GroupsResponse>(invocation, ReplicationPaths.Groups, GroupsTable, GroupsScreen.List),
     };
 
     /// <summary><c>cheops replicants lead</c>.</summary>
@@ -52,54 +52,46 @@ internal static class GroupCommands
         var (name, leader) = (invocation.Positionals[0], invocation.Positionals[1]);
         var wanted = name.Split('&', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Order(StringComparer.Ordinal);
         var sites = string.Join(" & ", wanted);
-        var found = Format(reply.Body, root => Find(root, group => NameOf(group) == sites) is [var named, ..]
+        var groups = reply.Read<GroupsResponse>().Groups.Where(static group => !Merges(group)).ToList();
+        var found = groups.Find(group => NameOf(group) == sites) is { } named
             ? [named]
-            : Find(root, group => IdAbbreviation.Matches(name, Text(group, "id"))));
+            : groups.FindAll(group => IdAbbreviation.Matches(name, group.Id));
         return found switch
         {
             [] => invocation.Fail(ExitCode.Mistake, $"this site has no group {sites}; 'cheops groups' lists them"),
-            [[var id, var members]] => await ChangeAsync(
-                invocation, $"{ReplicationPaths.Groups}/{id}/lead/{Uri.EscapeDataString(leader)}", _ => $"{leader} leads {members}\n"),
+            [var group] => await ChangeAsync(
+                invocation,
+                $"{ReplicationPaths.Groups}/{Text(group.Id)}/lead/{Uri.EscapeDataString(leader)}",
+                _ => $"{leader} leads {NameOf(group)}\n"),
             _ => invocation.Fail(
                 ExitCode.Mistake,
-                $"{name} fits {found.Count} groups: {string.Join(", ", found.ConvertAll(static one => $"{one[0]} ({one[1]})"))}; "
+                $"{name} fits {found.Count} groups: {string.Join(", ", found.Select(static one => $"{Text(one.Id)} ({NameOf(one)})"))}; "
                 + "give more of the id"),
         };
     }
 
-    // The id and the name of each group that can have a leader, and passes the filter.
-    private static List<string[]> Find(JsonElement root, Func<JsonElement, bool> filter)
-    {
-        var found = new List<string[]>();
-        foreach (var group in root.GetProperty("groups").EnumerateArray())
-        {
-            if (!Merges(group) && filter(group)) found.Add([Text(group, "id"), NameOf(group)]);
-        }
+    /// <summary>Whether it is a group of <c>&amp;~</c>, which has no leader.</summary>
+    public static bool Merges(GroupInfo group) => group.Operator == "&~";
 
-        return found;
-    }
+    public static string NameOf(GroupInfo group) => string.Join(Merges(group) ? " &~ " : " & ", group.Sites);
 
-    public static bool Merges(JsonElement group) => Text(group, "operator") == "&~";
+    public static string StateOf(GroupInfo group) => Merges(group) ? "-" : group.Awake ? "awake" : "asleep";
 
-    public static string NameOf(JsonElement group) => string.Join(Merges(group) ? " &~ " : " & ", SitesOf(group));
+    public static bool LacksWitness(GroupInfo group) => group is { Witness: null, Sites.Length: 2 } && !Merges(group);
 
-    public static string StateOf(JsonElement group) => Merges(group) ? "-" : group.GetProperty("awake").GetBoolean() ? "awake" : "asleep";
-
-    public static bool LacksWitness(JsonElement group) => Text(group, "witness") == "-" && SitesOf(group).Length == 2 && !Merges(group);
-
-    private static string GroupsTable(JsonElement root) => TextTable.Format(
+    private static string GroupsTable(GroupsResponse list) => TextTable.Format(
         ["GROUP", "WITNESS", "LEADER", "STATE", "TERM", "COMMITTED", "APPLIED", "OPEN", "DIVERGED", "PROBLEM"],
-        [.. root.GetProperty("groups").EnumerateArray().Select(group => new[]
+        [.. list.Groups.Select(group => new[]
         {
             NameOf(group),
-            LacksWitness(group) ? "no witness" : Text(group, "witness"),
-            Text(group, "leader"),
+            LacksWitness(group) ? "no witness" : Text(group.Witness),
+            Text(group.Leader),
             StateOf(group),
-            Number(group, "term"),
-            Number(group, "commitIndex"),
-            Number(group, "appliedIndex"),
-            Number(group, "openOperations"),
-            Number(group, "divergedOperations"),
-            Text(group, "problem"),
+            Number(group.Term),
+            Number(group.CommitIndex),
+            Number(group.AppliedIndex),
+            Number(group.OpenOperations),
+            Number(group.DivergedOperations),
+            Text(group.Problem),
         })]);
 }

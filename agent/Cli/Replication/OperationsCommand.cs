@@ -1,10 +1,9 @@
-using System.Globalization;
-using System.Text.Json;
 using Cheops.Agent.Api;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Translation.Json;
 using Cheops.Proto;
-using static Cheops.Agent.Cli.Core.ApiJson;
+using static Cheops.Agent.Cli.Core.ApiText;
 using static Cheops.Agent.Cli.Replication.ReplicationRequests;
 
 namespace Cheops.Agent.Cli.Replication;
@@ -37,7 +36,7 @@ internal static class OperationsCommand
     private static async Task<int> RunOperationsAsync(Invocation invocation)
     {
         var target = ReplicationPaths.Operations + Query(invocation, invocation.Has(Everything) ? "all=1" : null);
-        if (!invocation.Has(Watch)) return await ShowAsync(invocation, target, OperationsTable, Draw);
+        if (!invocation.Has(Watch)) return await ShowAsync<OperationsResponse>(invocation, target, OperationsTable, Draw);
         if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
         for (var before = ""; ;)
         {
@@ -45,7 +44,7 @@ internal static class OperationsCommand
             if (reply.Status != 200) return invocation.Fail(ExitCode.Failed, reply.Reason());
             if (reply.Body != before)
             {
-                Screen.Print(invocation, reply.Body, static root => OperationsTable(root) + "\n", DrawWithTime);
+                Screen.Print<OperationsResponse>(invocation, reply, static list => OperationsTable(list) + "\n", DrawWithTime);
                 await invocation.Out.FlushAsync();
                 before = reply.Body;
             }
@@ -53,40 +52,40 @@ internal static class OperationsCommand
             await Task.Delay(TimeSpan.FromMilliseconds(Bounds.HeartbeatMs), invocation.Context.Time);
         }
 
-        void Draw(Screen screen, JsonElement root) => OperationsScreen.List(screen, root, invocation.Has(Everything));
+        void Draw(Screen screen, OperationsResponse list) => OperationsScreen.List(screen, list, invocation.Has(Everything));
 
         // The ages of a table that stays on the screen count from this time.
-        void DrawWithTime(Screen screen, JsonElement root)
+        void DrawWithTime(Screen screen, OperationsResponse list)
         {
-            screen.Text.Line(invocation.Context.Time.GetUtcNow().ToString("u", CultureInfo.InvariantCulture), Style.Quiet);
-            Draw(screen, root);
+            screen.Text.Line(Time(invocation.Context.Time.GetUtcNow()), Style.Quiet);
+            Draw(screen, list);
             screen.Text.Line();
         }
     }
 
-    private static string OperationsTable(JsonElement root) => TextTable.Format(
+    private static string OperationsTable(OperationsResponse list) => TextTable.Format(
         ["OPERATION", "AT", "REQUEST", "DECIDED", "SITES"],
-        [.. root.GetProperty("operations").EnumerateArray().Select(one => new[]
+        [.. list.Operations.Select(one => new[]
         {
-            Text(one, "id"),
-            one.GetProperty("at").GetDateTimeOffset().ToString("u", CultureInfo.InvariantCulture),
-            Text(one, "request"),
-            $"{Text(one, "decision")} ({Text(one, "decider")})",
-            string.Join("; ", one.GetProperty("sites").EnumerateObject().Select(site => Step(site.Name, site.Value))),
-        })]) + More(root, "there are more operations than these newest ones of each group");
+            one.Id,
+            Time(one.At),
+            one.Request,
+            $"{one.Decision} ({one.Decider})",
+            string.Join("; ", one.Sites.Keys.Select(site => Step(site, one.Sites[site]))),
+        })]) + More(list.More, "there are more operations than these newest ones of each group");
 
-    private static string Step(string site, JsonElement step) =>
-        $"{site}={Text(step, "step")}{(ReasonOf(step) is { Length: > 0 } reason ? $" ({reason})" : "")}";
+    private static string Step(string site, StepInfo step) =>
+        $"{site}={step.Step}{(ReasonOf(step) is { Length: > 0 } reason ? $" ({reason})" : "")}";
 
     /// <summary>Why a site waits, or what its service has responded; empty when neither is known.</summary>
-    public static string ReasonOf(JsonElement step)
+    public static string ReasonOf(StepInfo step)
     {
-        if (step.TryGetProperty("waits", out var waits)) return waits.GetString() ?? "";
-        if (!step.TryGetProperty("answer", out var answer) || answer.GetString() is not { Length: > 0 } text) return "";
+        if (step.Waits is { } waits) return waits;
+        if (step.Answer is not { Length: > 0 } text) return "";
         var said = string.Concat(ResponseText.MessageIn(text).Select(c => Printable.IsControl(c) || c == '\uFFFD' ? ' ' : c));
 
         // A command that is cut would name another resource.
         if (said.Length > AnswerLengthMax && !said.Contains("cheops ", StringComparison.Ordinal)) said = said[..AnswerLengthMax] + "…";
-        return $"{Number(step, "status")}" is not "0" and var status ? $"{status}: {said}" : said;
+        return step.Status is { } status and not 0 ? $"{Number(status)}: {said}" : said;
     }
 }

@@ -1,6 +1,6 @@
-using System.Text.Json;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Cli.Core;
-using static Cheops.Agent.Cli.Core.ApiJson;
+using static Cheops.Agent.Cli.Core.ApiText;
 
 namespace Cheops.Agent.Cli.Replication;
 
@@ -9,15 +9,14 @@ internal static class OperationsScreen
 {
     private const int SitesNamedMax = 2;
 
-    public static void List(Screen screen, JsonElement root, bool withFinished)
+    public static void List(Screen screen, OperationsResponse list, bool withFinished)
     {
-        screen.Add(Table(screen, root, ""), $"No {(withFinished ? "" : "unfinished ")}operations at {Text(root, "site")}.");
-        screen.AddIfCut(root, "operations");
-        Advise(screen, root);
+        screen.Add(Table(screen, list.Operations, ""), $"No {(withFinished ? "" : "unfinished ")}operations at {Text(list.Site)}.");
+        screen.AddIfCut(list.More, "operations");
+        Advise(screen, list.Operations);
     }
 
-    /// <summary>The member <c>operations</c> of a response.</summary>
-    public static TerminalTable Table(Screen screen, JsonElement root, string indent)
+    public static TerminalTable Table(Screen screen, IEnumerable<OperationInfo> operations, string indent)
     {
         var table = new TerminalTable(screen.Columns(6, "OPERATION", "STATE", "AT", "DONE", "AGE", "REQUEST", "SERVICE", "DECIDED"))
         {
@@ -26,27 +25,26 @@ internal static class OperationsScreen
             KeepsOrder = true,
         };
         var reasons = new HashSet<string>();
-        foreach (var one in Sorted(screen, root))
+        foreach (var one in Sorted(screen, operations))
         {
-            var json = one.Json;
+            var operation = one.Operation;
             var row = table.Add(screen.Columns<Styled>(
                 6,
-                screen.Id(Text(json, "id")),
+                screen.Id(Text(operation.Id)),
                 one.State,
                 one.Sites.Count > SitesNamedMax && !screen.IsWide ? $"{one.Sites.Count} sites" : string.Join(",", one.Sites),
                 one.Done,
-                screen.AgeOf(json, "at"),
-                screen.IsWide ? Text(json, "request") : Text(json, "request").Split('?')[0],
-                Text(json, "service"),
-                $"{Text(json, "decision")} ({Text(json, "decider")})"));
-            if (Has(json, "problem")) row.Note(Text(json, "problem"), Style.Warning);
-            foreach (var site in json.GetProperty("sites").EnumerateObject())
+                screen.AgeOf(operation.At),
+                screen.IsWide ? operation.Request : operation.Request.Split('?')[0],
+                operation.Service,
+                $"{operation.Decision} ({operation.Decider})"));
+            if (operation.Problem is { } problem) row.Note(problem, Style.Warning);
+            foreach (var (site, step) in operation.Sites)
             {
                 // Many operations wait for one reason, which is shown at the oldest.
-                var (step, reason) = (Text(site.Value, "step"), OperationsCommand.ReasonOf(site.Value));
-                if (reason.Length == 0) continue;
-                if (one.IsStuck && step is "failed" or "in-doubt") row.Note($"{site.Name}: {reason}", Style.Error);
-                else if (step == "pending" && reasons.Add($"{site.Name} {reason}")) row.Note($"{site.Name}: {reason}", Style.Warning);
+                if (OperationsCommand.ReasonOf(step) is not { Length: > 0 } reason) continue;
+                if (one.IsStuck && step.Step is "failed" or "in-doubt") row.Note($"{site}: {reason}", Style.Error);
+                else if (step.Step == "pending" && reasons.Add($"{site} {reason}")) row.Note($"{site}: {reason}", Style.Warning);
             }
         }
 
@@ -54,10 +52,10 @@ internal static class OperationsScreen
     }
 
     /// <summary>Adds the commands that resolve the oldest operation that has failed or is in doubt, if there is one.</summary>
-    public static void Advise(Screen screen, JsonElement root)
+    public static void Advise(Screen screen, IEnumerable<OperationInfo> operations)
     {
-        if (Sorted(screen, root).Find(static one => one.IsStuck) is not { } stuck) return;
-        var (id, site) = (screen.Id(Text(stuck.Json, "id")), stuck.Sites[0]);
+        if (Sorted(screen, operations).Find(static one => one.IsStuck) is not { } stuck) return;
+        var (id, site) = (screen.Id(Text(stuck.Operation.Id)), stuck.Sites[0]);
         var choices = new TerminalTable { KeepsOrder = true, Indent = "  " };
         Add("execute it again", "retry");
         Add("leave it out", "skip");
@@ -68,12 +66,12 @@ internal static class OperationsScreen
             choices.Add($"{what}:", new(screen.Command($"operations {verb}", id, "--site", site), Style.Strong));
     }
 
-    private static List<Listed> Sorted(Screen screen, JsonElement root)
+    private static List<Listed> Sorted(Screen screen, IEnumerable<OperationInfo> operations)
     {
         var all = new List<Listed>();
-        foreach (var one in root.GetProperty("operations").EnumerateArray())
+        foreach (var one in operations)
         {
-            screen.Expect(Text(one, "id"));
+            screen.Expect(Text(one.Id));
             all.Add(new(one, all.Count));
         }
 
@@ -83,12 +81,12 @@ internal static class OperationsScreen
 
     private sealed class Listed
     {
-        public Listed(JsonElement json, int number)
+        public Listed(OperationInfo operation, int number)
         {
-            (Json, Number, At) = (json, number, json.GetProperty("at").GetDateTimeOffset());
-            var (isFinished, decision) = (json.GetProperty("finished").GetBoolean(), Text(json, "decision"));
+            (Operation, Number) = (operation, number);
+            var (isFinished, decision) = (operation.Finished, operation.Decision);
 
-            if (Text(json, "kind") == "move") (State, Sites) = (new("moving", Style.Warning), With("joining", "leaving"));
+            if (operation.Kind == "move") (State, Sites) = (new("moving", Style.Warning), With("joining", "leaving"));
             else if (With("failed") is [_, ..] failed) (State, Sites) = (new("failed", Style.Error), failed);
             else if (With("in-doubt") is [_, ..] inDoubt) (State, Sites) = (new("in-doubt", Style.Error), inDoubt);
             else if (!isFinished) (State, Sites) = (new(decision == "none" ? "undecided" : "pending", Style.Warning), With("pending"));
@@ -96,11 +94,11 @@ internal static class OperationsScreen
             else (State, Sites) = With("skipped") is [_, ..] skipped ? ("skipped", skipped) : ("done", []);
         }
 
-        public JsonElement Json { get; }
+        public OperationInfo Operation { get; }
 
         public int Number { get; }
 
-        public DateTimeOffset At { get; }
+        public DateTimeOffset At => Operation.At;
 
         public Styled State { get; }
 
@@ -109,17 +107,9 @@ internal static class OperationsScreen
 
         public bool IsStuck => State.Style == Style.Error;
 
-        public string Done => Text(Json, "kind") == "move" ? "-" : $"{With("applied").Count}/{Members(Json, "sites").Count()}";
+        public string Done => Operation.Kind == "move" ? "-" : $"{With("applied").Count}/{Operation.Sites.Count}";
 
-        private List<string> With(params string[] steps)
-        {
-            var sites = new List<string>();
-            foreach (var site in Members(Json, "sites"))
-            {
-                if (steps.Contains(Text(site.Value, "step"))) sites.Add(site.Name);
-            }
-
-            return sites;
-        }
+        private List<string> With(params string[] steps) =>
+            [.. Operation.Sites.Keys.Where(site => steps.Contains(Operation.Sites[site].Step))];
     }
 }

@@ -1,8 +1,8 @@
-using System.Text.Json;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Cli.LongRunning;
 using Cheops.Proto;
-using static Cheops.Agent.Cli.Core.ApiJson;
+using static Cheops.Agent.Cli.Core.ApiText;
 using static Cheops.Agent.Cli.Replication.ReplicationRequests;
 
 namespace Cheops.Agent.Cli.Replication;
@@ -37,17 +37,18 @@ internal static class RepairCommand
         };
         var reply = await request.SendAsync();
         if (reply.Status != 200) return request.Conclude(Fail(invocation, reply));
-        await invocation.Out.WriteAsync(Format(reply.Body, static root => NotCompared(root)
-            + string.Concat(root.GetProperty("sites").EnumerateObject().Select(one => $"{one.Name}: {RepairedText(one.Value)}\n"))));
+        var repair = reply.Read<RepairResponse>();
+        await invocation.Out.WriteAsync(NotCompared(repair.Path, repair.NotCompared));
+        foreach (var (site, replica) in repair.Sites) await invocation.Out.WriteAsync($"{site}: {RepairedText(replica)}\n");
         return ExitCode.Ok;
     }
 
     /// <summary>The line on a replicant's fields that are this site's own; empty for none.</summary>
-    public static string NotCompared(JsonElement replicant) => !replicant.TryGetProperty("notCompared", out var names) ? ""
-        : $"{Text(replicant, "path")}: this site keeps its own {string.Join(", ", names.EnumerateArray())}. "
+    public static string NotCompared(string path, string[]? fields) => fields is null ? ""
+        : $"{Text(path)}: this site keeps its own {string.Join(", ", fields)}. "
             + "To compare that between the others, run this at one of them\n";
 
-    private static string RepairedText(JsonElement seen) => (Text(seen, "was"), Text(seen, "detail")) switch
+    private static string RepairedText(RepairedReplicaInfo replica) => (replica.Was, Text(replica.Detail)) switch
     {
         ("same", _) => "was as it should be",
         ("missing", _) => "had none, and has one now",

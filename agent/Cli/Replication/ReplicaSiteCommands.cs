@@ -1,8 +1,8 @@
-using System.Text.Json;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Cli.LongRunning;
 using Cheops.Proto;
-using static Cheops.Agent.Cli.Core.ApiJson;
+using static Cheops.Agent.Cli.Core.ApiText;
 using static Cheops.Agent.Cli.Replication.ReplicationRequests;
 
 namespace Cheops.Agent.Cli.Replication;
@@ -63,7 +63,7 @@ internal static class ReplicaSiteCommands
                     invocation,
                     $"remove={Uri.EscapeDataString(invocation.Positionals[1])}"
                     + $"&replica={(invocation.Has(DeleteReplica) ? "delete" : "keep")}"),
-                static body => Format(body, MovedText)),
+                static reply => MovedText(reply.Read<SiteChangeResponse>())),
     };
 
     private static async Task<int> AddSiteAsync(Invocation invocation, LongCommand command)
@@ -75,43 +75,41 @@ internal static class ReplicaSiteCommands
         var request = new LongRequest(command, TargetOf(invocation, query), Bounds.OperationWaitMaxMs + Bounds.ApiTimeMaxMs)
         {
             Afterwards = $"{afterwards}{(isDeep ? ", which then stops adding others" : "")}. Repeat the command with --wait to follow it",
-            Unfinished = reply => invocation.Out.Write(reply.Status == 202 ? Format(reply.Body, Added) : ""),
+            Unfinished = reply => invocation.Out.Write(reply.Status == 202 ? Added(reply.Read<SiteChangeResponse>()) : ""),
         };
         while (true)
         {
             var reply = await request.SendAsync();
             if (reply.Status is not (200 or 202)) return request.Conclude(Fail(invocation, reply));
 
-            // A deep addition says when it has run out of time and can go on.
-            var hasMore = false;
-            await invocation.Out.WriteAsync(Format(reply.Body, root =>
-            {
-                if (!isDeep) return MovedText(root);
-                hasMore = root.GetProperty("more").GetBoolean();
-                var text = Added(root) + (hasMore ? "" : Lines(Texts(root, "notes"), "") + Lines(Texts(root, "problems"), ""));
-                return text.Length + announced.Count > 0 ? text : $"{Text(root, "path")}: nothing is left to add\n";
-            }));
-            if (hasMore) continue;
-            var isDone = Format(reply.Body, static root => root.GetProperty("moved").GetBoolean() ? Text(root, "problem") : "") == "-";
-            return isDone ? ExitCode.Ok : request.Conclude(ExitCode.Failed);
+            // A deep addition says when it has run out of time and can go on. An older agent, which ignores deep=1, says neither.
+            var change = reply.Read<SiteChangeResponse>();
+            var hasMore = isDeep && (change.More ?? throw ApiReply.Malformed());
+            await invocation.Out.WriteAsync(isDeep ? DeepText(change, hasMore) : MovedText(change));
+            if (!hasMore) return change is { Moved: true, Problem: null } ? ExitCode.Ok : request.Conclude(ExitCode.Failed);
         }
 
-        string Added(JsonElement root) => Lines(Texts(root, "added").Where(announced.Add), $" is at {string.Join(" and ", sites)}");
+        string DeepText(SiteChangeResponse change, bool hasMore)
+        {
+            var text = Added(change) + (hasMore ? "" : Lines(change.Notes, "") + Lines(change.Problems, ""));
+            return text.Length + announced.Count > 0 ? text : $"{Text(change.Path)}: nothing is left to add\n";
+        }
 
-        static string Lines(IEnumerable<string> lines, string end) => string.Concat(lines.Select(line => $"{line}{end}\n"));
+        string Added(SiteChangeResponse change) => Lines(change.Added?.Where(announced.Add), $" is at {string.Join(" and ", sites)}");
     }
+
+    private static string Lines(IEnumerable<string>? lines, string end) => string.Concat((lines ?? []).Select(line => $"{line}{end}\n"));
 
     private static string TargetOf(Invocation invocation, string query) =>
         $"{PathOf(invocation)}/sites?{query}{(invocation.Value(Service) is { } given ? $"&service={Uri.EscapeDataString(given)}" : "")}";
 
-    private static string MovedText(JsonElement root)
+    private static string MovedText(SiteChangeResponse change)
     {
-        var sites = string.Join(Text(root, "operator") is var symbol and not "-" ? $" {symbol} " : " & ", SitesOf(root));
-        var problem = Text(root, "problem") is var reason and not "-" ? reason : "";
-        if (Text(root, "note") is var note and not "-") sites += $"; {note}";
-        if (root.GetProperty("moved").GetBoolean())
-            return $"{Text(root, "path")} is replicated at {sites}{(problem.Length > 0 ? $"; {problem}" : "")}\n";
-        return $"{Text(root, "path")} moves to {sites}; 'cheops operations' shows when it has"
-            + $"{(problem.Length > 0 ? $" ({problem})" : "")}\n";
+        var (path, problem) = (Text(change.Path), Text(change.Problem ?? ""));
+        var sites = string.Join($" {Text(change.Operator ?? "&")} ", change.Sites ?? []);
+        if (change.Note is { } note) sites += $"; {Text(note)}";
+        return change.Moved
+            ? $"{path} is replicated at {sites}{(problem.Length > 0 ? $"; {problem}" : "")}\n"
+            : $"{path} moves to {sites}; 'cheops operations' shows when it has{(problem.Length > 0 ? $" ({problem})" : "")}\n";
     }
 }

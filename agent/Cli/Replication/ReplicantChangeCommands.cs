@@ -1,6 +1,6 @@
-using System.Text.Json;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Cli.Core;
-using static Cheops.Agent.Cli.Core.ApiJson;
+using static Cheops.Agent.Cli.Core.ApiText;
 using static Cheops.Agent.Cli.Replication.ReplicationRequests;
 
 namespace Cheops.Agent.Cli.Replication;
@@ -23,7 +23,7 @@ internal static class ReplicantChangeCommands
             invocation,
             $"{PathOf(invocation)}/reset?site={Uri.EscapeDataString(invocation.Value(ResetSite) ?? "")}"
             + Query(invocation).Replace('?', '&'),
-            static body => Format(body, static root => $"{Text(root, "path")} has the common values at {Text(root, "resetAt")}\n")),
+            static reply => ResetText(reply.Read<ResetResponse>())),
     };
 
     /// <summary><c>cheops replicants mode</c>.</summary>
@@ -42,8 +42,8 @@ internal static class ReplicantChangeCommands
             invocation,
             $"{PathOf(invocation)}/mode?operator={Uri.EscapeDataString(invocation.Positionals[1])}{Query(invocation).Replace('?', '&')}"
             + (invocation.Has(Force) ? "&force=1" : ""),
-            static body => Format(body, ModeText),
-            static body => Format(body, static root => Text(root, "problem")) == "-"),
+            static reply => ModeText(reply.Read<ModeResponse>()),
+            static reply => reply.Read<ModeResponse>().Problem is null),
     };
 
     /// <summary><c>cheops replicants divide</c>.</summary>
@@ -70,21 +70,29 @@ internal static class ReplicantChangeCommands
         Positionals = [Replicant],
         Options = [Service, CommonOptions.Api, CommonOptions.EnvFile],
         Examples = ["cheops replicants confirm /api/v1/namespaces/default/configmaps/web"],
-        Run = invocation => ChangeAsync(invocation, $"{PathOf(invocation)}/confirm{Query(invocation)}", body => Format(body, root =>
-            $"{invocation.Positionals[0]} is the replica here{(Text(root, "note") is var note and not "-" ? $"; {note}" : "")}\n")),
+        Run = invocation => ChangeAsync(invocation, $"{PathOf(invocation)}/confirm{Query(invocation)}", reply =>
+            ConfirmText(invocation.Positionals[0], reply.Read<ConfirmResponse>())),
     };
 
-    private static string ModeText(JsonElement root)
+    private static string ResetText(ResetResponse reset) => $"{Text(reset.Path)} has the common values at {Text(reset.ResetAt)}\n";
+
+    private static string ConfirmText(string name, ConfirmResponse confirmed) =>
+        $"{name} is the replica here{(confirmed.Note is { } note ? $"; {Text(note)}" : "")}\n";
+
+    private static string ModeText(ModeResponse mode)
     {
-        var (path, symbol, parts) = (Text(root, "path"), Text(root, "operator"), Number(root, "parts"));
-        var state = root.GetProperty("done").GetBoolean()
-            ? $"{path} has {symbol} at {string.Join(", ", SitesOf(root))}{(parts == "0" ? "" : $"; so have its parts ({parts})")}\n"
-            : $"{path} is still changing to {symbol}; repeat this to wait for it ({Text(root, "problem")})\n";
-        return root.TryGetProperty("warning", out _) ? $"{state}warning: {Text(root, "warning")}\n" : state;
+        var (path, symbol) = (Text(mode.Path), Text(mode.Operator));
+        var state = mode.Done
+            ? $"{path} has {symbol} at {string.Join(", ", mode.Sites)}{(mode.Parts == 0 ? "" : $"; so have its parts ({mode.Parts})")}\n"
+            : $"{path} is still changing to {symbol}; repeat this to wait for it ({Text(mode.Problem)})\n";
+        return mode.Warning is { } warning ? $"{state}warning: {Text(warning)}\n" : state;
     }
 
     private static Task<int> RunDivideAsync(Invocation invocation) => ChangeAsync(
         invocation,
         $"{PathOf(invocation)}/divide{Query(invocation, Parameter("weights", invocation.Positionals[1]))}",
-        static body => Format(body, static root => $"{Text(root, "path")}: {ReplicantsCommand.Shares(root)}\n"));
+        static reply => DivideText(reply.Read<DivideResponse>()));
+
+    private static string DivideText(DivideResponse divided) =>
+        $"{Text(divided.Path)}: {ReplicantsCommand.Shares(divided.Shares, divided.TakenOver)}\n";
 }

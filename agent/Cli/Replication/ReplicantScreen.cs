@@ -1,7 +1,7 @@
-using System.Text.Json;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Translation.Text;
-using static Cheops.Agent.Cli.Core.ApiJson;
+using static Cheops.Agent.Cli.Core.ApiText;
 
 namespace Cheops.Agent.Cli.Replication;
 
@@ -10,36 +10,35 @@ internal static class ReplicantScreen
 {
     private const string Indent = "  ";
 
-    public static void Describe(Screen screen, JsonElement root, SiteStates sites)
+    public static void Describe(Screen screen, ReplicantResponse replicant, SiteStates sites)
     {
-        var replicas = ReplicaCondition.AllOf(root, sites);
-        screen.Add(Summary(screen, root, replicas), "");
-        Section("Sites", Sites(root, replicas));
-        Section("Operations", OperationsScreen.Table(screen, root, Indent), "moreOperations");
-        Section("Needs", Relations(root, "needs", "borrowed from"));
-        Section("Needed by", Relations(root, "neededBy", "at"), "moreNeededBy");
+        var replicas = ReplicaCondition.AllOf(replicant, sites);
+        screen.Add(Summary(screen, replicant, replicas), "");
+        Section("Sites", Sites(replicant, replicas));
+        Section("Operations", OperationsScreen.Table(screen, replicant.Operations, Indent), replicant.MoreOperations);
+        Section("Needs", Relations(replicant.Needs, "borrowed from"));
+        Section("Needed by", Relations(replicant.NeededBy, "at"), replicant.MoreNeededBy);
 
         var length = screen.Text.Spans.Count;
-        OperationsScreen.Advise(screen, root);
+        OperationsScreen.Advise(screen, replicant.Operations);
         foreach (var replica in replicas)
         {
-            if (AdviceFor(screen, root, replica) is [var sentence, var command]) Advise(sentence, command);
+            if (AdviceFor(screen, replicant, replica) is [var sentence, var command]) Advise(sentence, command);
         }
 
-        foreach (var need in Items(root, "needs"))
+        foreach (var need in replicant.Needs.Where(static need => need.Away))
         {
-            if (!need.GetProperty("away").GetBoolean()) continue;
             Advise(
-                $"It relies on {Text(need, "site")}. A replica here ends that: when {Text(need, "site")} is back, run there:",
-                AddSiteCommand(need, Text(root, "site")));
+                $"It relies on {Text(need.Site)}. A replica here ends that: when {Text(need.Site)} is back, run there:",
+                AddSiteCommand(need.Service, need.Path, Text(replicant.Site)));
         }
 
-        void Section(string title, TerminalTable table, string more = "")
+        void Section(string title, TerminalTable table, bool hasMore = false)
         {
             screen.Text.Line().Append($"{title}:", Style.Strong);
             if (table.Count == 0) screen.Text.Line(" none");
             else screen.Text.Line().Append(table.Render(screen.Width));
-            if (root.TryGetProperty(more, out var hasMore) && hasMore.GetBoolean()) screen.Text.Line($"{Indent}There may be more.");
+            if (hasMore) screen.Text.Line($"{Indent}There may be more.");
         }
 
         void Advise(string sentence, string command)
@@ -50,68 +49,67 @@ internal static class ReplicantScreen
     }
 
     /// <summary>The command by which the site that lends a resource gives another one a replica.</summary>
-    public static string AddSiteCommand(JsonElement need, string borrower) =>
-        Shell.Command("cheops replicants add-site", Raw(need, "path"), borrower, "-s", Raw(need, "service"));
+    public static string AddSiteCommand(string service, string path, string borrower) =>
+        Shell.Command("cheops replicants add-site", path, borrower, "-s", service);
 
-    private static TerminalTable Summary(Screen screen, JsonElement root, List<ReplicaCondition> replicas)
+    private static TerminalTable Summary(Screen screen, ReplicantInfo replicant, List<ReplicaCondition> replicas)
     {
-        var (table, symbol) = (new TerminalTable { KeepsOrder = true }, Text(root, "operator"));
-        Add("Path", Text(root, "path"));
-        Add("Service", Text(root, "service"));
-        Add("Resource", ReplicantsCommand.KindOf(root));
-        Add("Operator", symbol);
-        Add("Age", screen.AgeOf(root, "createdAt"));
+        var table = new TerminalTable { KeepsOrder = true };
+        Add("Path", replicant.Path);
+        Add("Service", replicant.Service);
+        Add("Resource", ReplicantsCommand.KindOf(replicant));
+        Add("Operator", replicant.Operator);
+        Add("Age", screen.AgeOf(replicant.CreatedAt));
         Add("Ready", ReplicaCondition.Ready(replicas));
-        if (Has(root, "movingTo")) Add("Moving to", new(string.Join($" {symbol} ", Texts(root, "movingTo")), Style.Warning));
-        if (Has(root, "takenOver"))
-            Add("Taken over", new($"the share of {string.Join(" and ", Texts(root, "takenOver"))}, by the others", Style.Warning));
-        if (Has(root, "rivals"))
-            Add("Writers", new($"{string.Join(" and ", Texts(root, "rivals"))} overwrite each other's changes", Style.Warning));
+        if (replicant.MovingTo is { } to) Add("Moving to", new(string.Join($" {replicant.Operator} ", to), Style.Warning));
+        if (replicant.TakenOver is { } away)
+            Add("Taken over", new($"the share of {string.Join(" and ", away)}, by the others", Style.Warning));
+        if (replicant.Rivals is { } rivals)
+            Add("Writers", new($"{string.Join(" and ", rivals)} overwrite each other's changes", Style.Warning));
         return table;
 
         void Add(string label, Styled value) => table.Add(new($"{label}:", Style.Strong), value);
     }
 
-    private static TerminalTable Sites(JsonElement root, List<ReplicaCondition> replicas)
+    private static TerminalTable Sites(ReplicantInfo replicant, List<ReplicaCondition> replicas)
     {
-        var table = new TerminalTable("SITE", "STATE", "PENDING", "ID", Has(root, "shares") ? "SHARE" : "") { Indent = Indent };
+        var table = new TerminalTable("SITE", "STATE", "PENDING", "ID", replicant.Shares is null ? "" : "SHARE") { Indent = Indent };
         foreach (var replica in replicas)
         {
-            var (json, shares) = (replica.Json, new List<string>());
-            foreach (var total in Members(root, "shares"))
+            var (info, shares) = (replica.Info, new List<string>());
+            foreach (var (field, bySite) in replicant.Shares ?? [])
             {
-                if (total.Value.TryGetProperty(replica.Site, out var share)) shares.Add($"{total.Name}={share.GetRawText()}");
+                if (bySite.TryGetValue(replica.Site, out var share)) shares.Add($"{field}={Number(share)}");
             }
 
-            var id = Text(json, "localId") + (Text(json, "state") == "knownByNameOnly" ? " (known by name only)" : "");
-            var row = table.Add(replica.Site, replica.Word, Number(json, "pendingOperations"), id, string.Join(", ", shares));
-            if (Has(json, "detail")) row.Note($"{Text(json, "state")}: {Text(json, "detail")}", Style.Error);
-            if (Has(json, "notAllowed")) row.Note(Text(json, "notAllowed"), Style.Error);
-            if (Has(json, "localPath")) row.Note($"path there: {Text(json, "localPath")}");
-            if (Has(json, "ownFields")) row.Note($"own fields: {string.Join(", ", Texts(json, "ownFields"))}");
+            var id = Text(info.LocalId) + (info.State == "knownByNameOnly" ? " (known by name only)" : "");
+            var row = table.Add(replica.Site, replica.Word, Number(info.PendingOperations), id, string.Join(", ", shares));
+            if (info.Detail is { } detail) row.Note($"{info.State}: {detail}", Style.Error);
+            if (info.NotAllowed is { } reason) row.Note(reason, Style.Error);
+            if (info.LocalPath is { } path) row.Note($"path there: {path}");
+            if (info.OwnFields is { } fields) row.Note($"own fields: {string.Join(", ", fields)}");
         }
 
         return table;
     }
 
-    private static TerminalTable Relations(JsonElement root, string member, string preposition)
+    private static TerminalTable Relations(IEnumerable<NeedInfo> relations, string preposition)
     {
         var table = new TerminalTable { Indent = Indent };
-        foreach (var one in root.GetProperty(member).EnumerateArray())
+        foreach (var one in relations)
         {
-            var loan = Has(one, "site") ? $"{preposition} {Text(one, "site")}" : "";
-            var isAway = one.GetProperty("away").GetBoolean();
-            table.Add(Text(one, "service"), Text(one, "path"), isAway ? new Styled($"{loan}, which is away", Style.Error) : loan);
+            var loan = one.Site is { } site ? $"{preposition} {site}" : "";
+            table.Add(one.Service, one.Path, one.Away ? new Styled($"{loan}, which is away", Style.Error) : loan);
         }
 
         return table;
     }
 
     // A sentence and a command; nothing for a replica that needs no person, or whose operations have the advice.
-    private static string[] AdviceFor(Screen screen, JsonElement root, ReplicaCondition replica)
+    private static string[] AdviceFor(Screen screen, ReplicantResponse replicant, ReplicaCondition replica)
     {
-        var (site, isHere) = (replica.Site, replica.Site == Text(root, "site"));
-        string[] name = [Raw(root, "path"), "-s", Raw(root, "service")];
+        var (site, isHere) = (replica.Site, replica.Site == replicant.Site);
+        string[] name = [replicant.Path, "-s", replicant.Service];
         return replica.Word.Text switch
         {
             "ready" or "behind" or "not created yet" or "failed" or "in-doubt" => [],

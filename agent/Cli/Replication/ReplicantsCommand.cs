@@ -1,9 +1,7 @@
-using System.Globalization;
-using System.Text.Json;
 using Cheops.Agent.Api;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Cli.Core;
-using Cheops.Proto;
-using static Cheops.Agent.Cli.Core.ApiJson;
+using static Cheops.Agent.Cli.Core.ApiText;
 using static Cheops.Agent.Cli.Replication.ReplicationRequests;
 
 namespace Cheops.Agent.Cli.Replication;
@@ -31,63 +29,56 @@ internal static class ReplicantsCommand
         ],
         Run = static invocation => invocation.Positionals switch
         {
-            [] => ShowWithSitesAsync(invocation, ReplicationPaths.Replicants + Query(invocation), ReplicantsTable, ReplicantsScreen.List),
+            [] => ShowWithSitesAsync<ReplicantsResponse>(
+                invocation, ReplicationPaths.Replicants + Query(invocation), ReplicantsTable, ReplicantsScreen.List),
             [""] => Task.FromResult(invocation.Fail(ExitCode.Mistake, "REPLICANT is empty")),
-            _ => ShowWithSitesAsync(invocation, PathOf(invocation) + Query(invocation), null, ReplicantScreen.Describe),
+            _ => ShowWithSitesAsync<ReplicantResponse>(invocation, PathOf(invocation) + Query(invocation), null, ReplicantScreen.Describe),
         },
     };
 
-    private static string ReplicantsTable(JsonElement root) => TextTable.Format(
+    private static string ReplicantsTable(ReplicantsResponse list) => TextTable.Format(
         ["SERVICE", "RESOURCE", "PATH", "REPLICAS"],
-        [.. root.GetProperty("replicants").EnumerateArray()
-            .Select(one => new[] { Text(one, "service"), KindOf(one), Text(one, "path"), ReplicasOf(one) })])
-        + More(root, "there are more replicants than these");
+        [.. list.Replicants.Select(one => new[] { one.Service, KindOf(one), one.Path, ReplicasOf(one) })])
+        + More(list.More, "there are more replicants than these");
 
-    /// <summary>All that a list knows of a replicant's replicas, in one line.</summary>
-    public static string ReplicasOf(JsonElement one) =>
-        string.Join("; ", one.GetProperty("replicas").EnumerateObject().Select(replica => Replica(replica, Text(one, "metaId"))))
-        + (Has(one, "movingTo") ? $" (moves to {string.Join(" & ", Texts(one, "movingTo"))})" : "")
-        + (Has(one, "rivals") ? $" ({string.Join(" and ", Texts(one, "rivals"))} overwrite each other's changes)" : "")
-        + (Shares(one) is { Length: > 0 } shares ? $" ({shares})" : "");
+    /// <summary>All that a list knows of a replicant's replicas, for one cell of a table.</summary>
+    public static string ReplicasOf(ReplicantInfo one) =>
+        string.Join("; ", one.Replicas.Keys.Select(site => Replica(site, one.Replicas[site], one.MetaId)))
+        + (one.MovingTo is { } to ? $" (moves to {string.Join(" & ", to)})" : "")
+        + (one.Rivals is { } rivals ? $" ({string.Join(" and ", rivals)} overwrite each other's changes)" : "")
+        + (one.Shares is { } fields && Shares(fields, one.TakenOver) is { Length: > 0 } shares ? $" ({shares})" : "");
 
     // What a profile knows by one template for many kinds has the kind's name in its path alone.
-    public static string KindOf(JsonElement one) =>
-        Text(one, "path").Split('/') is [.., var kind, _] && !kind.EndsWith(Text(one, "resource"), StringComparison.Ordinal)
-            ? kind
-            : Text(one, "resource");
+    public static string KindOf(ReplicantInfo one) =>
+        one.Path.Split('/') is [.., var kind, _] && !kind.EndsWith(one.Resource, StringComparison.Ordinal) ? kind : one.Resource;
 
-    private static string Replica(JsonProperty replica, string metaId)
+    private static string Replica(string site, ReplicaInfo replica, string metaId)
     {
-        var local = Text(replica.Value, "localId");
-        var pending = replica.Value.GetProperty("pendingOperations").GetInt32();
-        var behind = pending == 0 ? "" : string.Create(CultureInfo.InvariantCulture, $" ({pending} pending)");
-        var state = Text(replica.Value, "state") switch
+        var text = replica.LocalId is { } id && id != metaId ? $"{site}={id}" : site;
+        text += replica.State switch
         {
-            "missing" => $" missing{Found(replica.Value)}",
-            "differs" => $" differs{Found(replica.Value)}",
+            "missing" or "differs" => $" {replica.State}{Found(replica)}",
             "unconfirmed" => " unconfirmed",
             "knownByNameOnly" => " (known by name only)",
-            _ => local == "-" ? " not made yet" : "",
+            _ => replica.LocalId is null ? " not made yet" : "",
         };
-        if (replica.Value.TryGetProperty("notAllowed", out _)) behind += $" (not allowed: {Text(replica.Value, "notAllowed")})";
-        if (replica.Value.TryGetProperty("ownFields", out var own))
-            behind += $" (own: {Printable.Line(string.Join(", ", own.EnumerateArray().Select(static name => name.GetString())))})";
-        return $"{replica.Name}{(local == "-" || local == metaId ? "" : "=" + local)}{state}{behind}";
+        if (replica.PendingOperations != 0) text += $" ({Number(replica.PendingOperations)} pending)";
+        if (replica.NotAllowed is { } reason) text += $" (not allowed: {reason})";
+        if (replica.OwnFields is { } fields) text += $" (own: {string.Join(", ", fields)})";
+        return text;
     }
 
     // What a look has found, and not the log, may have changed since.
-    private static string Found(JsonElement replica) =>
-        replica.TryGetProperty("foundAt", out var at)
-            ? $" ({Text(replica, "detail")}, seen {at.GetDateTimeOffset().ToString("u", CultureInfo.InvariantCulture)})"
-            : "";
+    private static string Found(ReplicaInfo replica) =>
+        replica.FoundAt == default ? "" : $" ({Text(replica.Detail)}, seen {Time(replica.FoundAt)})";
 
     // spec.replicas Site1=4, Site2=2, Site3=0; the others have taken over what Site3 had
-    public static string Shares(JsonElement of)
+    public static string Shares(Dictionary<string, Dictionary<string, long>> shares, string[]? takenOver)
     {
-        if (!of.TryGetProperty("shares", out var shares)) return "";
-        var fields = shares.EnumerateObject().Select(static field =>
-            $"{field.Name} {string.Join(", ", field.Value.EnumerateObject().Select(static at => $"{at.Name}={at.Value.GetRawText()}"))}");
+        var fields = new List<string>();
+        foreach (var (field, bySite) in shares)
+            fields.Add($"{field} {string.Join(", ", bySite.Keys.Select(site => $"{site}={Number(bySite[site])}"))}");
         return string.Join("; ", fields)
-            + (Has(of, "takenOver") ? $"; the others have taken over what {string.Join(" and ", Texts(of, "takenOver"))} had" : "");
+            + (takenOver is null ? "" : $"; the others have taken over what {string.Join(" and ", takenOver)} had");
     }
 }

@@ -1,18 +1,18 @@
-using System.Text.Json;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Cli.Core;
-using static Cheops.Agent.Cli.Core.ApiJson;
+using static Cheops.Agent.Cli.Core.ApiText;
 
 namespace Cheops.Agent.Cli.Replication;
 
 /// <summary>The lists of replicants for a person: <c>cheops replicants</c>, its <c>check</c> and its <c>at-risk</c>.</summary>
 internal static class ReplicantsScreen
 {
-    public static void List(Screen screen, JsonElement root, SiteStates sites)
+    public static void List(Screen screen, ReplicantsResponse list, SiteStates sites)
     {
         var rows = new List<Listed>();
-        foreach (var one in root.GetProperty("replicants").EnumerateArray())
+        foreach (var one in list.Replicants)
         {
-            screen.Expect(Text(one, "metaId"));
+            screen.Expect(Text(one.MetaId));
             rows.Add(new(one, ReplicaCondition.AllOf(one, sites)));
         }
 
@@ -20,34 +20,34 @@ internal static class ReplicantsScreen
         var troubled = rows.FindAll(static row => row.Status.Text.Length > 0);
         var table = Table(screen, rows, troubled.Count > 0, withSites: true);
         if (table.Width > screen.Width) table = Table(screen, rows, troubled.Count > 0, withSites: false);
-        screen.Add(table, $"No replicants at {Text(root, "site")}.");
-        screen.AddIfCut(root, "replicants");
+        screen.Add(table, $"No replicants at {Text(list.Site)}.");
+        screen.AddIfCut(list.More, "replicants");
         if (troubled.Count == 0) return;
 
-        var first = (troubled.Find(static row => row.Status.Style == Style.Error) ?? troubled[0]).Json;
+        var first = (troubled.Find(static row => row.Status.Style == Style.Error) ?? troubled[0]).Replicant;
         var unready = troubled.FindAll(static row => !row.Replicas.TrueForAll(static one => one.IsReady)).Count;
         screen.Text.Line();
         screen.Advise(
             $"{(unready > 0 ? $"Not ready: {unready} of {Screen.Count(rows.Count, "replicant")}. " : "")}For details and what to do:",
-            screen.Command("replicants", screen.Path(Raw(first, "path")), "-s", Raw(first, "service")));
+            screen.Command("replicants", screen.Path(first.Path), "-s", first.Service));
     }
 
     /// <summary>What a check has found; nothing if all is as it should be.</summary>
-    public static void Findings(Screen screen, JsonElement root)
+    public static void Findings(Screen screen, CheckResponse list)
     {
         var (table, repair) = (new TerminalTable("SERVICE", "PATH", "SITE", "STATE"), "");
-        foreach (var one in root.GetProperty("replicants").EnumerateArray()) screen.Expect(Raw(one, "path").Split('/')[^1]);
-        foreach (var one in root.GetProperty("replicants").EnumerateArray())
+        foreach (var one in list.Replicants) screen.Expect(one.Path.Split('/')[^1]);
+        foreach (var one in list.Replicants)
         {
-            foreach (var at in one.GetProperty("sites").EnumerateObject())
+            foreach (var (site, found) in one.Sites)
             {
-                var (state, path) = (Text(at.Value, "state"), screen.Path(Raw(one, "path")));
+                var (state, path) = (found.State, screen.Path(one.Path));
                 if (state == "same") continue;
                 var isWrong = state is "differs" or "missing";
-                var row = table.Add(Text(one, "service"), path, at.Name, new(state, isWrong ? Style.Error : Style.Warning));
-                if (Has(at.Value, "detail")) row.Note(Text(at.Value, "detail"));
-                if (isWrong && repair.Length == 0 && at.Name != Text(root, "site"))
-                    repair = screen.Command("replicants repair", path, "-s", Raw(one, "service"));
+                var row = table.Add(one.Service, path, site, new(state, isWrong ? Style.Error : Style.Warning));
+                if (found.Detail is { } detail) row.Note(detail);
+                if (isWrong && repair.Length == 0 && site != list.Site)
+                    repair = screen.Command("replicants repair", path, "-s", one.Service);
             }
         }
 
@@ -57,22 +57,22 @@ internal static class ReplicantsScreen
         screen.Text.Line();
     }
 
-    public static void AtRisk(Screen screen, JsonElement root)
+    public static void AtRisk(Screen screen, AtRiskResponse list)
     {
-        var (table, site) = (new TerminalTable("SERVICE", "RESOURCE", "RELIES ON", "AWAY") { CutColumn = 1 }, Text(root, "site"));
+        var (table, site) = (new TerminalTable("SERVICE", "RESOURCE", "RELIES ON", "AWAY") { CutColumn = 1 }, Text(list.Site));
         var (lender, command) = ("", "");
-        foreach (var resource in root.GetProperty("resources").EnumerateArray())
+        foreach (var resource in list.Resources)
         {
-            foreach (var need in resource.GetProperty("reliesOn").EnumerateArray())
+            foreach (var need in resource.ReliesOn)
             {
-                var needed = $"{Text(need, "service")} {screen.Path(Text(need, "path"))}";
-                table.Add(Text(resource, "service"), screen.Path(Text(resource, "path")), needed, new(Text(need, "site"), Style.Error));
-                if (lender.Length == 0) (lender, command) = (Text(need, "site"), ReplicantScreen.AddSiteCommand(need, site));
+                var needed = $"{need.Service} {screen.Path(Text(need.Path))}";
+                table.Add(resource.Service, screen.Path(Text(resource.Path)), needed, new(need.Site, Style.Error));
+                if (lender.Length == 0) (lender, command) = (need.Site, ReplicantScreen.AddSiteCommand(need.Service, need.Path, site));
             }
         }
 
         screen.Add(table, $"Nothing at {site} relies on a site that is away.");
-        screen.AddIfCut(root, "resources");
+        screen.AddIfCut(list.More, "resources");
         if (lender.Length == 0) return;
         screen.Text.Line();
         screen.Advise($"A replica here ends the risk. When {lender} is back, run there:", command);
@@ -85,33 +85,33 @@ internal static class ReplicantsScreen
             screen.Columns(count, "SERVICE", "PATH", withSites ? "SITES" : "OPERATOR", "READY", "AGE", "STATUS", "REPLICAS"));
         foreach (var row in rows)
         {
-            var symbol = Text(row.Json, "operator");
+            var symbol = row.Replicant.Operator;
             table.Add(screen.Columns<Styled>(
                 count,
-                Text(row.Json, "service"),
-                screen.Path(Text(row.Json, "path")),
+                row.Replicant.Service,
+                screen.Path(Text(row.Replicant.Path)),
                 withSites ? string.Join($" {symbol} ", row.Replicas.ConvertAll(static one => one.Site)) : symbol,
                 ReplicaCondition.Ready(row.Replicas),
-                screen.AgeOf(row.Json, "createdAt"),
+                screen.AgeOf(row.Replicant.CreatedAt),
                 row.Status,
-                screen.IsWide ? ReplicantsCommand.ReplicasOf(row.Json) : ""));
+                screen.IsWide ? ReplicantsCommand.ReplicasOf(row.Replicant) : ""));
         }
 
         return table;
     }
 
-    private sealed class Listed(JsonElement json, List<ReplicaCondition> replicas)
+    private sealed class Listed(ReplicantInfo replicant, List<ReplicaCondition> replicas)
     {
-        public JsonElement Json => json;
+        public ReplicantInfo Replicant => replicant;
 
         public List<ReplicaCondition> Replicas => replicas;
 
         /// <summary>The worst that is to say of the replicant; empty for nothing.</summary>
-        public Styled Status { get; } = StatusOf(json, replicas.FindAll(static one => !one.IsReady));
+        public Styled Status { get; } = StatusOf(replicant, replicas.FindAll(static one => !one.IsReady));
 
-        private static Styled StatusOf(JsonElement json, List<ReplicaCondition> unready) =>
+        private static Styled StatusOf(ReplicantInfo replicant, List<ReplicaCondition> unready) =>
             (unready.Find(static one => one.Word.Style == Style.Error) ?? unready.FirstOrDefault()) is { } worst
                 ? new($"{worst.Site} {worst.Word.Text}{(unready.Count > 1 ? $" (+{unready.Count - 1})" : "")}", worst.Word.Style)
-                : new(Has(json, "rivals") ? "writers conflict" : Has(json, "movingTo") ? "moving" : "", Style.Warning);
+                : new(replicant.Rivals is not null ? "writers conflict" : replicant.MovingTo is not null ? "moving" : "", Style.Warning);
     }
 }

@@ -1,5 +1,5 @@
-using System.Text.Json;
 using Cheops.Agent.Api;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Cli.Core;
 using Cheops.Proto;
 
@@ -30,25 +30,25 @@ internal static class ReplicationRequests
         $"{ReplicationPaths.Replicants}/{Uri.EscapeDataString(invocation.Positionals[0])}";
 
     /// <summary>Gets something and prints it, as <see cref="Screen.Print"/> does.</summary>
-    public static async Task<int> ShowAsync(
-        Invocation invocation, string target, Func<JsonElement, string> plain, Action<Screen, JsonElement>? draw = null)
-    {
-        if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
-        var reply = await client.GetAsync(target);
-        if (reply.Status != 200) return FailByName(invocation, reply);
-        Screen.Print(invocation, reply.Body, plain, draw);
-        return ExitCode.Ok;
-    }
+    public static Task<int> ShowAsync<T>(Invocation invocation, string target, Func<T, string> plain, Action<Screen, T>? draw = null)
+        where T : ApiBody => GetAsync(invocation, target, withSites: false, (reply, _) => Screen.Print(invocation, reply, plain, draw));
 
     /// <summary>The same for a screen that shows which sites are unreachable.</summary>
-    public static async Task<int> ShowWithSitesAsync(
-        Invocation invocation, string target, Func<JsonElement, string>? plain, Action<Screen, JsonElement, SiteStates> draw)
+    public static Task<int> ShowWithSitesAsync<T>(
+        Invocation invocation, string target, Func<T, string>? plain, Action<Screen, T, SiteStates> draw)
+        where T : ApiBody
+    {
+        var isDrawn = Screen.IsUsedBy(invocation) || (plain is null && !invocation.WantsJson);
+        return GetAsync(invocation, target, isDrawn, (reply, sites) =>
+            Screen.Print(invocation, reply, plain, (screen, body) => draw(screen, body, sites!)));
+    }
+
+    private static async Task<int> GetAsync(Invocation invocation, string target, bool withSites, Action<ApiReply, SiteStates?> print)
     {
         if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
         var reply = await client.GetAsync(target);
         if (reply.Status != 200) return FailByName(invocation, reply);
-        var sites = Screen.IsUsedBy(invocation) || (plain is null && !invocation.WantsJson) ? await SiteStates.AskAsync(client) : null;
-        Screen.Print(invocation, reply.Body, plain, (screen, root) => draw(screen, root, sites!));
+        print(reply, withSites ? await SiteStates.AskAsync(client) : null);
         return ExitCode.Ok;
     }
 
@@ -56,27 +56,24 @@ internal static class ReplicationRequests
     private static int FailByName(Invocation invocation, ApiReply reply) => reply.Status != 404 ? Fail(invocation, reply)
         : invocation.SubcommandHint.Length > 0
             ? invocation.Fail(ExitCode.Mistake, $"nothing is named '{invocation.Positionals[0]}'{invocation.SubcommandHint}")
-        : invocation.Positionals is [{ Length: > 0 }] && reply.Body.Contains("problem:not-found\"", StringComparison.Ordinal)
+        : invocation.Positionals is [{ Length: > 0 }] && reply.TryRead<ErrorResponse>() is { Type: "urn:cheops:problem:not-found" }
             ? invocation.Fail(ExitCode.Failed, "the agent is older than this command; after an upgrade, restart the agent")
         : Fail(invocation, reply);
 
     public static async Task<int> ChangeAsync(
-        Invocation invocation, string target, Func<string, string>? tell, Func<string, bool>? isDone = null)
+        Invocation invocation, string target, Func<ApiReply, string>? tell, Func<ApiReply, bool>? isDone = null)
     {
         if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
         var reply = await client.PostAsync(target, Bounds.OperationWaitMaxMs + Bounds.ApiTimeMaxMs);
         if (reply.Status is not (200 or 202)) return Fail(invocation, reply);
-        await invocation.Out.WriteAsync(tell is null ? reply.Body : tell(reply.Body));
-        return isDone?.Invoke(reply.Body) == false ? ExitCode.Failed : ExitCode.Ok;
+        await invocation.Out.WriteAsync(tell is null ? reply.Body : tell(reply));
+        return isDone?.Invoke(reply) == false ? ExitCode.Failed : ExitCode.Ok;
     }
 
     // 422: a name or an id among the arguments cannot be meant.
     public static int Fail(Invocation invocation, ApiReply reply) =>
         invocation.Fail(reply.Status == 422 ? ExitCode.Mistake : ExitCode.Failed, reply.Reason());
 
-    public static string[] SitesOf(JsonElement group) => ApiJson.Texts(group, "sites");
-
     // What is left out is said: whoever sees nothing of an operation must not think that there is none.
-    public static string More(JsonElement root, string what) =>
-        root.GetProperty("more").GetBoolean() ? $"({what}: --limit N shows more of them)\n" : "";
+    public static string More(bool isCut, string what) => isCut ? $"({what}: --limit N shows more of them)\n" : "";
 }

@@ -1,7 +1,7 @@
-using System.Text.Json;
 using Cheops.Agent.Api;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Cli.Core;
-using static Cheops.Agent.Cli.Core.ApiJson;
+using static Cheops.Agent.Cli.Core.ApiText;
 using static Cheops.Agent.Cli.Replication.ReplicationRequests;
 
 namespace Cheops.Agent.Cli.Replication;
@@ -61,14 +61,17 @@ internal static class ResolveCommands
     private static Task<int> ResolveAsync(Invocation invocation, string verb) => ChangeAsync(
         invocation,
         $"{ReplicationPaths.Operations}/{Uri.EscapeDataString(invocation.Positionals[0])}/{verb}{SiteQuery(invocation)}",
-        body => ResolvedText(invocation, body));
+        reply => ResolvedText(invocation, reply));
 
     // A person gets each site's step. Scripts get the operation's JSON.
-    private static string ResolvedText(Invocation invocation, string body) => !Screen.IsUsedBy(invocation) ? body : Format(body, root =>
-        Has(root, "calledOff")
-            ? $"{Text(root, "path")} is at {string.Join(", ", SitesOf(root))}\n"
-            : $"{new Screen(invocation).Id(Text(root, "id"))} is now "
-                + $"{string.Join(", ", Members(root, "sites").Select(static site => $"{Text(site.Value, "step")} at {site.Name}"))}\n");
+    private static string ResolvedText(Invocation invocation, ApiReply reply)
+    {
+        if (!Screen.IsUsedBy(invocation)) return reply.Body;
+        if (reply.TryRead<MoveSkipResponse>() is { } move) return $"{Text(move.Path)} is at {string.Join(", ", move.Sites)}\n";
+        var operation = reply.Read<OperationInfo>();
+        var steps = operation.Sites.Keys.Select(site => $"{Text(operation.Sites[site].Step)} at {site}");
+        return $"{new Screen(invocation).Id(Text(operation.Id))} is now {string.Join(", ", steps)}\n";
+    }
 
     private static Task<int> RunRetryAsync(Invocation invocation) => (invocation.Positionals, invocation.Has(AllWaiting)) switch
     {
@@ -76,21 +79,17 @@ internal static class ResolveCommands
         ([], true) => ChangeAsync(
             invocation,
             $"{ReplicationPaths.Operations}/retry{SiteQuery(invocation)}",
-            invocation.WantsJson ? null : static body => Format(body, RetriedText),
-            static body => Format(body, ProblemsText).Length == 0),
+            invocation.WantsJson ? null : static reply => RetriedText(reply.Read<RetryAllResponse>()),
+            static reply => reply.Read<RetryAllResponse>().Problems.Length == 0),
         _ => Task.FromResult(invocation.Fail(ExitCode.Mistake, "give either an operation's ID or --all")),
     };
 
-    private static string RetriedText(JsonElement root) =>
-        $"{Text(root, "site")} may use its own credential for {Number(root, "retried")} waiting operation(s); "
+    private static string RetriedText(RetryAllResponse retry) =>
+        $"{Text(retry.Site)} may use its own credential for {Number(retry.Retried)} waiting operation(s); "
         + "'cheops operations' shows how far it is\n"
-        + string.Concat(root.GetProperty("leftOut").EnumerateArray().Select(static one =>
-            $"left out: {Text(one, "id")} {Text(one, "request")}: {Text(one, "reason")}\n"))
-        + (root.GetProperty("more").GetBoolean() ? "(more are left out than these)\n" : "")
-        + ProblemsText(root);
-
-    private static string ProblemsText(JsonElement root) =>
-        string.Concat(root.GetProperty("problems").EnumerateArray().Select(static one => $"not all are retried in {one.GetString()}\n"));
+        + string.Concat(retry.LeftOut.Select(static one => $"left out: {Text(one.Id)} {Text(one.Request)}: {Text(one.Reason)}\n"))
+        + (retry.More ? "(more are left out than these)\n" : "")
+        + string.Concat(retry.Problems.Select(static problem => $"not all are retried in {problem}\n"));
 
     // What each site has then is said before anything is changed.
     private static async Task<int> RunSkipAsync(Invocation invocation)
@@ -98,27 +97,28 @@ internal static class ResolveCommands
         if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
         var reply = await client.GetAsync($"{ReplicationPaths.Operations}/{Uri.EscapeDataString(invocation.Positionals[0])}");
         if (reply.Status != 200) return Fail(invocation, reply);
-        var text = invocation.WantsJson ? "" : Format(reply.Body, operation => LeftOutText(operation, invocation.Value(AtSite)));
+        var operation = reply.Read<OperationInfo>();
 
         // By the whole id, so that the operation that is skipped is the one that is described.
-        var id = Format(reply.Body, static operation => Raw(operation, "id"));
-        var target = $"{ReplicationPaths.Operations}/{Uri.EscapeDataString(id)}/skip{SiteQuery(invocation)}";
-        return await ChangeAsync(invocation, target, body => invocation.WantsJson ? body : Format(body, root =>
-            Text(root, "gaveUp") is var run and not "-"
-                ? $"{invocation.Value(AtSite) ?? "this site"} no longer waits for {run}; it keeps the changes that waited, and goes on\n"
-                : (IsTooLate(root) ? "the move had completed, and is not called off\n" : text) + ResolvedText(invocation, body)));
-
-        static bool IsTooLate(JsonElement root) => root.TryGetProperty("calledOff", out var isCalledOff) && !isCalledOff.GetBoolean();
+        var target = $"{ReplicationPaths.Operations}/{Uri.EscapeDataString(operation.Id)}/skip{SiteQuery(invocation)}";
+        return await ChangeAsync(invocation, target, invocation.WantsJson ? null : skipped => SkippedText(invocation, operation, skipped));
     }
 
-    private static string LeftOutText(JsonElement operation, string? at)
+    private static string SkippedText(Invocation invocation, OperationInfo before, ApiReply reply)
     {
-        if (Text(operation, "kind") == "move") return $"{Text(operation, "request")}: called off; its sites stay as they are\n";
-        var isDecided = Text(operation, "decision") != "none";
-        var sites = operation.GetProperty("sites").EnumerateObject().Select(site => (site.Name, Step: Text(site.Value, "step"))).ToArray();
-        var done = sites.Where(site => site.Step == "applied").Select(site => site.Name).ToArray();
+        var (site, move) = (invocation.Value(AtSite) ?? "this site", reply.TryRead<MoveSkipResponse>());
+        if (move is null && reply.Read<OperationInfo>().GaveUp is { } run)
+            return $"{site} no longer waits for {Text(run)}; it keeps the changes that waited, and goes on\n";
+        var text = move is { CalledOff: false } ? "the move had completed, and is not called off\n" : LeftOutText(before, site);
+        return text + ResolvedText(invocation, reply);
+    }
+
+    private static string LeftOutText(OperationInfo operation, string at)
+    {
+        if (operation.Kind == "move") return $"{Text(operation.Request)}: called off; its sites stay as they are\n";
+        var done = operation.Sites.Keys.Where(site => operation.Sites[site].Step == "applied").ToArray();
         var executed = done.Length == 0 ? "no site has carried it out" : $"carried out at {string.Join(" and ", done)}";
-        return $"{Text(operation, "request")}: {executed}; "
-            + $"{(isDecided ? $"left out at {at ?? "this site"}" : "left out everywhere")}, which stays as it is\n";
+        return $"{Text(operation.Request)}: {executed}; "
+            + $"{(operation.Decision == "none" ? "left out everywhere" : $"left out at {at}")}, which stays as it is\n";
     }
 }

@@ -1,4 +1,5 @@
 // The API's JSON, as far as the page reads it. This file is for the type checker, and is not served.
+// A unit test holds each member to the records in agent/Api/Contracts.
 
 interface Alert { name: string; severity: string; topic: string; peer?: string; summary: string; advice: string; commands: string[] }
 
@@ -49,7 +50,9 @@ interface Conflict {
   id: string; service: string; path: string; kind: string; field: string; reason: string; lost: ConflictSide; kept?: ConflictSide;
 }
 
-interface AtRisk { service: string; path: string; reliesOn: Required<Pick<Need, "service" | "path" | "site">>[] }
+interface Loan { service: string; path: string; site: string }
+
+interface AtRisk { service: string; path: string; reliesOn: Loan[] }
 
 interface Replicants { replicants: Replicant[]; more: boolean }
 
@@ -63,11 +66,17 @@ interface Plan { site?: string; local?: boolean; first?: Plan[]; all?: Plan[]; s
 
 interface ScopeMistake { error: string; column: number; found: string; expected: string }
 
+interface ServiceTree { mode?: string }
+
+interface Refusal { status: number; detail: string }
+
+interface Latency { from: string; to: string; roundTripMs: number; state: string }
+
+interface Speed { site: string; available: boolean; requests: number; failures: number; medianMs?: number }
+
 interface Explanation {
-  scope: string; service: string; site: string; plan: Plan | null; tree: Record<string, { mode?: string }>;
-  refusal?: { status: number; detail: string }; obstacle?: string; notes: string[];
-  latencies: { from: string; to: string; roundTripMs: number; state: string }[];
-  speeds?: { site: string; available: boolean; requests: number; failures: number; medianMs?: number }[];
+  scope: string; service: string; site: string; plan: Plan | null; tree: Record<string, ServiceTree>;
+  refusal?: Refusal; obstacle?: string; notes: string[]; latencies: Latency[]; speeds?: Speed[];
 }
 
 /** What is known of a URL. `data` is the last good response, that of `url`, and is out of date while there is an `error`. */

@@ -1,3 +1,4 @@
+using Cheops.Agent.Api.Contracts;
 using System.Collections.Immutable;
 using Cheops.Agent.Api;
 using Cheops.Agent.Progress;
@@ -51,21 +52,27 @@ internal sealed class CheckCommand(
         }
 
         progress.IsUnfinished = !isComplete;
-        return ApiAnswer.Json(200, json =>
+        var response = new CheckResponse
         {
-            json.WriteString("site", context.Site);
-            json.WriteBoolean("more", keys.Count > count || !isComplete);
-            json.WriteArray("replicants", report.Listed(), (json, result) =>
-            {
-                StatusJson.Checks(json, (result.Record, result.Sites), request);
-                ReplicantCommands.WriteNotCompared(json, index.Differences, result.Record, context.Site);
-            });
-            if (report.Forgotten.Count > 0) json.WriteArray("forgotten", report.Forgotten, static (json, one) => json.WriteKey(one.Key));
-            if (report.Unlisted == 0) return;
-            json.WriteNumber("unlisted", report.Unlisted);
-            json.WriteNumber("unlistedWithFindings", report.UnlistedWithFindings);
-        });
+            Site = context.Site,
+            More = keys.Count > count || !isComplete,
+            Replicants = report.Listed().Select(InfoOf),
+        };
+        if (report.Forgotten.Count > 0) response.Forgotten = report.Forgotten.Select(KeyOf);
+        if (report.Unlisted > 0) (response.Unlisted, response.UnlistedWithFindings) = (report.Unlisted, report.UnlistedWithFindings);
+        return ApiAnswer.Json(200, response, request);
     }
+
+    private CheckedReplicantInfo InfoOf(Result result) => new()
+    {
+        Service = result.Record.Key.Service,
+        Path = result.Record.Key.DisplayPath(),
+        Sites = ReplicantInfos.BySite(result.Sites),
+        NotCompared = Omitted.IfEmpty(index.Differences.NamesAt(result.Record, context.Site)),
+    };
+
+    private static ReplicantKeyInfo KeyOf(ReplicantRecord record) =>
+        new() { Service = record.Key.Service, Path = record.Key.DisplayPath() };
 
     // One more than the limit, if there are more.
     private List<Entry> KeysOf(string service, int limit)

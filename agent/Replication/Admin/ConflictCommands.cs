@@ -1,15 +1,10 @@
-using System.Buffers;
-using System.Text;
-using System.Text.Encodings.Web;
-using System.Text.Json;
 using Cheops.Agent.Api;
-using Cheops.Agent.Replication.Documents;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Merging;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Status;
-using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Text;
 using Cheops.Proto;
 
@@ -28,20 +23,14 @@ internal sealed class ConflictCommands(ReplicationContext context, GroupRegistry
     public ApiAnswer List(ApiRequest request)
     {
         var all = All();
-        return ApiAnswer.Json(200, json =>
-        {
-            json.WriteString("site", _site);
-            json.WriteStartArray("conflicts");
-            foreach (var one in all.Take(request.Limit())) json.WriteObject(one.Conflict, (json, shown) => Write(json, shown, request));
-            json.WriteEndArray();
-            json.WriteBoolean("more", all.Count > request.Limit());
-        });
+        var listed = all.Take(request.Limit()).Select(static one => ConflictInfos.Of(one.Conflict));
+        return ApiAnswer.Json(200, new ConflictsResponse { Site = _site, Conflicts = listed, More = all.Count > request.Limit() }, request);
     }
 
     public ApiAnswer Show(string id, ApiRequest request)
     {
         var found = All().FindAll(one => IdAbbreviation.Matches(id, one.Conflict.Id));
-        return WhyNotOne(id, found) ?? ApiAnswer.Json(200, json => Write(json, found[0].Conflict, request));
+        return WhyNotOne(id, found) ?? ApiAnswer.Json(200, ConflictInfos.Of(found[0].Conflict), request);
     }
 
     /// <summary>Ends one conflict, or with null all.</summary>
@@ -91,60 +80,14 @@ internal sealed class ConflictCommands(ReplicationContext context, GroupRegistry
         if (id is not null && failed.TryGetValue(chosen[0].Conflict.Id, out var why))
             return ApiAnswer.Failure(_site, 409, "not-restored", "The conflict is not restored", why).QuotingService();
 
-        return ApiAnswer.Json(200, json =>
-        {
-            json.WriteString("site", _site);
-            json.WriteNames("ended", [.. ended]);
-            json.WriteStartArray("failed");
-            foreach (var (name, reason) in failed)
-            {
-                json.WriteStartObject();
-                json.WriteString("id", name);
-                json.WriteString("reason", reason);
-                json.WriteEndObject();
-            }
-
-            json.WriteEndArray();
-        });
+        var failures = new List<ConflictFailureInfo>();
+        foreach (var (name, reason) in failed) failures.Add(new() { Id = name, Reason = reason });
+        return ApiAnswer.Json(200, new ConflictsEndedResponse { Site = _site, Ended = [.. ended], Failed = failures });
     }
 
     private static bool IsDocument(Listed one) => one.Conflict.Note.Kind == ConflictKind.Document;
 
     private static string OpaquePath(Listed one) => one.Conflict.Note.Lost is { IsOpaque: true } data ? data.Path : "";
-
-    private static void Write(Utf8JsonWriter json, Conflict conflict, ApiRequest reader)
-    {
-        var note = conflict.Note;
-        json.WriteString("id", conflict.Id);
-        json.WriteString("service", conflict.Key.Service);
-        json.WriteString("path", conflict.Key.DisplayPath());
-        json.WriteString("kind", note.Kind switch { ConflictKind.Field => "field", ConflictKind.Document => "document", _ => "action" });
-        json.WriteString("field", conflict.FieldName);
-        json.WriteString("reason", note.Reason);
-        WriteSide("lost", note.Lost.Content, note.Author);
-        if (note.KeptBy is { } winner) WriteSide("kept", note.Kept, winner);
-
-        void WriteSide(string name, string? content, Author author)
-        {
-            json.WriteStartObject(name);
-            json.WriteConfidential(
-                reader, "value", content is null ? "(removed)" : ForPeople(content, FieldPointer.IsPart(note.Lost.Path)));
-            json.WriteString("user", author.User);
-            json.WriteString("site", author.Site);
-            json.WriteString("at", DateTimeOffset.FromUnixTimeMilliseconds(author.AtUnixMs).UtcDateTime);
-            json.WriteEndObject();
-        }
-    }
-
-    private static string ForPeople(string content, bool isPart)
-    {
-        if (Field.Parse(content) is not { } value) return content;
-
-        var text = new ArrayBufferWriter<byte>();
-        using (var json = new Utf8JsonWriter(text, new JsonWriterOptions { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping }))
-            (isPart ? PartFields.ElementIn(value)! : value).WriteTo(json);
-        return Encoding.UTF8.GetString(text.WrittenSpan);
-    }
 
     private async Task<string?> WhyNotRestoredAsync(List<Conflict> conflicts, MergeGroup group)
     {

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Api;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Progress;
 using Cheops.Agent.Replication.Index;
@@ -8,7 +9,6 @@ using Cheops.Agent.Replication.Instance.Credentials;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Needs;
 using Cheops.Agent.Replication.Reconciliation;
-using Cheops.Agent.Replication.Status;
 using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Json;
 using Cheops.Proto.Operations;
@@ -35,112 +35,135 @@ internal sealed class DeepAddition(
     /// <summary>Takes <c>add=SITE,SITE</c> and <c>taken=replace</c>.</summary>
     public async Task<ApiAnswer> RunAsync(string name, ApiRequest request, CommandProgress progress)
     {
+        var run = Prepare(name, request, progress);
+        using var deadline = context.DeadlineOf(progress, ReplicantCommands.ServiceWaitMs);
+        var wanted = ContainerKindOf(run) is { } container ? await BringContainerAsync(run, container, deadline.Token) : [run.Key];
+
+        run.Plan.Wanted.UnionWith(wanted);
+        if (wanted.Count > 1) progress.Expect(wanted.Count);
+        var started = 0;
+        foreach (var key in wanted)
+        {
+            if (deadline.Token.IsCancellationRequested || progress.IsAbandoned) break;
+            if (started++ > 0) progress.Advance();
+            await BringAsync(run, key, deadline.Token);
+        }
+
+        if (run.Plan.Failures.Count == 0 && started == wanted.Count) await AwaitEarlierCopiesAsync(run, deadline.Token);
+        if (run.IsOfReplicant && run.Done.Count > 0)
+            run.Plan.Notes.Add($"from now on, a scope for these must have {NeedFinding.Names(run.Added)} too");
+        var isLate = deadline.Token.IsCancellationRequested || started < wanted.Count;
+        progress.IsUnfinished = isLate || run.HasOnlyTransientFailures;
+        var response = run.ResponseOf(isLate);
+        return ApiAnswer.Json(response.Moved ? 200 : 202, response);
+    }
+
+    private Run Prepare(string name, ApiRequest request, CommandProgress progress)
+    {
         var service = request.Parameter("service");
         ImmutableArray<string> added = [.. request.Parameter("add").Split(',', StringSplitOptions.RemoveEmptyEntries).Distinct()];
         if (added.IsEmpty || request.Parameter("remove").Length > 0) throw new CommandException(400, "deep=1 goes with add=SITE");
         foreach (var site in added) commands.RequireUp(site);
         var record = name.StartsWith('/') && !finder.IsReplicant(name, service) ? null : finder.Find(name, service);
-        var unknown = new CommandException(404, $"{_site} knows no replicant {name}, and has no such resource of its own");
-        var (key, resource) = record is null ? finder.ResourceAt(name, service) ?? throw unknown : (record.Key, record.Resource);
-        var plan = new NeedPlan(Principal.Operator(key.Service, context.ProfileOf(key)), added.Remove(_site).Add(_site))
+        var (key, resource) = record is null ? finder.ResourceAt(name, service) ?? throw Unknown(name) : (record.Key, record.Resource);
+        return new Run
         {
-            IsOfOperator = true,
-            Progress = progress,
-            Operator = record is { Operator: not Operation.Divided } ? record.Operator : default,
+            Name = name,
+            Key = key,
+            Resource = resource,
+            IsOfReplicant = record is not null,
+            Added = added,
+            How = SiteCommands.AdditionOf(request, progress),
+            Plan = new NeedPlan(Principal.Operator(key.Service, context.ProfileOf(key)), added.Remove(_site).Add(_site))
+            {
+                IsOfOperator = true,
+                Progress = progress,
+                Operator = record is { Operator: not Operation.Divided } ? record.Operator : default,
+            },
         };
+    }
 
-        using var deadline = context.DeadlineOf(progress, ReplicantCommands.ServiceWaitMs);
-        var (done, wanted) = (new List<string>(), new List<ReplicantKey> { key });
-        if (context.ResourceOf(key, resource) is { Contains.Length: > 0 } container)
+    private CommandException Unknown(string name) => new(404, $"{_site} knows no replicant {name}, and has no such resource of its own");
+
+    // Null when the named resource contains no others.
+    private ResourceProfile? ContainerKindOf(Run run) =>
+        context.ResourceOf(run.Key, run.Resource) is { Contains.Length: > 0 } kind ? kind : null;
+
+    // Gives the contents, which are to follow. A site that has such a container keeps its own.
+    private async Task<List<ReplicantKey>> BringContainerAsync(Run run, ResourceProfile kind, CancellationToken cancellation)
+    {
+        var (key, plan) = (run.Key, run.Plan);
+        if (await needs.ReadAsync(key, run.Resource, plan.User) is { Status: 404 }) throw Unknown(run.Name);
+        var contents = await ContentsAsync(key, kind, plan);
+        plan.Wanted.Add(key);
+        await carrier.PlanAsync(plan, "its contents", [new Need(key, kind, null, isOptional: false), .. KindsIn(key, kind)]);
+        await CarryAsync(run, cancellation);
+        return contents;
+    }
+
+    // Brings one resource, after what it needs.
+    private async Task BringAsync(Run run, ReplicantKey key, CancellationToken cancellation)
+    {
+        var (plan, known, isNamed) = (run.Plan, needs.RecordOf(key), key == run.Key);
+        var (resource, lacking) = (known?.Resource ?? run.Resource, run.Added.RemoveAll(site => needs.HasReplica(known, site)));
+
+        // Of a container's contents, what has ended or has arrived is not looked at again.
+        if (!isNamed && (known is null || lacking.IsEmpty)) return;
+        plan.Seen.Add(key);
+        if (known is not null || context.ResourceOf(key, resource) is not { Copy.Refused.Length: > 0 })
+            await carrier.PlanAsync(plan, key.DisplayPath(), await needs.OfAsync(key, resource, plan.User), mayRefuse: isNamed);
+        await CarryAsync(run, cancellation);
+        await AddSitesAsync(run, key, known, isNamed ? run.Added : lacking, cancellation);
+    }
+
+    // A failure is the whole command's error only if it is that of the named resource, and nothing has been brought.
+    private async Task AddSitesAsync(
+        Run run, ReplicantKey key, ReplicantRecord? known, ImmutableArray<string> sites, CancellationToken cancellation)
+    {
+        try
         {
-            // A site that has such a container keeps its own.
-            if (await needs.ReadAsync(key, resource, plan.User) is { Status: 404 }) throw unknown;
-            wanted = await ContentsAsync(key, container, plan);
-            plan.Wanted.Add(key);
-            await carrier.PlanAsync(plan, "its contents", [new Need(key, container, null, isOptional: false), .. KindsIn(key, container)]);
-            await CarryAsync();
+            var problem = await commands.AddAsync(key, sites, run.How, cancellation);
+            if (problem.Length > 0) run.Fail(key, problem, isFinal: false);
+            else run.Done.Add(key.DisplayPath());
+            if (known is { Operator: not Operation.Divided } && context.ResourceOf(known) is { Runs: true, RunsIf.IsEmpty: true })
+                run.Plan.Notes.Add($"{key.DisplayPath()} runs at {NeedFinding.Names(run.Added)} now, even if it has finished here");
         }
-
-        plan.Wanted.UnionWith(wanted);
-        if (wanted.Count > 1) progress.Expect(wanted.Count);
-        var (started, unfinished) = (0, 0);
-        foreach (var one in wanted)
+        catch (Exception e) when (e is CommandException or OperationCanceledException && (key != run.Key || run.Done.Count > 0))
         {
-            if (deadline.Token.IsCancellationRequested || progress.IsAbandoned) break;
-            if (started++ > 0) progress.Advance();
-            var known = needs.RecordOf(one);
-            var (kind, lacking) = (known?.Resource ?? resource, added.RemoveAll(site => needs.HasReplica(known, site)));
-            if (known is null && one != key) continue;
-
-            // Of a container's contents, what has arrived is not looked at again.
-            if (lacking.IsEmpty && one != key) continue;
-            plan.Seen.Add(one);
-            if (known is not null || context.ResourceOf(one, kind) is not { Copy.Refused.Length: > 0 })
-                await carrier.PlanAsync(plan, one.DisplayPath(), await needs.OfAsync(one, kind, plan.User), mayRefuse: one == key);
-            await CarryAsync();
-            try
-            {
-                var how = SiteCommands.AdditionOf(request, progress);
-                var problem = await commands.AddAsync(one, one == key ? added : lacking, how, deadline.Token);
-                if (problem.Length > 0) Fail(one, problem, isFinal: false);
-                else done.Add(one.DisplayPath());
-                if (known is { Operator: not Operation.Divided } && context.ResourceOf(known) is { Runs: true, RunsIf.IsEmpty: true })
-                    plan.Notes.Add($"{one.DisplayPath()} runs at {NeedFinding.Names(added)} now, even if it has finished here");
-            }
-            catch (Exception e) when (e is CommandException or OperationCanceledException && (one != key || done.Count > 0))
-            {
-                Fail(one, e is CommandException ? e.Message : "it is not finished yet", e is CommandException { IsTransient: false });
-            }
+            run.Fail(key, e is CommandException ? e.Message : "it is not finished yet", e is CommandException { IsTransient: false });
         }
+    }
 
-        // A site has a replica from its create on, so what an earlier request has left under way was passed over above.
-        foreach (var group in plan.Failures.Count == 0 && started == wanted.Count ? groups.All : [])
+    private async Task CarryAsync(Run run, CancellationToken cancellation)
+    {
+        var plan = run.Plan;
+        if (plan.Refusal is null) await carrier.CarryAsync(plan, cancellation);
+        if (plan.Refusal is { } refusal) throw new CommandException(409, refusal.Detail);
+        run.Done.AddRange(plan.Brought.ConvertAll(static found => found.Key.DisplayPath()));
+        plan.Brought.Clear();
+    }
+
+    // A site has a replica from its create on, so a copy that an earlier request has left under way was passed over as arrived.
+    private async Task AwaitEarlierCopiesAsync(Run run, CancellationToken cancellation)
+    {
+        foreach (var group in groups.All)
         {
-            foreach (var copy in group.Open(open => RepairOutcomes.IsCopy(open) && (plan.Seen.Contains(open.Key) || IsInside(open.Key))))
+            foreach (var copy in group.Open(open => RepairOutcomes.IsCopy(open) && Covers(run, open.Key)))
             {
-                foreach (var site in added.Where(site => copy.IsOpenAt(site) || copy.StepAt(site) == SiteStep.Failed))
+                foreach (var site in run.Added.Where(site => copy.IsOpenAt(site) || copy.StepAt(site) == SiteStep.Failed))
                 {
-                    if (await outcomes.AwaitCopyAsync(group, copy.Key, site, progress, deadline.Token) is not { } lacks) continue;
+                    if (await outcomes.AwaitCopyAsync(group, copy.Key, site, run.Plan.Progress, cancellation) is not { } lacks) continue;
                     var advice = lacks.IsFinal ? $". {RepairOutcomes.AdviseOnCopy(group, copy.Key, site)}" : "";
-                    Fail(copy.Key, lacks.Reason + advice, lacks.IsFinal);
+                    run.Fail(copy.Key, lacks.Reason + advice, lacks.IsFinal);
                 }
             }
         }
-
-        if (record is not null && done.Count > 0)
-            plan.Notes.Add($"from now on, a scope for these must have {NeedFinding.Names(added)} too");
-        var isLate = deadline.Token.IsCancellationRequested || started < wanted.Count;
-        progress.IsUnfinished = isLate || (unfinished > 0 && unfinished == plan.Failures.Count);
-        return ApiAnswer.Json(isLate || plan.Failures.Count > 0 ? 202 : 200, json =>
-        {
-            json.WriteKey(key);
-            json.WriteBoolean("moved", !isLate && plan.Failures.Count == 0);
-            json.WriteBoolean("more", isLate && done.Count > 0);
-            json.WriteNames("added", [.. done]);
-            json.WriteNames("notes", [.. plan.Notes]);
-            json.WriteNames("problems", [.. isLate && plan.Failures.Count == 0 ? ["the time is over; repeat this"] : plan.Failures]);
-        });
-
-        void Fail(ReplicantKey one, string problem, bool isFinal)
-        {
-            var line = $"{one.DisplayPath()}: {problem}";
-            if (plan.Failures.Contains(line)) return;
-            plan.Failures.Add(line);
-            if (!isFinal) unfinished++;
-        }
-
-        bool IsInside(ReplicantKey other) => other.Service == key.Service
-            && context.ResourceOf(key, resource) is { Contains.Length: > 0 } kind
-            && context.ProfileOf(key).NameOfContainer(kind, other) == key.MetaId;
-
-        async Task CarryAsync()
-        {
-            if (plan.Refusal is null) await carrier.CarryAsync(plan, deadline.Token);
-            if (plan.Refusal is { } refusal) throw new CommandException(409, refusal.Detail);
-            done.AddRange(plan.Brought.ConvertAll(static found => found.Key.DisplayPath()));
-            plan.Brought.Clear();
-        }
     }
+
+    // Whether this request has looked at a resource, or its container holds it.
+    private bool Covers(Run run, ReplicantKey key) => run.Plan.Seen.Contains(key)
+        || (key.Service == run.Key.Service && ContainerKindOf(run) is { } kind
+            && context.ProfileOf(run.Key).NameOfContainer(kind, key) == run.Key.MetaId);
 
     // Clients see only the kinds that all sites of a scope have. So a site needs the kinds of what lives at one site, too.
     private List<Need> KindsIn(ReplicantKey container, ResourceProfile ofContainer)
@@ -186,5 +209,52 @@ internal sealed class DeepAddition(
         string ContainerOf(ReplicantKey key) => context.ProfileOf(container).NameOfContainer(ofContainer, key);
 
         bool IsInside(Need need) => need.Key.Service == container.Service && ContainerOf(need.Key) == container.MetaId;
+    }
+
+    /// <summary>One request: the resource that it names, and what has come of it so far.</summary>
+    private sealed class Run
+    {
+        private int _transientFailures;
+
+        /// <summary>The resource's name as the operator gave it.</summary>
+        public required string Name { get; init; }
+
+        public required ReplicantKey Key { get; init; }
+
+        public required string Resource { get; init; }
+
+        /// <summary>Whether the resource was a replicant before.</summary>
+        public required bool IsOfReplicant { get; init; }
+
+        public required ImmutableArray<string> Added { get; init; }
+
+        public required Addition How { get; init; }
+
+        public required NeedPlan Plan { get; init; }
+
+        /// <summary>The paths of the resources that have arrived.</summary>
+        public List<string> Done { get; } = [];
+
+        /// <summary>Whether something has failed, and a repeated request may mend all of it.</summary>
+        public bool HasOnlyTransientFailures => _transientFailures > 0 && _transientFailures == Plan.Failures.Count;
+
+        public void Fail(ReplicantKey key, string problem, bool isFinal)
+        {
+            var line = $"{key.DisplayPath()}: {problem}";
+            if (Plan.Failures.Contains(line)) return;
+            Plan.Failures.Add(line);
+            if (!isFinal) _transientFailures++;
+        }
+
+        public SiteChangeResponse ResponseOf(bool isLate) => new()
+        {
+            Service = Key.Service,
+            Path = Key.DisplayPath(),
+            Moved = !isLate && Plan.Failures.Count == 0,
+            More = isLate && Done.Count > 0,
+            Added = [.. Done],
+            Notes = [.. Plan.Notes],
+            Problems = isLate && Plan.Failures.Count == 0 ? ["the time is over; repeat this"] : [.. Plan.Failures],
+        };
     }
 }

@@ -1,5 +1,5 @@
-using System.Text.Json;
 using Cheops.Agent.Api;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Replication.Needs;
 using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Agent.Replication.Status;
@@ -26,25 +26,25 @@ internal sealed class DescribeCommand(
         var (view, needs) = (status.Describe(record), relations.NeedsOf(record, read));
         var reliants = relations.ReliantsOf(record, out var hasMoreReliants);
         var activity = status.Activity(withFinished: false, request.Limit(), record.Key);
-        return ApiAnswer.Json(200, json =>
+        var response = new ReplicantResponse
         {
-            json.WriteString("site", site);
-            StatusJson.Replicant(json, view, request);
-            json.WriteString("group", record.Group.ToString());
-            json.WriteArray("needs", needs, Write);
-            json.WriteArray("neededBy", reliants, Write);
-            json.WriteBoolean("moreNeededBy", hasMoreReliants);
-            StatusJson.Operations(json, activity.Items, site, request);
-            json.WriteBoolean("moreOperations", activity.HasMore);
-        });
-
-        void Write(Utf8JsonWriter json, Relation relation)
-        {
-            json.WriteString("service", relation.Service);
-            if (relation.IsConfidential) json.WriteConfidential(request, "path", relation.Path);
-            else json.WriteString("path", relation.Path);
-            json.WriteUnlessEmpty("site", relation.Site);
-            json.WriteBoolean("away", relation.IsAway);
-        }
+            Site = site,
+            Group = record.Group.ToString(),
+            Needs = needs.Select(InfoOf),
+            NeededBy = reliants.Select(InfoOf),
+            MoreNeededBy = hasMoreReliants,
+            Operations = OperationInfos.Of(activity.Items, site),
+            MoreOperations = activity.HasMore,
+        };
+        return ApiAnswer.Json(200, ReplicantInfos.Of(view, response), request);
     }
+
+    private static NeedInfo InfoOf(Relation relation) => new()
+    {
+        Service = relation.Service,
+        Path = relation.Path,
+        IsPathConfidential = relation.IsConfidential,
+        Site = Omitted.IfEmpty(relation.Site),
+        Away = relation.IsAway,
+    };
 }

@@ -1,3 +1,4 @@
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Api;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Handovers;
@@ -24,14 +25,10 @@ internal sealed class GroupCommands(
 {
     private readonly string _site = context.Site;
 
-    public ApiAnswer List() => ApiAnswer.Json(200, json =>
+    public ApiAnswer List() => ApiAnswer.Json(200, new GroupsResponse
     {
-        json.WriteString("site", _site);
-        json.WriteArray("groups", status.Groups(), (json, group) =>
-        {
-            StatusJson.Group(json, group);
-            StatusJson.Members(json, group, vitals.MembersOf(group), context.Time.GetUtcNow());
-        });
+        Site = _site,
+        Groups = status.Groups().Select(group => GroupInfos.Of(group, vitals.MembersOf(group), context.Time.GetUtcNow())),
     });
 
     public async Task<ApiAnswer> LeadAsync(string id, string leader)
@@ -51,7 +48,7 @@ internal sealed class GroupCommands(
             return ApiAnswer.Failure(_site, 504, "not-led", "The site does not lead yet", detail);
         }
 
-        return ApiAnswer.Json(200, json => json.WriteString("leader", leader));
+        return ApiAnswer.Json(200, new LeadResponse { Leader = leader });
     }
 
     /// <summary>Takes <c>force=1</c> for a site that is up, and <c>key=…</c> for one of several machines that have the name.</summary>
@@ -93,7 +90,7 @@ internal sealed class GroupCommands(
     }
 
     private static ApiAnswer Report(string name, SiteRemovalReport report, bool isForGood) =>
-        ApiAnswer.Json(200, json => StatusJson.Removal(json, name, report, isForGood));
+        ApiAnswer.Json(200, GroupInfos.OfRemoval(name, report, isForGood));
 
     private ApiAnswer NotRemovable(int statusCode, string detail) =>
         ApiAnswer.Failure(_site, statusCode, "not-removed", "The site is not removed", detail);

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Api;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Replication.Handovers;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
@@ -7,7 +8,6 @@ using Cheops.Agent.Replication.Instance.Copies;
 using Cheops.Agent.Replication.Instance.Credentials;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Probing;
-using Cheops.Agent.Replication.Status;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Admin;
@@ -64,15 +64,16 @@ internal sealed class ModeCommand(
             throw new CommandException(409, $"{record.Key} has {symbol}, but not its part {current.Key.DisplayPath()}: {e.Message}");
         }
 
-        return ApiAnswer.Json(problem.Length == 0 ? 200 : 202, json =>
+        return ApiAnswer.Json(problem.Length == 0 ? 200 : 202, new ModeResponse
         {
-            json.WriteKey(record.Key);
-            json.WriteString("operator", symbol);
-            json.WriteNames("sites", sites);
-            json.WriteBoolean("done", problem.Length == 0);
-            json.WriteNumber("parts", parts);
-            json.WriteUnlessEmpty("problem", problem);
-            json.WriteUnlessEmpty("warning", isUncompared ? Uncompared : "");
+            Service = record.Key.Service,
+            Path = record.Key.DisplayPath(),
+            Operator = symbol,
+            Sites = [.. sites],
+            Done = problem.Length == 0,
+            Parts = parts,
+            Problem = Omitted.IfEmpty(problem),
+            Warning = isUncompared ? Uncompared : null,
         });
     }
 

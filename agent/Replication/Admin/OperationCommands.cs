@@ -1,3 +1,4 @@
+using Cheops.Agent.Api.Contracts;
 using System.Globalization;
 using System.Text;
 using Cheops.Agent.Api;
@@ -24,19 +25,15 @@ internal sealed class OperationCommands(
     public ApiAnswer List(ApiRequest request)
     {
         var activity = status.Activity(request.Flag("all"), request.Limit(), unresolved: request.Flag("unresolved"));
-        return ApiAnswer.Json(200, json =>
-        {
-            json.WriteString("site", _site);
-            StatusJson.Operations(json, activity.Items, _site, request);
-            json.WriteBoolean("more", activity.HasMore);
-        });
+        var operations = OperationInfos.Of(activity.Items, _site);
+        return ApiAnswer.Json(200, new OperationsResponse { Site = _site, Operations = operations, More = activity.HasMore }, request);
     }
 
     /// <summary>Shows one operation. With <c>wait=SECONDS</c> it first waits that long for the operation to finish.</summary>
     public async Task<ApiAnswer> ShowAsync(string text, ApiRequest request)
     {
         if (ReadId(text, out var id) is { } error) return error;
-        if (status.FindMove(id) is { } move) return ApiAnswer.Json(200, json => StatusJson.Move(json, move, request));
+        if (status.FindMove(id) is { } move) return ApiAnswer.Json(200, OperationInfos.Of(move), request);
         if (status.FindOperation(id) is not var (group, operation)) return Unknown(text);
 
         var wait = request.Parameter("wait").TrimEnd('s');
@@ -68,13 +65,7 @@ internal sealed class OperationCommands(
         if (!operation.Sites.Contains(site)) return ApiRequests.NoMember(_site, site, operation.Sites);
         var (step, resolution) = (operation.StepAt(site), new OperationResolution(id, site, how, how == Resolve.Done ? localId : ""));
         if (how == Resolve.Skip && step == SiteStep.Pending && await waits.GiveUpAsync(group.Id, operation, site) is { } run)
-        {
-            return ApiAnswer.Json(200, json =>
-            {
-                StatusJson.Operation(json, status.Describe(group, operation), _site, request);
-                json.WriteString("gaveUp", run);
-            });
-        }
+            return Show(group, operation, request, gaveUp: run);
 
         if (step is not (SiteStep.Failed or SiteStep.InDoubt))
         {
@@ -112,11 +103,12 @@ internal sealed class OperationCommands(
     private async Task<ApiAnswer> CancelAsync(MoveView move, CancellationToken cancellation)
     {
         var isCancelled = await administration.CancelMoveAsync(move, cancellation);
-        return ApiAnswer.Json(200, json =>
+        return ApiAnswer.Json(200, new MoveSkipResponse
         {
-            json.WriteKey(move.Key);
-            json.WriteNames("sites", isCancelled ? move.From : move.To);
-            json.WriteBoolean("calledOff", isCancelled);
+            Service = move.Key.Service,
+            Path = move.Key.DisplayPath(),
+            Sites = [.. isCancelled ? move.From : move.To],
+            CalledOff = isCancelled,
         });
     }
 
@@ -129,8 +121,12 @@ internal sealed class OperationCommands(
         return ids is [var whole] && OperationId.TryParse(whole, out id) ? null : Unknown(text);
     }
 
-    private ApiAnswer Show(ISiteGroup group, OperationView operation, ApiRequest request) =>
-        ApiAnswer.Json(200, json => StatusJson.Operation(json, status.Describe(group, operation), _site, request));
+    private ApiAnswer Show(ISiteGroup group, OperationView operation, ApiRequest request, string? gaveUp = null)
+    {
+        var info = OperationInfos.Of(status.Describe(group, operation), _site);
+        info.GaveUp = gaveUp;
+        return ApiAnswer.Json(200, info, request);
+    }
 
     private ApiAnswer NothingToResolve(string detail) =>
         ApiAnswer.Failure(_site, 409, "nothing-to-resolve", "There is nothing to resolve", detail);

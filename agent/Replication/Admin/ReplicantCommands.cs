@@ -1,5 +1,5 @@
-using System.Text.Json;
 using Cheops.Agent.Api;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Progress;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
@@ -43,12 +43,8 @@ internal sealed class ReplicantCommands(
             : status.Records(service, limit);
         if (request.Parameter("look") != "0") await checks.RefreshAsync(records.Items);
         var views = records.Items.OrderBy(record => record.Key.ToString(), StringComparer.Ordinal).Select(status.Describe);
-        return ApiAnswer.Json(200, json =>
-        {
-            json.WriteString("site", _site);
-            json.WriteBoolean("more", records.HasMore);
-            json.WriteArray("replicants", views, (json, view) => StatusJson.Replicant(json, view, request));
-        });
+        var replicants = views.Select(static view => ReplicantInfos.Of(view, new ReplicantInfo()));
+        return ApiAnswer.Json(200, new ReplicantsResponse { Site = _site, More = records.HasMore, Replicants = replicants }, request);
     }
 
     /// <summary>Takes <c>stuck=recreate</c>. It responds with 200 only when all sites have what this site has.</summary>
@@ -74,11 +70,14 @@ internal sealed class ReplicantCommands(
         checks.Forget(key, but: sites);
         if (lacking.Count == 0)
         {
-            return ApiAnswer.Json(200, json =>
+            var response = new RepairResponse
             {
-                StatusJson.Repair(json, key, first.Observations, request);
-                WriteNotCompared(json, differences, record, _site);
-            });
+                Service = key.Service,
+                Path = key.DisplayPath(),
+                Sites = ReplicantInfos.BySite(first.Observations),
+                NotCompared = Omitted.IfEmpty(differences.NamesAt(record, _site)),
+            };
+            return ApiAnswer.Json(200, response, request);
         }
 
         var repaired = first.Observations
@@ -154,11 +153,12 @@ internal sealed class ReplicantCommands(
             }
         }
 
-        return ApiAnswer.Json(200, json =>
+        return ApiAnswer.Json(200, new ConfirmResponse
         {
-            json.WriteKey(record.Key);
-            json.WriteString("confirmedAt", _site);
-            json.WriteUnlessEmpty("note", note);
+            Service = record.Key.Service,
+            Path = record.Key.DisplayPath(),
+            ConfirmedAt = _site,
+            Note = Omitted.IfEmpty(note),
         });
     }
 
@@ -175,17 +175,13 @@ internal sealed class ReplicantCommands(
         var record = Find(name, request);
         using var deadline = context.GroupDeadlineIn(MoveWaitMs);
         var division = await divider.SetWeightsAsync(record, weights, deadline.Token);
-        return ApiAnswer.Json(200, json =>
+        return ApiAnswer.Json(200, new DivideResponse
         {
-            json.WriteKey(record.Key);
-            StatusJson.Shares(json, division);
+            Service = record.Key.Service,
+            Path = record.Key.DisplayPath(),
+            Shares = ReplicantInfos.SharesOf(division),
+            TakenOver = ReplicantInfos.TakenOverIn(division),
         });
-    }
-
-    /// <summary>Names this site's own fields: its replica cannot show what the others should have there.</summary>
-    public static void WriteNotCompared(Utf8JsonWriter json, DifferenceTable differences, ReplicantRecord record, string site)
-    {
-        if (differences.NamesAt(record, site) is [_, ..] names) json.WriteNames("notCompared", [.. names]);
     }
 
     private ReplicantRecord Find(string name, ApiRequest request) => finder.Find(name, request.Parameter("service"));

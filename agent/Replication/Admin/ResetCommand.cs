@@ -1,9 +1,9 @@
 using Cheops.Agent.Api;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Replication.Differences;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Reconciliation;
-using Cheops.Agent.Replication.Status;
 
 namespace Cheops.Agent.Replication.Admin;
 
@@ -31,10 +31,6 @@ internal sealed class ResetCommand(
                 + $"say {record.Key.Advice("repair")} at the site that is right");
         }
 
-        return ApiAnswer.Json(200, json =>
-        {
-            json.WriteKey(record.Key);
-            json.WriteString("resetAt", site);
-        });
+        return ApiAnswer.Json(200, new ResetResponse { Service = record.Key.Service, Path = record.Key.DisplayPath(), ResetAt = site });
     }
 }

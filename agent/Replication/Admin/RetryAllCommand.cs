@@ -1,3 +1,4 @@
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Api;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Model;
@@ -35,25 +36,18 @@ internal sealed class RetryAllCommand(ReplicationContext context, GroupRegistry 
             }
         }
 
-        return ApiAnswer.Json(200, json =>
+        return ApiAnswer.Json(200, new RetryAllResponse
         {
-            json.WriteString("site", site);
-            json.WriteNumber("retried", tally.Retried);
-            json.WriteStartArray("leftOut");
-            foreach (var (operation, reason) in tally.LeftOut.Take(request.Limit()))
+            Site = site,
+            Retried = tally.Retried,
+            LeftOut = tally.LeftOut.Take(request.Limit()).Select(static one => new LeftOutInfo
             {
-                json.WriteStartObject();
-                json.WriteString("id", operation.Id.ToString());
-                json.WriteString("request", $"{operation.Method} {operation.Target}");
-                json.WriteString("reason", reason);
-                json.WriteEndObject();
-            }
-
-            json.WriteEndArray();
-            json.WriteBoolean("more", tally.LeftOut.Count > request.Limit());
-            json.WriteStartArray("problems");
-            foreach (var problem in tally.Problems) json.WriteStringValue(problem);
-            json.WriteEndArray();
+                Id = one.Operation.Id.ToString(),
+                Request = $"{one.Operation.Method} {one.Operation.Target}",
+                Reason = one.Reason,
+            }),
+            More = tally.LeftOut.Count > request.Limit(),
+            Problems = [.. tally.Problems],
         });
     }
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Api;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Progress;
 using Cheops.Agent.Replication.Index;
@@ -7,7 +8,6 @@ using Cheops.Agent.Replication.Instance.Copies;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Needs;
 using Cheops.Agent.Replication.Reconciliation;
-using Cheops.Agent.Replication.Status;
 using Cheops.Agent.Support;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
@@ -71,15 +71,15 @@ internal sealed class SiteCommands(
         }
 
         progress.IsUnfinished = !change.IsDone;
-        return ApiAnswer.Json(change.IsDone ? 200 : 202, json =>
+        return ApiAnswer.Json(change.IsDone ? 200 : 202, new SiteChangeResponse
         {
-            json.WriteKey(change.Key);
-            json.WriteNames("sites", change.Sites);
-            if ((byte)replication is Operation.Strong or Operation.Mergeable)
-                json.WriteString("operator", ScopePrinter.PrintOperator(replication));
-            json.WriteBoolean("moved", change.IsDone);
-            json.WriteUnlessEmpty("problem", change.Problem);
-            json.WriteUnlessEmpty("note", change.Note);
+            Service = change.Key.Service,
+            Path = change.Key.DisplayPath(),
+            Sites = [.. change.Sites],
+            Operator = (byte)replication is Operation.Strong or Operation.Mergeable ? ScopePrinter.PrintOperator(replication) : null,
+            Moved = change.IsDone,
+            Problem = Omitted.IfEmpty(change.Problem),
+            Note = Omitted.IfEmpty(change.Note),
         });
     }
 
@@ -178,10 +178,7 @@ internal sealed class SiteCommands(
         await context.Mesh.ReachAllAsync([added]);
         context.RequireTogether(key.Service, group.Sites.Add(added));
         var site = group.Sites.Contains(added) ? context.Mesh.Sites.FirstOrDefault(known => known.Name == added) : RequireUp(added);
-        if (record.Shares.Length > 0 && site is { IsSelf: false } && !site.Has(PeerFeature.Shares))
-            throw new CommandException(503, $"{added} would not understand that {key} is divided between sites: upgrade it first");
-        if (site is { IsSelf: false, State: SiteState.Up } && !PeerFeatures.Knows(site.EntryVersion, (ReplicationOperator)record.Operator))
-            throw new CommandException(503, ReplicationProblems.LacksOperator([added], (ReplicationOperator)record.Operator));
+        if (site is { IsSelf: false }) RequireUnderstanding(site, record);
         var request = new RepairRequest(TriggerOf(how), group, record)
         {
             User = how.User,
@@ -209,6 +206,20 @@ internal sealed class SiteCommands(
         }
 
         return await CompleteAsync(request, added, cancellation);
+    }
+
+    // Another site's agent may be too old for the way in which a replicant is kept.
+    private static void RequireUnderstanding(SiteStatus site, ReplicantRecord record)
+    {
+        var replication = (ReplicationOperator)record.Operator;
+        if (record.Shares.Length > 0 && !site.Has(PeerFeature.Shares))
+        {
+            throw new CommandException(
+                503, $"{site.Name} would not understand that {record.Key} is divided between sites: upgrade it first");
+        }
+
+        if (site.State == SiteState.Up && !PeerFeatures.Knows(site.EntryVersion, replication))
+            throw new CommandException(503, ReplicationProblems.LacksOperator([site.Name], replication));
     }
 
     private Task<Shortfall?> AwaitCopyAsync(RepairRequest request, string site, CancellationToken cancellation) =>

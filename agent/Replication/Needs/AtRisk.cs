@@ -1,3 +1,4 @@
+using Cheops.Agent.Api.Contracts;
 using System.Text;
 using Cheops.Agent.Api;
 using Cheops.Agent.Mesh;
@@ -24,35 +25,24 @@ internal sealed class AtRisk(ReplicationContext context, ResourceIndex index, Lo
     /// <summary>The response to <c>cheops replicants at-risk</c>.</summary>
     /// <param name="service">The borrowers' service; empty for all.</param>
     /// <param name="limit">The most borrowers that are listed.</param>
-    public ApiAnswer List(string service, int limit) => ApiAnswer.Json(200, json =>
+    public ApiAnswer List(string service, int limit)
     {
         var found = Find(service);
-        json.WriteString("site", context.Site);
-        json.WriteBoolean("more", found.Count > limit);
-        json.WriteStartArray("resources");
-        foreach (var ofOne in found.GetRange(0, Math.Min(found.Count, limit)))
+        var resources = found.Take(limit).Select(InfoOf);
+        return ApiAnswer.Json(200, new AtRiskResponse { Site = context.Site, More = found.Count > limit, Resources = resources });
+    }
+
+    private BorrowerInfo InfoOf(List<Borrower> ofOne)
+    {
+        var first = ofOne[0];
+        var path = PathOf(context.Profiles, first.Service, first.Resource, first.Id);
+        return new()
         {
-            var first = ofOne[0];
-            var path = PathOf(context.Profiles, first.Service, first.Resource, first.Id);
-            json.WriteStartObject();
-            json.WriteString("service", first.Service);
-            json.WriteString("path", ReplicantAt(first.Service, path)?.Key.DisplayPath() ?? path);
-            json.WriteStartArray("reliesOn");
-            foreach (var one in ofOne)
-            {
-                json.WriteStartObject();
-                json.WriteString("service", one.Loan.Service);
-                json.WriteString("path", PathOf(one.Loan));
-                json.WriteString("site", one.Loan.Site);
-                json.WriteEndObject();
-            }
-
-            json.WriteEndArray();
-            json.WriteEndObject();
-        }
-
-        json.WriteEndArray();
-    });
+            Service = first.Service,
+            Path = ReplicantAt(first.Service, path)?.Key.DisplayPath() ?? path,
+            ReliesOn = ofOne.Select(one => new LoanInfo { Service = one.Loan.Service, Path = PathOf(one.Loan), Site = one.Loan.Site }),
+        };
+    }
 
     // One list for each borrower. What has got a replica here since is no loan any more.
     private List<List<Borrower>> Find(string service)

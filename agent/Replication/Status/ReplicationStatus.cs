@@ -42,32 +42,40 @@ internal sealed class ReplicationStatus(
     {
         var group = groups.Find(record.Group);
         var backlog = group?.BacklogOf(record.Key);
-        var replicas = (group?.Sites ?? [.. record.LocalIds.Keys]).Select(member =>
-        {
-            var (pending, state) = (backlog?.OpenAt(member) ?? 0, ReplicaCheck.RecordedState(record, backlog, member));
-            var last = checks.LastAt(record.Key, member);
-
-            // A check compares an unconfirmed replica only if that shows no identity.
-            if (state == ReplicaState.Unconfirmed && !record.IsUnconfirmedAt(member)
-                && last is { State: ReplicaState.Same } or { IsWrong: true })
-                state = ReplicaState.KnownByNameOnly;
-            var seemsIntact = pending == 0 && state is ReplicaState.Known or ReplicaState.KnownByNameOnly;
-            var finding = seemsIntact && last is { IsWrong: true } ? last : null;
-            return new ReplicaView(member, record.LocalIds.GetValueOrDefault(member), pending, finding?.State ?? state, finding)
-            {
-                FailedOperations = backlog?.Failed.Count(operation => operation.StepAt(member) == SiteStep.Failed) ?? 0,
-                InDoubtOperations = backlog?.Queue.Count(operation => operation.StepAt(member) == SiteStep.InDoubt) ?? 0,
-                IsRemoved = member != site && group?.RemainingSites.Contains(member) == false,
-                OwnFields = index.Differences.NamesAt(record, member),
-                NotAllowed = member == site || !mesh.IsNarrowed() || !mesh.Sites.Any(known => known.Name == member)
-                    ? null
-                    : mesh.WhyNotWriter(record.Key.Service, member, group?.Sites ?? [site])
-                        ?? mesh.WhyNotWriter(record.Key.Service, site, [member]),
-            };
-        });
+        var replicas = (group?.Sites ?? [.. record.LocalIds.Keys]).Select(member => DescribeReplica(record, group, backlog, member));
         var movingTo = index.Handovers.Find(record.Key)?.Handover.To ?? backlog?.MovingTo ?? [];
         return new(record, [.. replicas], movingTo, conflicts.WritersOf(record.Key) ?? []);
     }
+
+    private ReplicaView DescribeReplica(ReplicantRecord record, ISiteGroup? group, ReplicantBacklog? backlog, string member)
+    {
+        var (pending, last) = (backlog?.OpenAt(member) ?? 0, checks.LastAt(record.Key, member));
+        var state = StateOf(record, backlog, member, last);
+        var seemsIntact = pending == 0 && state is ReplicaState.Known or ReplicaState.KnownByNameOnly;
+        var finding = seemsIntact && last is { IsWrong: true } ? last : null;
+        return new ReplicaView(member, record.LocalIds.GetValueOrDefault(member), pending, finding?.State ?? state, finding)
+        {
+            FailedOperations = backlog?.Failed.Count(operation => operation.StepAt(member) == SiteStep.Failed) ?? 0,
+            InDoubtOperations = backlog?.Queue.Count(operation => operation.StepAt(member) == SiteStep.InDoubt) ?? 0,
+            IsRemoved = member != site && group?.RemainingSites.Contains(member) == false,
+            OwnFields = index.Differences.NamesAt(record, member),
+            NotAllowed = WhyNotFollowing(record.Key.Service, member, group),
+        };
+    }
+
+    // A check compares an unconfirmed replica only if that shows no identity.
+    private static ReplicaState StateOf(ReplicantRecord record, ReplicantBacklog? backlog, string member, ReplicaCheck? last)
+    {
+        var state = ReplicaCheck.RecordedState(record, backlog, member);
+        var wasCompared = last is { State: ReplicaState.Same } or { IsWrong: true };
+        return state == ReplicaState.Unconfirmed && !record.IsUnconfirmedAt(member) && wasCompared ? ReplicaState.KnownByNameOnly : state;
+    }
+
+    // Why the rights of sites keep a member's replica and this site's from following each other; null when they do not.
+    private string? WhyNotFollowing(string service, string member, ISiteGroup? group) =>
+        member == site || !mesh.IsNarrowed() || !mesh.Sites.Any(known => known.Name == member)
+            ? null
+            : mesh.WhyNotWriter(service, member, group?.Sites ?? [site]) ?? mesh.WhyNotWriter(service, site, [member]);
 
     /// <summary>Each group's moves and its newest operations, at most <paramref name="limit"/> of either.</summary>
     /// <param name="withFinished">Whether the operations that have finished lately are included.</param>

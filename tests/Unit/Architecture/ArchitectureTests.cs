@@ -13,6 +13,9 @@ public sealed class ArchitectureTests
     /// <summary>All folders, lowest first. A folder may name only those before it, in its own line too.</summary>
     private static readonly string[] Order =
     [
+        // The API's records, which name nothing else of the agent.
+        "Api/Contracts",
+
         // Helpers, bytes and sockets.
         "Support", "Progress", "Translation/Text", "Translation/Json", "Transport", "Transport/Compression",
 
@@ -159,6 +162,21 @@ public sealed class ArchitectureTests
         from named in Types.Single(type => type.Name == choice).Types
         where named.Split('.')[^1] is "Exchange" or "PlannedRequest" or "Call" or "AskedSite" or "AskedSites" or "ReadResponder"
         select $"{choice} names {named}");
+
+    // The others have JSON that is not the API's: keystone's, the output of 'cheops contexts', the incidents' file, a conflict's value.
+    [Theory]
+    [InlineData("System.Text.Json.JsonSerializer", "Api/Contracts/ApiJson")]
+    [InlineData("System.Text.Json.JsonElement", "Cli/Named/CloudCatalog Health/IncidentBook")]
+    [InlineData(
+        "System.Text.Json.Utf8JsonWriter",
+        "Api/Contracts/ApiJson Api/Contracts/SecondsAgoConverter Api/Contracts/UtcTimeConverter "
+        + "Cli/Named/NamedOptions Replication/Status/ConflictInfos")]
+    public void Routes_and_commands_use_the_records_of_the_api(string json, string users)
+    {
+        string[] folders = ["Api", "Cli", "Health", "Membership", "Pinging", "Planning", "Replication/Admin", "Replication/Status"];
+        var naming = Types.Where(type => folders.Any(folder => IsIn(Folder(type), folder)) && type.Types.Contains(json));
+        Assert.Equal(users.Split(' '), naming.Select(PathOf).Order(StringComparer.Ordinal));
+    }
 
     [Fact]
     public void Only_the_reader_and_the_senders_call_the_instance() => Assert.Equal(

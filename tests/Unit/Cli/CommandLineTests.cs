@@ -299,9 +299,9 @@ public sealed class CommandLineTests : IDisposable
             + "Site1  up       -                    this site  -              -      -\n"
             + "Site2  silent   12.5 ms (5 min ago)  5 min ago  glance 2.0, x  -      cut off\n"
             + "S      unknown  -                    never      -              -      -\n",
-            SitesCommand.Table(body));
-        Assert.Throws<ApiUnreachableException>(() => SitesCommand.Table("{}"));
-        Assert.Throws<ApiUnreachableException>(() => SitesCommand.Table("<html>"));
+            SitesCommand.Table(new(200, body)));
+        Assert.Throws<ApiUnreachableException>(() => SitesCommand.Table(new(200, "{}")));
+        Assert.Throws<ApiUnreachableException>(() => SitesCommand.Table(new(200, "<html>")));
     }
 
     [Fact]

@@ -17,6 +17,7 @@ public sealed class WaitingTests
     private const string Sending = """200 {"phase":"sending","sites":["Site2"],"bytesDone":1024,"bytesTotal":4096}""";
     private const string Moved = """200 {"path":"/a","sites":["Site1","Site2"],"moved":true}""";
     private const string Moving = """202 {"path":"/a","sites":["Site1","Site2"],"moved":false,"problem":"no whole copy yet"}""";
+    private const string At = "\"at\":\"2026-01-01T11:00:00+00:00\"";
     private const string Replicated = "/a is replicated at Site1 & Site2\n";
     private const string Same = """{"path":"/a","sites":{"Site2":{"state":"same"}}}""";
 
@@ -43,6 +44,17 @@ public sealed class WaitingTests
         Assert.Contains("quota", ran.Error, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("200 <html>")]
+    [InlineData("200 {}")]
+    [InlineData("""200 {"status":202,"final":false,"response":"[]"}""")]
+    public async Task Malformed_progress_ends_the_wait(string progress)
+    {
+        var ran = await RunAsync($"{Add} --wait", Accepted, progress);
+        Assert.Equal((3, ""), (ran.ExitCode, ran.Output));
+        Assert.Contains("what answers is no agent", ran.Error, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task A_timeout_says_how_far_it_is_and_that_it_goes_on()
     {
@@ -54,15 +66,16 @@ public sealed class WaitingTests
     }
 
     [Theory]
-    [InlineData("""{"operations":[]}""", 0, Replicated)]
+    [InlineData("", 0, Replicated)]
     [InlineData(
-        """{"operations":[{"id":"c3","replicant":"/a","request":"PUT /a/f","finished":true,"sites":{"Site2":{"step":"failed"}}}]}""",
+        $$$$"""{"id":"c3","replicant":"/a","request":"PUT /a/f",{{{{At}}}},"finished":true,"sites":{"Site2":{"step":"failed"}}}""",
         1,
         "PUT /a/f has failed at Site2. Remove the cause, and run 'cheops operations retry c3 --site Site2'")]
     public async Task With_an_older_agent_wait_follows_the_operations(string operations, int exitCode, string expected)
     {
-        const string Pending = """200 {"operations":[{"replicant":"/a","finished":false,"sites":{"Site2":{"step":"pending"}}}]}""";
-        var ran = await RunAsync($"{Add} --wait", Moving, Pending, $"200 {operations}", Moved);
+        const string Pending = $$$$"""{"id":"c3","replicant":"/a",{{{{At}}}},"finished":false,"sites":{"Site2":{"step":"pending"}}}""";
+        static string List(string operations) => $$"""200 {"operations":[{{operations}}],"more":false}""";
+        var ran = await RunAsync($"{Add} --wait", Moving, List(Pending), List(operations), Moved);
         Assert.Equal(exitCode, ran.ExitCode);
         Assert.Contains(expected, ran.Output + ran.Error, StringComparison.Ordinal);
     }

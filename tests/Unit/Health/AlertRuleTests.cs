@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Api;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Cli;
 using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Health;
@@ -171,8 +171,9 @@ public sealed class AlertRuleTests
         var sites = new AgentApi(agent, new FakeTimeProvider(Now), vitals.SilentAfter).Answer(HttpMethod.Get, "/_cheops/v1/sites"u8);
         var context = new CliContext { Out = TextWriter.Null, Error = TextWriter.Null, Environment = None, Time = TimeProvider.System };
         var screen = new Screen(new(StatusCommand.Command, context) { Options = None.Add("--api", "127.0.1.1:7070") });
-        new StatusScreen(screen, isWhole: false)
-            .Draw(JsonDocument.Parse((await StatusOf(vitals)).ToJsonString()).RootElement, JsonDocument.Parse(sites.Body).RootElement);
+        new StatusScreen(screen, isWhole: false).Draw(
+            ApiJson.TryRead<StatusResponse>((await StatusOf(vitals)).ToJsonString())!,
+            ApiJson.TryRead<SitesResponse>(System.Text.Encoding.UTF8.GetString(sites.Body.Span))!);
         Assert.Equal(
             """
             Attention is needed at Site1: 500 warnings.

@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using Cheops.Agent.Api;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Cli;
+using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Identity;
 using Cheops.Tests.Unit.Collaboration;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
@@ -39,7 +41,7 @@ public sealed class RemoveSiteApiTests : IAsyncLifetime
         Assert.True(told.GetProperty("done").GetBoolean());
         Assert.Equal(
             ["Site1 & Site2 & Site3 True ", "Site1 & Site3 & Site4 True ", "Site2 & Site3 True "], GroupsOf(told));
-        var (text, isDone) = RemoveSiteCommand.Tell(told);
+        var (text, isDone) = RemoveSiteCommand.Tell(new ApiReply(200, told.GetRawText()).Read<SiteRemovalResponse>());
         Assert.True(isDone);
         Assert.Equal(
             """
@@ -72,7 +74,7 @@ public sealed class RemoveSiteApiTests : IAsyncLifetime
         Assert.StartsWith("Site1 & Site3 & Site4 False ", groups[1], StringComparison.Ordinal);
         Assert.Contains("no majority", groups[1], StringComparison.Ordinal);
         Assert.Equal("Site4 Site4 is down", Assert.Single(told.GetProperty("withoutAnswer").EnumerateArray().Select(one => $"{one.GetProperty("site")} {one.GetProperty("reason")}")));
-        var (text, isDone) = RemoveSiteCommand.Tell(told);
+        var (text, isDone) = RemoveSiteCommand.Tell(new ApiReply(200, told.GetRawText()).Read<SiteRemovalResponse>());
         Assert.False(isDone);
         Assert.Contains("Site1 & Site3 & Site4  refused", text, StringComparison.Ordinal);
         Assert.Contains("others of Site4        not known  Site4 is down", text, StringComparison.Ordinal);
@@ -87,7 +89,7 @@ public sealed class RemoveSiteApiTests : IAsyncLifetime
         var isMarked = false;
         _sites.Gone = site => isMarked && !_sites.Down.Contains(site) ? ["Site3"] : [];
         var told = await RemoveAsync("Site3", _ => isMarked = true);
-        var (text, isDone) = RemoveSiteCommand.Tell(told);
+        var (text, isDone) = RemoveSiteCommand.Tell(new ApiReply(200, told.GetRawText()).Read<SiteRemovalResponse>());
         Assert.False(isDone);
         Assert.Contains("Site1 & Site3 & Site4  not yet", text, StringComparison.Ordinal);
         Assert.Contains("others of Site4        not yet  Site4 is down", text, StringComparison.Ordinal);

@@ -1,0 +1,163 @@
+using System.Text.Json.Serialization;
+
+namespace Cheops.Agent.Api.Contracts;
+
+/// <summary><c>POST /replicants/check</c>.</summary>
+internal sealed class CheckResponse : ApiBody
+{
+    public string Site { get; set; } = "";
+
+    [JsonRequired]
+    public bool More { get; set; }
+
+    [JsonRequired]
+    public IEnumerable<CheckedReplicantInfo> Replicants { get; set; } = [];
+
+    public IEnumerable<ReplicantKeyInfo>? Forgotten { get; set; }
+
+    public long? Unlisted { get; set; }
+
+    public long? UnlistedWithFindings { get; set; }
+}
+
+/// <summary>What a check has found of one replicant.</summary>
+internal sealed class CheckedReplicantInfo
+{
+    public string Service { get; set; } = "";
+
+    [JsonRequired]
+    public string Path { get; set; } = "";
+
+    [JsonRequired]
+    public Dictionary<string, CheckedReplicaInfo> Sites { get; set; } = [];
+
+    /// <summary>This site's own fields: its replica cannot show what the others should have there.</summary>
+    public string[]? NotCompared { get; set; }
+}
+
+/// <summary>What a check has found of one replica.</summary>
+internal sealed class CheckedReplicaInfo
+{
+    [JsonRequired]
+    public string State { get; set; } = "";
+
+    public string? Detail { get; set; }
+}
+
+/// <summary>The name of a replicant.</summary>
+internal sealed class ReplicantKeyInfo
+{
+    public string Service { get; set; } = "";
+
+    public string Path { get; set; } = "";
+}
+
+/// <summary><c>POST /replicants/PATH/repair</c>.</summary>
+internal sealed class RepairResponse : ApiBody
+{
+    public string Service { get; set; } = "";
+
+    public string Path { get; set; } = "";
+
+    [JsonRequired]
+    public Dictionary<string, RepairedReplicaInfo> Sites { get; set; } = [];
+
+    /// <summary>This site's own fields: its replica cannot show what the others should have there.</summary>
+    public string[]? NotCompared { get; set; }
+}
+
+/// <summary>What one replica was before a repair.</summary>
+internal sealed class RepairedReplicaInfo
+{
+    public string Was { get; set; } = "";
+
+    public string? Detail { get; set; }
+}
+
+/// <summary>
+/// <c>POST /replicants/PATH/sites</c>. With <c>deep=1</c> it has <see cref="More"/> and the lists after it, and no sites.
+/// </summary>
+internal sealed class SiteChangeResponse : ApiBody
+{
+    public string Service { get; set; } = "";
+
+    public string Path { get; set; } = "";
+
+    public string[]? Sites { get; set; }
+
+    /// <summary>Left out for <c>&amp;</c> and <c>%</c>.</summary>
+    public string? Operator { get; set; }
+
+    [JsonRequired]
+    public bool Moved { get; set; }
+
+    public string? Problem { get; set; }
+
+    public string? Note { get; set; }
+
+    /// <summary>Whether the time has run out, and a repeated request goes on.</summary>
+    public bool? More { get; set; }
+
+    public string[]? Added { get; set; }
+
+    public string[]? Notes { get; set; }
+
+    public string[]? Problems { get; set; }
+}
+
+/// <summary><c>POST /replicants/PATH/mode</c>.</summary>
+internal sealed class ModeResponse : ApiBody
+{
+    public string Service { get; set; } = "";
+
+    public string Path { get; set; } = "";
+
+    public string Operator { get; set; } = "";
+
+    public string[] Sites { get; set; } = [];
+
+    [JsonRequired]
+    public bool Done { get; set; }
+
+    [JsonRequired]
+    public long Parts { get; set; }
+
+    public string? Problem { get; set; }
+
+    public string? Warning { get; set; }
+}
+
+/// <summary><c>POST /replicants/PATH/divide</c>.</summary>
+internal sealed class DivideResponse : ApiBody
+{
+    public string Service { get; set; } = "";
+
+    public string Path { get; set; } = "";
+
+    /// <summary>For each divided field, each site's share.</summary>
+    public Dictionary<string, Dictionary<string, long>> Shares { get; set; } = [];
+
+    public string[]? TakenOver { get; set; }
+}
+
+/// <summary><c>POST /replicants/PATH/confirm</c>.</summary>
+internal sealed class ConfirmResponse : ApiBody
+{
+    public string Service { get; set; } = "";
+
+    public string Path { get; set; } = "";
+
+    public string ConfirmedAt { get; set; } = "";
+
+    public string? Note { get; set; }
+}
+
+/// <summary><c>POST /replicants/PATH/reset</c>.</summary>
+internal sealed class ResetResponse : ApiBody
+{
+    public string Service { get; set; } = "";
+
+    public string Path { get; set; } = "";
+
+    public string ResetAt { get; set; } = "";
+}

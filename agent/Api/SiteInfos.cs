@@ -1,0 +1,57 @@
+using Cheops.Agent.Api.Contracts;
+using System.Collections.Immutable;
+using Cheops.Agent.Mesh;
+
+namespace Cheops.Agent.Api;
+
+/// <summary>Makes the API's record of a site.</summary>
+internal static class SiteInfos
+{
+    public static SiteInfo Of(SiteStatus site, DateTimeOffset now, TimeSpan silentAfter)
+    {
+        var info = new SiteInfo
+        {
+            Name = site.Name,
+            Self = site.IsSelf,
+            State = AgentApi.StateOf(site, now, silentAfter),
+            Proven = site.IsProven,
+            InvitedBy = Omitted.IfEmpty(site.InvitedBy),
+            HonoursThisSite = site.Dissents ? false : null,
+            Through = Omitted.IfEmpty(site.Through),
+            Reason = Omitted.IfEmpty(site.Reason),
+            Services = Sorted(site.Services),
+            NotAnswering = Omitted.IfEmpty(Sorted(site.Troubles)),
+            AgentVersion = Omitted.IfEmpty(site.AgentVersion),
+        };
+        if (!site.IsSelf) AddLink(info, site, now);
+        return info;
+    }
+
+    private static void AddLink(SiteInfo info, SiteStatus site, DateTimeOffset now)
+    {
+        info.HeardSecondsAgo = AgeOf(site.HeardAt, now);
+        if (site.RoundTrip is { } roundTrip)
+            (info.RoundTripMs, info.RoundTripSecondsAgo) = (MillisecondsOf(roundTrip), AgeOf(site.RoundTripAt, now));
+        if (site.Counts is { } counts) (info.SentBytes, info.ReceivedBytes, info.Drops) = (counts.Sent, counts.Received, counts.Drops);
+        info.ClockOffsetSeconds = site.ClockOffset?.TotalSeconds;
+
+        var roundTrips = new Dictionary<string, double>();
+        foreach (var to in site.RoundTripsFromThere.Keys.Order(StringComparer.Ordinal))
+            roundTrips[to] = MillisecondsOf(site.RoundTripsFromThere[to]);
+        info.RoundTripsMs = Omitted.IfEmpty(roundTrips);
+        info.Unreachable = Omitted.IfEmpty([.. site.AwayFromThere]);
+        if (site.EntryVersion > 0) info.Allows = LevelsOf(site.Grant);
+        info.AllowedHere = LevelsOf(site.Granted);
+    }
+
+    private static Dictionary<string, string> Sorted(ImmutableDictionary<string, string> byService) =>
+        byService.Keys.Order(StringComparer.Ordinal).ToDictionary(static service => service, service => byService[service]);
+
+    private static Dictionary<string, string> LevelsOf(Grant grant) => grant.Levels.Keys.Append(Grant.Others).Distinct()
+        .Order(StringComparer.Ordinal).ToDictionary(static service => service, service => Grant.WordOf(grant.Of(service)));
+
+    private static double MillisecondsOf(TimeSpan time) => Math.Round(time.TotalMilliseconds, 3);
+
+    private static SecondsAgo AgeOf(DateTimeOffset? at, DateTimeOffset now) =>
+        new(at is { } known ? Math.Round(Math.Max(0, (now - known).TotalSeconds), 3) : null);
+}

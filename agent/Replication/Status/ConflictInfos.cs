@@ -1,0 +1,50 @@
+using System.Buffers;
+using System.Text;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using Cheops.Agent.Api.Contracts;
+using Cheops.Agent.Replication.Documents;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Merging.Records;
+using Cheops.Agent.Translation.Documents;
+
+namespace Cheops.Agent.Replication.Status;
+
+/// <summary>Makes the API's record of a conflict. Every word here is public, and scripts read it.</summary>
+internal static class ConflictInfos
+{
+    public static ConflictInfo Of(Conflict conflict)
+    {
+        var note = conflict.Note;
+        var isPart = FieldPointer.IsPart(note.Lost.Path);
+        return new()
+        {
+            Id = conflict.Id,
+            Service = conflict.Key.Service,
+            Path = conflict.Key.DisplayPath(),
+            Kind = note.Kind switch { ConflictKind.Field => "field", ConflictKind.Document => "document", _ => "action" },
+            Field = conflict.FieldName,
+            Reason = note.Reason,
+            Lost = SideOf(note.Lost.Content, note.Author, isPart),
+            Kept = note.KeptBy is { } winner ? SideOf(note.Kept, winner, isPart) : null,
+        };
+    }
+
+    private static ConflictSideInfo SideOf(string? content, Author author, bool isPart) => new()
+    {
+        Value = content is null ? "(removed)" : Omitted.IfEmpty(ForPeople(content, isPart)),
+        User = author.User,
+        Site = author.Site,
+        At = DateTimeOffset.FromUnixTimeMilliseconds(author.AtUnixMs),
+    };
+
+    private static string ForPeople(string content, bool isPart)
+    {
+        if (Field.Parse(content) is not { } value) return content;
+
+        var text = new ArrayBufferWriter<byte>();
+        using (var json = new Utf8JsonWriter(text, new JsonWriterOptions { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping }))
+            (isPart ? PartFields.ElementIn(value)! : value).WriteTo(json);
+        return Encoding.UTF8.GetString(text.WrittenSpan);
+    }
+}
