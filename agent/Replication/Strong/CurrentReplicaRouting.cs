@@ -7,7 +7,7 @@ internal sealed class CurrentReplicaRouting(CurrentReplicas replicas) : IWriteSt
 {
     public ValueTask<WriteOutcome?> RunAsync(WriteContext write) => new(Route(write));
 
-    private WriteOutcome? Route(WriteContext write)
+    private WriteOutcome.Forward? Route(WriteContext write)
     {
         var request = write.Request;
         if (write.Replicant is not { } record || !replicas.IsUnfitHere(record)) return null;

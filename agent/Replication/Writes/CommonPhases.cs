@@ -56,7 +56,7 @@ internal static class CommonPhases
             steps.RefuseProbedContent,
             steps.PlacesOfData)
 
-        // Fixes the sites and the operator until the decision.
+        // Fixes the sites and the operator until the decision. A collection's replicants each enter by a write of their own.
         .With(
             Phase.Enter,
             steps.AwaitHandover,

@@ -15,11 +15,11 @@ using Cheops.Agent.Replication.Writes.Verbatim;
 
 namespace Cheops.Agent.Replication.Writes;
 
-/// <summary>Makes the steps that <see cref="CommonPhases"/> lists. Steps keep no state, so each use makes its own.</summary>
+/// <summary>Makes the steps that <see cref="CommonPhases"/> lists. Steps keep no state, so one may be made twice.</summary>
 /// <remarks><c>decide</c> has the deletion of one member of a collection decided.</remarks>
 internal sealed class WriteSteps(WriteParts parts, VerbatimParts verbatim, Func<WriteContext, Task<WriteOutcome>> decide)
 {
-    public RefuseTooManySites RefuseTooManySites => new();
+    public RefuseTooManySites RefuseTooManySites { get; } = new();
 
     public AdmitSites AdmitSites => new(Site, Admission);
 
@@ -45,9 +45,9 @@ internal sealed class WriteSteps(WriteParts parts, VerbatimParts verbatim, Func<
 
     public IWriteStep RouteOnly => parts.RouteOnly;
 
-    public RefuseUnidentified RefuseUnidentified => new();
+    public RefuseUnidentified RefuseUnidentified { get; } = new();
 
-    public RefuseDeclaredSize RefuseDeclaredSize => new();
+    public RefuseDeclaredSize RefuseDeclaredSize { get; } = new();
 
     public OperationCapture OperationCapture => new(Context, parts.Credentials, Instance);
 
@@ -55,7 +55,7 @@ internal sealed class WriteSteps(WriteParts parts, VerbatimParts verbatim, Func<
 
     public ResolveItemPath ResolveItemPath => new(Context, Instance);
 
-    public RefuseRenaming RefuseRenaming => new();
+    public RefuseRenaming RefuseRenaming { get; } = new();
 
     public IWriteStep ChangeOnly => parts.ChangeOnly;
 
@@ -71,7 +71,7 @@ internal sealed class WriteSteps(WriteParts parts, VerbatimParts verbatim, Func<
 
     public AwaitHandover AwaitHandover => new(Context, Index, parts.Policies, OperationCapture);
 
-    public RefuseSiteToken RefuseSiteToken => new();
+    public RefuseSiteToken RefuseSiteToken { get; } = new();
 
     public DeleteCollection DeleteCollection =>
         new(Context, Groups, Instance, parts.Sender, parts.DryRuns, parts.Policies, OperationCapture, AwaitReplicas, decide);
@@ -84,17 +84,17 @@ internal sealed class WriteSteps(WriteParts parts, VerbatimParts verbatim, Func<
 
     public OpenGroup OpenGroup => new(Context, Groups);
 
-    public ApplyOperatorRules ApplyOperatorRules => new();
+    public ApplyOperatorRules ApplyOperatorRules { get; } = new();
 
-    public WarnOfAmounts WarnOfAmounts => new(hasShares: false);
+    public WarnOfAmounts WarnOfAmounts { get; } = new(hasShares: false);
 
-    public WarnOfBindings WarnOfBindings => new();
+    public WarnOfBindings WarnOfBindings { get; } = new();
 
-    public RefuseUnfitRevision RefuseUnfitRevision => new();
+    public RefuseUnfitRevision RefuseUnfitRevision { get; } = new();
 
     public ChooseOptimism ChooseOptimism => new(Context, Index, Instance);
 
-    public AwaitNeedsOfItem AwaitNeedsOfItem => new();
+    public AwaitNeedsOfItem AwaitNeedsOfItem { get; } = new();
 
     public RecordReferences RecordReferences => new(Site, Index, Groups, Instance.References);
 
@@ -113,17 +113,17 @@ internal sealed class WriteSteps(WriteParts parts, VerbatimParts verbatim, Func<
 
     public ReadDeletedName ReadDeletedName => new(parts.Deletions);
 
-    public AdoptEqual AdoptEqual => new();
+    public AdoptEqual AdoptEqual { get; } = new();
 
     public PreflightCreate PreflightCreate => new(parts.Preflight, parts.DryRuns, parts.Reconciler);
 
-    public AwaitNeedsOfOthers AwaitNeedsOfOthers => new();
+    public AwaitNeedsOfOthers AwaitNeedsOfOthers { get; } = new();
 
     public RecordRuns RecordRuns => new(Context, Groups, Index.Store.Runs, parts.Runs);
 
     public Submit Submit => new(OperationCapture);
 
-    public StopIfObjected StopIfObjected => new();
+    public StopIfObjected StopIfObjected { get; } = new();
 
     public TrackDeletions TrackDeletions => new(parts.Deletions);
 
@@ -131,7 +131,7 @@ internal sealed class WriteSteps(WriteParts parts, VerbatimParts verbatim, Func<
 
     public WarnOfConflict WarnOfConflict => new(parts.Conflicts);
 
-    public FinishAdoption FinishAdoption => new();
+    public FinishAdoption FinishAdoption { get; } = new();
 
     public AwaitReplicas AwaitReplicas => new(Context);
 
@@ -143,7 +143,7 @@ internal sealed class WriteSteps(WriteParts parts, VerbatimParts verbatim, Func<
 
     public WarnOfContainer WarnOfContainer => new(Index);
 
-    public FailForLackingContent FailForLackingContent => new();
+    public FailForLackingContent FailForLackingContent { get; } = new();
 
     public HastenRetries HastenRetries => new(parts.Retrier);
 

@@ -73,7 +73,6 @@ internal class OperatorPolicy(ReplicationOperator replicationOperator, IReplicat
 
 /// <summary>The policy of each operator.</summary>
 /// <param name="plain">The policy of <c>&amp;</c>. It also serves a stored replicant whose operator has no policy in this version.</param>
-/// <param name="others">The other policies.</param>
 internal sealed class OperatorPolicies(OperatorPolicy plain, params OperatorPolicy[] others)
 {
     public IEnumerable<OperatorPolicy> All => [plain, .. others];

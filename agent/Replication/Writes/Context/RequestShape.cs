@@ -15,7 +15,6 @@ using HttpMethod = Cheops.Proto.Http.HttpMethod;
 namespace Cheops.Agent.Replication.Writes.Context;
 
 /// <summary>What a request does to which replicant, as far as its head says.</summary>
-/// <param name="Resource">The kind of resource.</param>
 /// <param name="Collection">The path of its collection.</param>
 /// <param name="MetaId">The id in the path; empty for none.</param>
 /// <param name="Kind">What the request does; null for a request that is never replicated.</param>
@@ -26,7 +25,6 @@ internal sealed record RequestShape(ResourceProfile Resource, string Collection,
     private const string WholeCollection = "all";
 
     /// <summary>Classifies a request, or says why it cannot be replicated.</summary>
-    /// <param name="request">The request.</param>
     /// <param name="known">The replicant that its path names; null for none.</param>
     public static (RequestShape? Shape, Problem? Problem) Of(in PlannedRequest request, Replicant? known)
     {

@@ -226,7 +226,7 @@ internal sealed class WriteContext(
     /// <summary>Notes that this site's service has executed the write before it is proposed.</summary>
     public void NoteExecutedAt(string self, BufferedResponse response) => (EarlyResponse, Operation) = (response, Operation.DoneAt(self));
 
-    /// <summary>Notes that a service may have executed a part of the request. No error may then say that nothing was done.</summary>
+    /// <summary>Notes that a service may have executed the request. No error may then say that nothing was done.</summary>
     public void NoteMayBeExecuted() => MayBeExecuted = true;
 
     public void NoteDecided(Submission submission) => (Group, _result) = (submission.Group, new(submission, Policy));

@@ -32,7 +32,6 @@ internal abstract record WriteOutcome
     public sealed record Relay(BufferedResponse Response) : WriteOutcome;
 
     /// <summary>The write changes nothing at any site, and this site's service has responded to it.</summary>
-    /// <param name="Response">That response.</param>
     /// <param name="Pending">The earlier, equal operation that some sites have left; null when none has.</param>
     public sealed record Unchanged(BufferedResponse Response, OperationView? Pending) : WriteOutcome;
 

@@ -113,10 +113,10 @@ internal sealed class DeleteCollection(
     {
         var deleted = write.Members.Select(static member => member.Record!.Key).ToHashSet();
         var orders = deleted.Select(key => new DeletionOrder(write.Operation with { Replicant = key })).ToList();
-        using var patience = context.GroupDeadlineIn(group.DeletionWaitMs, context.Closing);
+        using var deadline = context.GroupDeadlineIn(group.DeletionWaitMs, context.Closing);
         foreach (var open in group.Open(IsLeft).Where(one => deleted.Contains(one.Key) || orders.Exists(order => order.Follows(one, null))))
         {
-            if (IsLeft(await group.WaitAsync(open, now => !IsLeft(now), patience.Token))) return open;
+            if (IsLeft(await group.WaitAsync(open, now => !IsLeft(now), deadline.Token))) return open;
         }
 
         return null;

@@ -5,7 +5,7 @@ namespace Cheops.Agent.Replication.Writes.Route;
 
 /// <summary>
 /// Applies <see cref="SiteAdmission"/> at one of a planned write's sites. It stands after the steps that keep a request at this site, such
-/// as a dry run or a controller's write, since those need no other site's leave.
+/// as a dry run or a controller's write, since no other site has to allow those.
 /// </summary>
 internal sealed class AdmitAsMember(SiteAdmission admission) : IWriteStep
 {

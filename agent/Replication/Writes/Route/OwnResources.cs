@@ -20,7 +20,6 @@ internal sealed class OwnResources(ReplicationContext context, ReplicaReader rea
         };
 
     /// <summary>Why this site, which has no replica, does not decide an operation. Null for a create of an equal replica.</summary>
-    /// <param name="operation">The operation.</param>
     /// <param name="record">The replicant; null when none has the name any more.</param>
     public async Task<Problem?> WhyNotDecidedAsync(DecodedOperation operation, ReplicantRecord? record)
     {

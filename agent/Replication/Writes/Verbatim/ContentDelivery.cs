@@ -50,8 +50,6 @@ internal sealed class ContentDelivery(VerbatimParts parts, WriteContext write)
     }
 
     /// <summary>Submits one resource, unless all sites have it or are going to get it.</summary>
-    /// <param name="kind">Its kind.</param>
-    /// <param name="key">Its name.</param>
     /// <param name="mustExist">Whether this site must have it. A reference may name data elsewhere: the service judges that.</param>
     public async Task<WriteOutcome?> BringAsync(ResourceProfile kind, ReplicantKey key, bool mustExist)
     {

@@ -11,7 +11,6 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Writes.Verbatim;
 
 /// <summary>What a site has at a path.</summary>
-/// <param name="Site">The site.</param>
 /// <param name="Status">Its service's status; 0 when the site is away, or gave no response.</param>
 /// <param name="Hash">The hash of the bytes; empty unless they were asked for and exist.</param>
 internal sealed record SiteContent(string Site, int Status, string Hash = "")
