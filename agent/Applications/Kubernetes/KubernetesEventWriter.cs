@@ -22,8 +22,9 @@ internal sealed class KubernetesEventWriter(FieldPath? siteField, ListTable? tab
         output.Write("""{"type":"""u8);
         JsonText.Write(Encoding.UTF8.GetBytes(change.Type), output);
         output.Write(""","object":"""u8);
-        if (IsTable(change)) WriteTable(site, change.Resource, sites, version, output);
-        else WriteMarked(change.Resource.Span, [], sites, version, output);
+        var resource = OnOneLine(change.Resource);
+        if (IsTable(change)) WriteTable(site, resource, sites, version, output);
+        else WriteMarked(resource.Span, [], sites, version, output);
         output.Write("}\n"u8);
     }
 
@@ -48,6 +49,10 @@ internal sealed class KubernetesEventWriter(FieldPath? siteField, ListTable? tab
         output.Write(""","reason":"Expired","code":410}}"""u8);
         output.Write("\n"u8);
     }
+
+    // Some clients read a watch line by line, and the response to a read ends with a line break. JSON has none within its strings.
+    private static ReadOnlyMemory<byte> OnOneLine(ReadOnlyMemory<byte> json) =>
+        json.Span.Contains((byte)'\n') ? Array.FindAll(json.ToArray(), static one => one != '\n') : json;
 
     private void WriteTable(string site, ReadOnlyMemory<byte> resource, string sites, string version, IBufferWriter<byte> output)
     {
