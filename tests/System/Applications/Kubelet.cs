@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json.Nodes;
 
@@ -22,13 +21,7 @@ internal sealed class Kubelet : IAsyncDisposable
 
     public Kubelet(KubernetesSites sites, int site)
     {
-        var trust = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
-        trust.CustomTrustStore.ImportFromPemFile(sites.Pki(site, "ca.crt"));
-        var handler = new SocketsHttpHandler { UseProxy = false };
-        handler.SslOptions.CertificateChainPolicy = trust;
-        handler.SslOptions.ClientCertificates =
-            [X509Certificate2.CreateFromPemFile(sites.Pki(site, "admin.crt"), sites.Pki(site, "admin.key"))];
-        _api = new HttpClient(handler) { BaseAddress = new Uri($"https://{sites.AddressOf(site)}:6443") };
+        _api = sites.ClientOfApiServer(site);
         _running = Task.Run(RunAsync);
     }
 

@@ -1,3 +1,4 @@
+using System.Security.Cryptography.X509Certificates;
 using Cheops.Tests.System.Harness;
 
 namespace Cheops.Tests.System.Applications;
@@ -67,6 +68,17 @@ public abstract class KubernetesSites(string prefix, string version) : IAsyncLif
 
     /// <summary>A file of a site's certificates, such as <c>ca.crt</c>.</summary>
     internal string Pki(int site, string file) => Path.Combine(_state, $"site-{site}", "pki", file);
+
+    /// <summary>A client of a site's API server, as its administrator and past its agent.</summary>
+    internal HttpClient ClientOfApiServer(int site)
+    {
+        var trust = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
+        trust.CustomTrustStore.ImportFromPemFile(Pki(site, "ca.crt"));
+        var handler = new SocketsHttpHandler { UseProxy = false };
+        handler.SslOptions.CertificateChainPolicy = trust;
+        handler.SslOptions.ClientCertificates = [X509Certificate2.CreateFromPemFile(Pki(site, "admin.crt"), Pki(site, "admin.key"))];
+        return new HttpClient(handler) { BaseAddress = new Uri($"https://{AddressOf(site)}:6443") };
+    }
 
     /// <summary>The line that runs kubectl as a site's user through its agent; <paramref name="scope"/> is a path prefix or empty.</summary>
     internal string[] Kubectl(int site, string user, string scope, params string[] arguments) =>
