@@ -1,7 +1,5 @@
-using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Text;
-using System.Text.Json.Nodes;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Support;
 using Cheops.Proto;
@@ -9,7 +7,6 @@ using Cheops.Proto.Http;
 using Cheops.Proto.Links;
 using Cheops.Proto.Operations;
 using Cheops.Tests.Unit.Collaboration;
-using static Cheops.Tests.Unit.Collaboration.SimulatedSites;
 
 namespace Cheops.Tests.Unit.Identity;
 
@@ -19,22 +16,24 @@ public sealed class WideUserTests : IAsyncLifetime
 {
     private const string Maps = "/api/v1/namespaces/n/configmaps";
 
+    private static readonly string[] Names = ["Site1", "Site2"];
     private static readonly UserIdentity Wide =
         new("Zoë 山田", [.. Enumerable.Range(0, 2000).Select(number => $"CN=équipe-{number},OU=Groups,DC=corp,DC=example,DC=com")]);
 
-    private readonly SimulatedSites _sites = new("Site1", "Site2");
-    private readonly ConcurrentQueue<(string Site, Asked Request)> _seen = [];
+    private readonly SimulatedSites _sites = new(Names);
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("cheops-users");
     private CredentialSeal _seal = null!;
 
+    // The requests about ConfigMaps that the clusters have got.
+    private IEnumerable<(string Site, Asked Request)> Seen =>
+        from site in Names
+        from one in _sites[site].Log
+        where one.Asked.FirstLine.Contains(Maps, StringComparison.Ordinal)
+        select (site, one.Asked);
+
     public async Task InitializeAsync()
     {
-        foreach (var site in (string[])["Site1", "Site2"])
-        {
-            var things = new ConcurrentDictionary<string, string>();
-            _sites[site].Services["kube"] = asked => Task.FromResult<string?>(Serve(site, things, asked));
-        }
-
+        foreach (var site in Names) _sites.StartKubernetes(site, "n");
         _seal = CredentialSeal.Open(Path.Combine(_directory.FullName, "key"));
         await _sites.ReplicateAsync(7, _seal);
     }
@@ -44,16 +43,6 @@ public sealed class WideUserTests : IAsyncLifetime
         await _sites.DisposeAsync();
         _seal.Dispose();
         _directory.Delete(recursive: true);
-    }
-
-    private string Serve(string site, ConcurrentDictionary<string, string> things, Asked asked)
-    {
-        const string Json = "Content-Type: application/json\r\n";
-        var words = asked.FirstLine.Split(' ');
-        if (words[1].StartsWith(Maps, StringComparison.Ordinal)) _seen.Enqueue((site, asked));
-        if (words[0] != "POST") return things.TryGetValue(words[1], out var thing) ? Answer(200, thing, Json) : Answer(404, "{}", Json);
-        if (words[1] == Maps) things[$"{Maps}/{JsonNode.Parse(asked.Content)!["metadata"]!["name"]}"] = asked.Content;
-        return Answer(201, asked.Content, Json);
     }
 
     private Task<Asked> AskAsync(UserIdentity user, string method, string target, string scope, string body = "") => _sites.WithTimeAsync(
@@ -69,9 +58,9 @@ public sealed class WideUserTests : IAsyncLifetime
 
     private void AssertAllAsWide(params string[] sites)
     {
-        Assert.Equal(sites, _seen.Select(one => one.Site).Distinct().Order());
-        Assert.All(_seen, one => Assert.Equal([Wide.Name], ValuesOf(one.Request, "X-Remote-User")));
-        Assert.All(_seen, one => Assert.Equal(Wide.Groups, ValuesOf(one.Request, "X-Remote-Group")));
+        Assert.Equal(sites, Seen.Select(one => one.Site).Distinct().Order());
+        Assert.All(Seen, one => Assert.Equal([Wide.Name], ValuesOf(one.Request, "X-Remote-User")));
+        Assert.All(Seen, one => Assert.Equal(Wide.Groups, ValuesOf(one.Request, "X-Remote-Group")));
     }
 
     [Theory]
@@ -90,7 +79,7 @@ public sealed class WideUserTests : IAsyncLifetime
     {
         var body = $$"""{"metadata":{"name":"a"},"data":{"a":"{{new string('x', size)}}"} }""";
         Assert.Contains(" 201 ", (await AskAsync(Wide, "POST", Maps, "Site1 & Site2", body)).FirstLine, StringComparison.Ordinal);
-        await _sites.UntilAsync("both have it", () => _seen.Count(one => one.Request.FirstLine == $"POST {Maps} HTTP/1.1") == 2);
+        await _sites.UntilAsync("both have it", () => Seen.Count(one => one.Request.FirstLine == $"POST {Maps} HTTP/1.1") == 2);
         AssertAllAsWide("Site1", "Site2");
     }
 
@@ -100,7 +89,7 @@ public sealed class WideUserTests : IAsyncLifetime
         _sites.Old.Add("Site2");
         var refused = await AskAsync(new("Zoë", []), "POST", Maps, "Site1 & Site2", """{"metadata":{"name":"a"}}""");
         Assert.Contains("upgrade-first", refused.Content, StringComparison.Ordinal);
-        Assert.DoesNotContain(_seen, one => one.Request.FirstLine.StartsWith("POST", StringComparison.Ordinal));
+        Assert.DoesNotContain(Seen, one => one.Request.FirstLine.StartsWith("POST", StringComparison.Ordinal));
     }
 
     [Theory]
@@ -113,7 +102,7 @@ public sealed class WideUserTests : IAsyncLifetime
         var refused = await AskAsync(new(name, [group]), "GET", Maps, "");
         Assert.Contains(" 401 ", refused.FirstLine, StringComparison.Ordinal);
         Assert.Contains("cannot be carried", refused.Content, StringComparison.Ordinal);
-        Assert.Empty(_seen);
+        Assert.Empty(Seen);
         Assert.Null(StreamHead.Decode(new StreamHead { Service = "kube", User = name, Groups = [group] }.Encode().Span));
     }
 

@@ -2,6 +2,7 @@ using Cheops.Agent.Replication.Consensus.Groups;
 using Cheops.Agent.Replication.Consensus.State;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Operations;
+using Cheops.Tests.Twins.Kubernetes;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Tests.Unit.Replication;
@@ -27,20 +28,20 @@ public sealed class AddedAgainTests : IAsyncLifetime
     [Fact]
     public async Task Its_copy_waits_there_for_the_delete_of_its_former_replica_also_when_who_asks_does_not_know_of_it()
     {
-        _sites["Site2"].KeepsAll = true;
+        _sites["Site2"].Fault = Fault.OnDeletes(429);
         await TellAsync("Site1", ("remove", "Site2"), ("replica", "delete"));
         await TellAsync("Site1", ("add", "Site4"));
         Assert.Equal(202, (await _sites.TellAsync("Site4", MovingSites.SitesOf("web"), HttpMethod.Post, ("add", "Site2"))).Status);
         Assert.Equal("200", MovingSites.Status(await _sites.PutAsync("Site4", "web", "later")));
         await _sites.Sites.UntilAsync("the copy waits, and says why", () => Copies("Site2", SiteStep.Pending, (runner, one) => runner.WhyWaiting(one)).Any(
             why => why?.Contains("in the group of Site1 & Site2, where it had the replicant before", StringComparison.Ordinal) == true));
-        Assert.DoesNotContain("later", _sites["Site2"].All["web"], StringComparison.Ordinal);
+        Assert.DoesNotContain("later", _sites.PodsAt("Site2")["web"], StringComparison.Ordinal);
 
-        _sites["Site2"].KeepsAll = false;
+        _sites["Site2"].Fault = null;
         await _sites.QuietAsync();
         Assert.All(Last, site =>
         {
-            Assert.Contains("later", _sites[site].All["web"], StringComparison.Ordinal);
+            Assert.Contains("later", _sites.PodsAt(site)["web"], StringComparison.Ordinal);
             Assert.Equal("Site1 & Site2 & Site4", _sites.KnownAt(site, "web"));
         });
     }
@@ -49,7 +50,7 @@ public sealed class AddedAgainTests : IAsyncLifetime
     [Fact]
     public async Task Its_copy_does_not_wait_for_a_group_from_which_it_was_removed()
     {
-        _sites["Site2"].KeepsAll = true;
+        _sites["Site2"].Fault = Fault.OnDeletes(429);
         await TellAsync("Site1", ("remove", "Site2"), ("replica", "delete"));
         _sites.Lose("Site2");
         await _sites.ApiAsync("Site1", "removed-sites/Site2");
@@ -60,7 +61,7 @@ public sealed class AddedAgainTests : IAsyncLifetime
         // What it was to delete is still there, and is equal. So its copy is refused, and that becomes the replica.
         Assert.Contains(_sites.Sites["Site2"].Warnings, warning => warning.Contains("the service answered 409", StringComparison.Ordinal));
         Assert.Equal("Site1 & Site2 & Site4", _sites.KnownAt("Site2", "web"));
-        Assert.Equal(["web"], _sites["Site2"].All.Keys);
+        Assert.Equal(["web"], _sites.PodsAt("Site2").Keys);
     }
 
     private async Task TellAsync(string at, params (string Name, string Value)[] query)

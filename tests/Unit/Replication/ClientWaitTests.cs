@@ -2,6 +2,7 @@ using Cheops.Agent.Identity;
 using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
+using Cheops.Tests.Twins.Kubernetes;
 using Cheops.Tests.Unit.Collaboration;
 
 namespace Cheops.Tests.Unit.Replication;
@@ -16,13 +17,13 @@ public sealed class ClientWaitTests : IAsyncLifetime
     private readonly SimulatedSites _sites = new("Site1", "Site2", "Site3");
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("cheops-unit-");
     private readonly TaskCompletionSource _released = new();
+    private readonly Dictionary<string, FakeKubernetes> _clusters = [];
     private CredentialSeal _seal = null!;
-    private string _hangsAt = "";
 
     public async Task InitializeAsync()
     {
         _seal = CredentialSeal.Open(Path.Combine(_directory.FullName, "key"));
-        foreach (var name in (string[])["Site1", "Site2"]) _sites[name].Services["kube"] = asked => AnswerAsync(name, asked);
+        foreach (var name in (string[])["Site1", "Site2"]) (_clusters[name] = _sites.StartKubernetes(name, "a")).DryRunMethods = [];
         await _sites.ReplicateAsync(1, _seal);
         Assert.Contains(" 201 ", (await CreateAsync("first")).Answer.FirstLine, StringComparison.Ordinal);
     }
@@ -38,7 +39,7 @@ public sealed class ClientWaitTests : IAsyncLifetime
     [Fact]
     public async Task At_the_deciding_site_it_learns_its_operation_when_the_bound_is_over()
     {
-        _hangsAt = "Site1";
+        HangAt("Site1");
         var (answer, waitedMs) = await CreateAsync("second");
         Assert.Contains(" 504 ", answer.FirstLine, StringComparison.Ordinal);
         Assert.Contains("operation-undecided", answer.Body, StringComparison.Ordinal);
@@ -48,7 +49,7 @@ public sealed class ClientWaitTests : IAsyncLifetime
     [Fact]
     public async Task At_another_site_it_is_answered_after_the_short_wait_for_others()
     {
-        _hangsAt = "Site2";
+        HangAt("Site2");
         var (answer, waitedMs) = await CreateAsync("second");
         Assert.Contains(" 201 ", answer.FirstLine, StringComparison.Ordinal);
         Assert.Equal("Site1=applied; Site2=pending", answer.Field("Cheops-Replicas"));
@@ -82,10 +83,5 @@ public sealed class ClientWaitTests : IAsyncLifetime
         return (await _sites.WithTimeAsync(asking), _sites.Time.GetElapsedTime(begun).TotalMilliseconds);
     }
 
-    private async Task<string?> AnswerAsync(string site, Asked asked)
-    {
-        if (asked.FirstLine.StartsWith("GET ", StringComparison.Ordinal)) return SimulatedSites.Answer(404, "{}");
-        if (site == _hangsAt && !asked.FirstLine.Contains("dryRun", StringComparison.Ordinal)) await _released.Task;
-        return SimulatedSites.Answer(201, asked.Body, "Content-Type: application/json\r\n");
-    }
+    private void HangAt(string site) => _clusters[site].BeforeRequest = request => request.IsRead ? Task.CompletedTask : _released.Task;
 }

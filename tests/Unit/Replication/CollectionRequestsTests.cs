@@ -1,7 +1,7 @@
-using System.Globalization;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Identity;
 using Cheops.Tests.Twins;
+using Cheops.Tests.Twins.Kubernetes;
 using Cheops.Tests.Unit.Collaboration;
 using Cheops.Tests.Unit.Profiles;
 
@@ -28,6 +28,7 @@ public sealed class CollectionRequestsTests : IAsyncLifetime
     private readonly SimulatedSites _sites = new(ProfileReaderTests.Read(Profile), new MemoryBodyStore(), "Site1", "Site2");
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("cheops-unit-");
     private readonly Dictionary<string, Things> _things = [];
+    private readonly Dictionary<string, FakeKubernetes> _clusters = [];
     private CredentialSeal _seal = null!;
 
     public Task InitializeAsync()
@@ -36,7 +37,8 @@ public sealed class CollectionRequestsTests : IAsyncLifetime
         foreach (var name in (string[])["Site1", "Site2"])
         {
             var things = _things[name] = new Things();
-            _sites[name].Services["kube"] = _sites[name].Services["shop"] = things.AnswerAsync;
+            _sites[name].Services["shop"] = things.AnswerAsync;
+            _clusters[name] = _sites.StartKubernetes(name, "a");
         }
 
         return _sites.ReplicateAsync(1, _seal);
@@ -59,7 +61,16 @@ public sealed class CollectionRequestsTests : IAsyncLifetime
 
     private static string IdIn(Asked answer) => JsonNode.Parse(answer.Content)!["security_group"]?["id"]?.ToString() ?? throw new InvalidOperationException(answer.ToString());
 
-    private string[] At(string site, string collection) => _things[site].In(collection);
+    private string[] At(string site, string collection) =>
+        collection.StartsWith("/api", StringComparison.Ordinal) ? _clusters[site].NamesIn(collection) : _things[site].In(collection);
+
+    private string UidAt(string site, string path) => _clusters[site][path]!.Meta("uid");
+
+    private string[] OwnersAt(string site, string path) =>
+        [.. _clusters[site][path]!["metadata"]!["ownerReferences"]!.AsArray().Select(owner => $"{owner!["uid"]}")];
+
+    private string[] AddressesAt(string site, string services) =>
+        [.. At(site, services).Select(name => $"{_clusters[site][$"{services}/{name}"]!["spec"]!["clusterIP"]}")];
 
     [Fact]
     public async Task What_is_deleted_by_a_selector_is_deleted_everywhere_and_nothing_else()
@@ -121,7 +132,9 @@ public sealed class CollectionRequestsTests : IAsyncLifetime
     {
         await AskAsync("kube", "POST", Maps, Both, """{"metadata":{"name":"web"}}""");
         await AskAsync("kube", "DELETE", Maps + "/web");
-        Assert.Contains("web was at", (await AskAsync("kube", "PATCH", Maps + "/web", "", """{"metadata":{"name":"web"}}""")).Field("Warning"), StringComparison.Ordinal);
+        const string Apply = "Content-Type: application/apply-patch+yaml\r\n";
+        var applied = await AskAsync("kube", "PATCH", Maps + "/web?fieldManager=me", Apply, """{"metadata":{"name":"web"}}""");
+        Assert.Contains("web was at", applied.Field("Warning"), StringComparison.Ordinal);
         Assert.Equal(["web"], At("Site2", Maps));
     }
 
@@ -130,19 +143,19 @@ public sealed class CollectionRequestsTests : IAsyncLifetime
     {
         await AskAsync("kube", "POST", Maps, Both, """{"metadata":{"name":"owner"}}""");
         await AskAsync("kube", "POST", Maps, "", """{"metadata":{"name":"own"}}""");
-        var (shared, own) = (_things["Site1"].UidOf(Maps + "/owner"), _things["Site1"].UidOf(Maps + "/own"));
+        var (shared, own) = (UidAt("Site1", Maps + "/owner"), UidAt("Site1", Maps + "/own"));
         await AskAsync("kube", "POST", Maps, Both, $$$"""
             {"metadata":{"name":"child","ownerReferences":[{"apiVersion":"v1","kind":"ConfigMap","name":"own","uid":"{{{own}}}"},{"apiVersion":"v1","kind":"ConfigMap","name":"owner","uid":"{{{shared}}}"}]}}
             """);
-        Assert.Equal([own, shared], _things["Site1"].OwnersOf(Maps + "/child"));
-        Assert.Equal([_things["Site2"].UidOf(Maps + "/owner")], _things["Site2"].OwnersOf(Maps + "/child"));
+        Assert.Equal([own, shared], OwnersAt("Site1", Maps + "/child"));
+        Assert.Equal([UidAt("Site2", Maps + "/owner")], OwnersAt("Site2", Maps + "/child"));
 
         // By a patch, whose places are those of the deciding site.
         await AskAsync("kube", "PATCH", Maps + "/child", "Content-Type: application/json-patch+json\r\n", """[{"op":"remove","path":"/metadata/ownerReferences/1"}]""");
-        Assert.Equal([own], _things["Site1"].OwnersOf(Maps + "/child"));
+        Assert.Equal([own], OwnersAt("Site1", Maps + "/child"));
         await AskAsync("kube", "PATCH", Maps + "/child", "Content-Type: application/json-patch+json\r\n", $$$"""[{"op":"add","path":"/metadata/ownerReferences","value":[{"apiVersion":"v1","kind":"ConfigMap","name":"owner","uid":"{{{shared}}}"}]}]""");
-        Assert.Equal([shared], _things["Site1"].OwnersOf(Maps + "/child"));
-        Assert.Equal([_things["Site2"].UidOf(Maps + "/owner")], _things["Site2"].OwnersOf(Maps + "/child"));
+        Assert.Equal([shared], OwnersAt("Site1", Maps + "/child"));
+        Assert.Equal([UidAt("Site2", Maps + "/owner")], OwnersAt("Site2", Maps + "/child"));
 
         // A controller makes one at each site itself.
         await AskAsync("kube", "POST", Maps, Both, $$$"""{"metadata":{"name":"made","ownerReferences":[{"apiVersion":"v1","kind":"ConfigMap","name":"owner","uid":"{{{shared}}}","controller":true}]}}""");
@@ -154,11 +167,13 @@ public sealed class CollectionRequestsTests : IAsyncLifetime
     public async Task An_address_that_a_client_wishes_for_is_given_where_it_is_free()
     {
         const string services = "/api/v1/namespaces/a/services";
-        _things["Site2"].Taken = "10.0.0.8";
+
+        // A dry run does not look whether an address is taken.
+        _clusters["Site2"].Fault = new(422, request => !request.IsDryRun && request.Body.Contains("10.0.0.8", StringComparison.Ordinal));
         foreach (var (name, address) in ((string, string)[])[("free", "10.0.0.7"), ("taken", "10.0.0.8")])
             await AskAsync("kube", "POST", services, Both, $$$"""{"metadata":{"name":"{{{name}}}"},"spec":{"clusterIP":"{{{address}}}"} }""");
-        Assert.Equal(["10.0.0.7", "10.0.0.8"], _things["Site1"].AddressesIn(services));
-        Assert.Equal(["10.0.0.7", ""], _things["Site2"].AddressesIn(services));
+        Assert.Equal(["10.0.0.7", "10.0.0.8"], AddressesAt("Site1", services));
+        Assert.Equal(["10.0.0.7", ""], AddressesAt("Site2", services));
     }
 
     [Fact]
@@ -166,7 +181,7 @@ public sealed class CollectionRequestsTests : IAsyncLifetime
     {
         const string path = "/apis/autoscaling/v1/namespaces/a/horizontalpodautoscalers";
         await AskAsync("kube", "POST", path, Both, """{"metadata":{"name":"web"}}""");
-        _things["Site2"].Lacks = "/autoscaling/v2/";
+        _clusters["Site2"].DisabledVersions.Add("autoscaling/v2");
         await AskAsync("kube", "DELETE", path.Replace("v1", "v2", StringComparison.Ordinal) + "/web");
         Assert.Empty(At("Site1", path));
         Assert.Empty(At("Site2", path));
@@ -201,7 +216,7 @@ public sealed class CollectionRequestsTests : IAsyncLifetime
         Assert.Empty(At("Site2", Maps));
     }
 
-    /// <summary>What two small services have: objects by the names that clients give them, others by ids of their own.</summary>
+    /// <summary>A small OpenStack: groups and their rules by ids of its own, and each user's key pairs.</summary>
     private sealed class Things
     {
         private readonly SortedDictionary<string, JsonObject> _all = new(StringComparer.Ordinal);
@@ -219,27 +234,6 @@ public sealed class CollectionRequestsTests : IAsyncLifetime
             lock (_all) return [.. _all.Keys.Where(path => path.StartsWith(collection + "/", StringComparison.Ordinal)).Select(path => path[(collection.Length + 1)..])];
         }
 
-        /// <summary>A part of paths that this service does not know.</summary>
-        public string Lacks { get; set; } = "no path";
-
-        /// <summary>What this service cannot give.</summary>
-        public string Taken { get; set; } = "nothing";
-
-        public string[] AddressesIn(string collection)
-        {
-            lock (_all) return [.. In(collection).Select(name => _all[$"{collection}/{name}"]["spec"]!["clusterIP"]?.ToString() ?? "")];
-        }
-
-        public string UidOf(string path)
-        {
-            lock (_all) return _all[path]["metadata"]!["uid"]!.ToString();
-        }
-
-        public string[] OwnersOf(string path)
-        {
-            lock (_all) return [.. _all[path]["metadata"]!["ownerReferences"]!.AsArray().Select(owner => owner!["uid"]!.ToString())];
-        }
-
         public string KeyOf(string path)
         {
             lock (_all) return _all[path]["keypair"]!["public_key"]!.ToString();
@@ -253,51 +247,24 @@ public sealed class CollectionRequestsTests : IAsyncLifetime
         public Task<string?> AnswerAsync(Asked asked)
         {
             var words = asked.FirstLine.Split(' ');
-            var (path, query) = words[1].Split('?') is [var first, var second] ? (first, second) : (words[1], "");
-            if (path.Contains(Lacks, StringComparison.Ordinal)) return Task.FromResult<string?>(SimulatedSites.Answer(404, "404 page not found"));
-            path = path.Replace("/v2/", "/v1/", StringComparison.Ordinal);
-            if (asked.Field("X-Auth-Token") is { } user) return Task.FromResult<string?>(OfUser(words[0], path, user, asked.Content));
-            if (asked.Content.StartsWith('[')) return Task.FromResult<string?>(Patched(path, JsonNode.Parse(asked.Content)!.AsArray()));
-            if (words[0] == "PATCH") (words[0], path) = ("POST", path[..path.LastIndexOf('/')]);
-            lock (_all) return Task.FromResult<string?>(path is Maps or Groups or Rules || path.EndsWith("autoscalers", StringComparison.Ordinal) || path.EndsWith("/services", StringComparison.Ordinal) ? OfMany(words[0], path, query, asked) : OfOne(words[0], path));
+            var (method, path) = (words[0], words[1].Split('?')[0]);
+            if (asked.Field("X-Auth-Token") is { } user) return Task.FromResult<string?>(OfUser(method, path, user, asked.Content));
+            lock (_all) return Task.FromResult<string?>(path is Groups or Rules ? OfMany(method, path, asked) : OfOne(method, path));
         }
 
-        private string OfMany(string method, string path, string query, Asked asked)
+        private string OfMany(string method, string path, Asked asked)
         {
             if (method == "POST")
             {
                 var body = JsonNode.Parse(asked.Content)!.AsObject();
-                var thing = path.StartsWith("/api", StringComparison.Ordinal) ? body : body.First().Value!.AsObject();
-                var id = path.StartsWith("/api", StringComparison.Ordinal) ? thing["metadata"]!["name"]!.ToString() : Guid.NewGuid().ToString();
-                if (!path.StartsWith("/api", StringComparison.Ordinal)) thing["id"] = id;
-                else thing["metadata"]!["uid"] = Guid.NewGuid().ToString();
-                if (asked.Content.Contains(Taken, StringComparison.Ordinal)) return SimulatedSites.Answer(422, "{}", Json);
-                if (!_all.TryAdd($"{path}/{id}", (JsonObject)thing.DeepClone())) return SimulatedSites.Answer(409, "{}", Json);
+                var thing = body.First().Value!.AsObject();
+                thing["id"] = Guid.NewGuid().ToString();
+                _all.Add($"{path}/{thing["id"]}", (JsonObject)thing.DeepClone());
                 return SimulatedSites.Answer(201, body.ToJsonString(), Json);
             }
 
-            var chosen = In(path).Where(id => !query.Contains("shop", StringComparison.Ordinal) || _all[$"{path}/{id}"]["metadata"]?["labels"]?["app"]?.ToString() == "shop").ToArray();
-            var list = new JsonArray([.. chosen.Select(id => _all[$"{path}/{id}"].DeepClone())]);
-            if (method == "DELETE" && !query.Contains("dryRun", StringComparison.Ordinal)) Array.ForEach(chosen, id => _all.Remove($"{path}/{id}"));
+            var list = new JsonArray([.. In(path).Select(id => _all[$"{path}/{id}"].DeepClone())]);
             return SimulatedSites.Answer(200, new JsonObject { ["items"] = list }.ToJsonString(), Json);
-        }
-
-        // Of a JSON Patch what it does to owners, and that it is refused for another thing.
-        private string Patched(string path, JsonArray steps)
-        {
-            lock (_all)
-            {
-                var metadata = _all[path]["metadata"]!;
-                foreach (var step in steps)
-                {
-                    var place = step!["path"]!.ToString();
-                    if (step["op"]!.ToString() == "test" && metadata["uid"]!.ToString() != step["value"]!.ToString()) return SimulatedSites.Answer(422, "{}", Json);
-                    if (step["op"]!.ToString() == "remove") metadata["ownerReferences"]!.AsArray().RemoveAt(int.Parse(place.Split('/')[^1], CultureInfo.InvariantCulture));
-                    if (step["op"]!.ToString() == "add") metadata["ownerReferences"] = step["value"]!.DeepClone();
-                }
-
-                return SimulatedSites.Answer(200, _all[path].ToJsonString(), Json);
-            }
         }
 
         private string OfUser(string method, string path, string user, string body)

@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Settings;
 using Cheops.Tests.Twins;
+using Cheops.Tests.Twins.Kubernetes;
 using Cheops.Tests.Unit.Collaboration;
 using Cheops.Tests.Unit.Profiles;
 
@@ -12,7 +13,7 @@ namespace Cheops.Tests.Unit.Replication;
 public sealed class DefaultScopesTests : IAsyncLifetime
 {
     private const string Namespaces = "/api/v1/namespaces";
-    private const string Maps = "/api/v1/namespaces/shop-a/configmaps";
+    private const string Maps = "/api/v1/namespaces/shop-b/configmaps";
     private const string Groups = "/v2.1/os-server-groups";
 
     private const string Profile = """
@@ -23,12 +24,18 @@ public sealed class DefaultScopesTests : IAsyncLifetime
     private readonly SimulatedSites _sites = new(ProfileReaderTests.Read(Profile), new MemoryBodyStore(), "Site1", "Site2");
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("cheops-unit-");
     private readonly Dictionary<string, SortedDictionary<string, string>> _things = new() { ["Site1"] = [], ["Site2"] = [] };
+    private readonly Dictionary<string, FakeKubernetes> _clusters = [];
     private CredentialSeal _seal = null!;
 
     public Task InitializeAsync()
     {
         _seal = CredentialSeal.Open(Path.Combine(_directory.FullName, "key"));
-        foreach (var (name, things) in _things) _sites[name].Services["kube"] = _sites[name].Services["shop"] = asked => Task.FromResult<string?>(Answer(things, asked));
+        foreach (var (name, things) in _things)
+        {
+            _clusters[name] = _sites.StartKubernetes(name, "shop-b");
+            _sites[name].Services["shop"] = asked => Task.FromResult<string?>(Answer(things, asked));
+        }
+
         return _sites.ReplicateAsync(1, _seal);
     }
 
@@ -40,7 +47,7 @@ public sealed class DefaultScopesTests : IAsyncLifetime
         _directory.Delete(recursive: true);
     }
 
-    // A service whose clients choose names; a patch makes what is not there.
+    // A service whose clients choose names.
     private static string Answer(SortedDictionary<string, string> things, Asked asked)
     {
         const string json = "Content-Type: application/json\r\n";
@@ -50,7 +57,7 @@ public sealed class DefaultScopesTests : IAsyncLifetime
         {
             if (words[0] == "GET") return things.TryGetValue(path, out var found) ? SimulatedSites.Answer(200, found, json) : SimulatedSites.Answer(404, "{}", json);
             var body = JsonNode.Parse(asked.Content)!;
-            if (words[0] == "POST") path += $"/{body["metadata"]?["name"] ?? body["name"]}";
+            if (words[0] == "POST") path += $"/{body["name"]}";
             if (words[0] == "POST" && things.ContainsKey(path)) return SimulatedSites.Answer(409, "{}", json);
             things[path] = asked.Content;
             return SimulatedSites.Answer(201, asked.Content, json);
@@ -68,7 +75,8 @@ public sealed class DefaultScopesTests : IAsyncLifetime
         return answer;
     }
 
-    private string[] At(string site, string collection) => [.. _things[site].Keys.Where(path => path.StartsWith(collection + "/", StringComparison.Ordinal)).Select(path => path[(collection.Length + 1)..])];
+    private string[] At(string site, string collection) =>
+        collection == Groups ? [.. _things[site].Keys.Select(path => path[(Groups.Length + 1)..])] : _clusters[site].NamesIn(collection);
 
     [Fact]
     public async Task It_holds_for_what_is_created_in_its_namespaces_and_for_these()
@@ -77,12 +85,14 @@ public sealed class DefaultScopesTests : IAsyncLifetime
         await AskAsync("kube", "POST", Namespaces, "shop-a");
         await AskAsync("kube", "POST", Namespaces, "shop-own");
         await AskAsync("kube", "POST", Namespaces, "bank");
-        var made = await AskAsync("kube", "POST", Maps, "web");
+        var (shared, own) = ($"{Namespaces}/shop-a/configmaps", $"{Namespaces}/shop-own/configmaps");
+        var made = await AskAsync("kube", "POST", shared, "web");
         Assert.Contains(" 201 ", made.FirstLine, StringComparison.Ordinal);
         Assert.Equal("Site1 & Site2", made.Field("Cheops-Plan"));
-        await AskAsync("kube", "POST", Maps.Replace("-a", "-own", StringComparison.Ordinal), "web");
-        Assert.Equal(["bank", "shop-a", "shop-a/configmaps/web", "shop-own", "shop-own/configmaps/web"], At("Site1", Namespaces));
-        Assert.Equal(["shop-a", "shop-a/configmaps/web"], At("Site2", Namespaces));
+        await AskAsync("kube", "POST", own, "web");
+        Assert.Equal(["bank", "default", "shop-a", "shop-b", "shop-own"], At("Site1", Namespaces));
+        Assert.Equal(["default", "shop-a", "shop-b"], At("Site2", Namespaces));
+        Assert.All([At("Site1", shared), At("Site1", own), At("Site2", shared)], names => Assert.Equal(["web"], names));
     }
 
     [Fact]
@@ -98,17 +108,18 @@ public sealed class DefaultScopesTests : IAsyncLifetime
     [Fact]
     public async Task Nothing_is_adopted_and_what_is_there_is_changed_here_alone()
     {
-        _things["Site1"][Maps + "/own"] = _things["Site2"][Maps + "/own"] = _things["Site2"][Maps + "/theirs"] = "{}";
+        _clusters["Site1"].Add($"{Maps}/own");
+        foreach (var name in (string[])["own", "theirs"])
+            _clusters["Site2"].Create(Maps, $$$"""{"metadata":{"name":"{{{name}}}"},"data":{"of":"Site2"}}""");
         Default("Site1 & Site2");
         Assert.Contains(" 409 ", (await AskAsync("kube", "POST", Maps, "theirs")).FirstLine, StringComparison.Ordinal);
         Assert.Equal(["own"], At("Site1", Maps));
         await AskAsync("kube", "PUT", Maps + "/own", "own");
-        await AskAsync("kube", "PATCH", Maps + "/own", "own", "Content-Type: application/apply-patch+yaml\r\n");
-        Assert.Equal("{}", _things["Site2"][Maps + "/own"]);
-        Assert.Equal("{}", _things["Site2"][Maps + "/theirs"]);
+        await AskAsync("kube", "PATCH", Maps + "/own?fieldManager=me", "own", "Content-Type: application/apply-patch+yaml\r\n");
+        Assert.Empty(_clusters["Site2"].TakeWrites());
 
         // One that makes what is not there is a create.
-        await AskAsync("kube", "PATCH", Maps + "/new", "new", "Content-Type: application/apply-patch+yaml\r\n");
+        await AskAsync("kube", "PATCH", Maps + "/new?fieldManager=me", "new", "Content-Type: application/apply-patch+yaml\r\n");
         Assert.Equal(["new", "own", "theirs"], At("Site2", Maps));
     }
 

@@ -58,7 +58,7 @@ public sealed partial class DividedRequestsTests
         var answer = await _sites.WithTimeAsync(_sites[site].AskAsync("kube", "POST", Deployments, Json + "Scope: Site3 ; Site1 % Site2\r\n", large));
         Assert.Contains("carried out at Site1 % Site2, since it did not work at Site3", answer.ToString(), StringComparison.Ordinal);
         await HaveAsync("4 3 -");
-        Assert.Equal(150_000, _clusters["Site2"].ImageOf("web")!.Length);
+        Assert.Equal(150_000, ImageAt("Site2")!.Length);
         await AskAsync(site, "PATCH", Web, Patch + "Scope: Site3 ; Site1 % Site2\r\n", Two);
         await HaveAsync("1 1 -");
     }
@@ -91,7 +91,7 @@ public sealed partial class DividedRequestsTests
         await HaveAsync("7 7 -");
         CutOff("Site1", true);
         await AskAsync("Site1", "POST", Deployments, Json + Scope, Seven.Replace("web", "api", StringComparison.Ordinal));
-        Assert.Equal(["7", "-", "-"], Names.Select(name => _clusters[name].ReplicasOf("api")));
+        Assert.Equal(["7", "-", "-"], Names.Select(name => ReplicasAt(name, "api")));
         var answer = await _sites.WithTimeAsync(_sites["Site1"].AskAsync("kube", "PATCH", Web, Patch + Scope, Two));
         Assert.Contains("majority", answer.Content, StringComparison.Ordinal);
         await HaveAsync("7 7 -");
@@ -101,7 +101,7 @@ public sealed partial class DividedRequestsTests
     public async Task Whoever_changes_one_replica_from_a_third_site_is_warned()
     {
         await AskAsync("Site1", "POST", Deployments, Json + "Scope: Site1 & Site2\r\n", Seven);
-        await _sites.UntilAsync("Site2 knows its replica", () => _clusters["Site2"].ReplicasOf("web") == "7" && _sites["Site2"].Replication!.Index.Find(new Proto.Operations.ReplicantKey("kube", Deployments, "web")) is not null);
+        await _sites.UntilAsync("Site2 knows its replica", () => ReplicasAt("Site2", "web") == "7" && _sites["Site2"].Replication!.Index.Find(new Proto.Operations.ReplicantKey("kube", Deployments, "web")) is not null);
         var answer = await _sites.WithTimeAsync(_sites["Site3"].AskAsync("kube", "PATCH", Web, Patch + "Scope: Site2\r\n", Two));
         Assert.Contains("web is at Site1 & Site2, and this request is for Site2 alone", answer.Field("Warning"), StringComparison.Ordinal);
     }

@@ -1,12 +1,11 @@
 using System.Collections.Immutable;
-using System.Text;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Api;
 using Cheops.Agent.Identity;
-using Cheops.Agent.Profiles.Inference;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Shares;
 using Cheops.Proto.Operations;
+using Cheops.Tests.Twins.Kubernetes;
 using Cheops.Tests.Unit.Collaboration;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
@@ -17,6 +16,7 @@ namespace Cheops.Tests.Unit.Replication;
 public sealed partial class DividedRequestsTests : IAsyncLifetime
 {
     private const string Deployments = "/apis/apps/v1/namespaces/a/deployments";
+    private const string Jobs = "/apis/batch/v1/namespaces/a/jobs";
     private const string Web = Deployments + "/web";
     private const string Json = "Content-Type: application/json\r\nAccept: application/json\r\n";
     private const string Patch = "Content-Type: application/merge-patch+json\r\nAccept: application/json\r\n";
@@ -26,14 +26,14 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
 
     private readonly SimulatedSites _sites = new(Names);
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("cheops-unit-");
-    private readonly Dictionary<string, Cluster> _clusters = [];
+    private readonly Dictionary<string, FakeKubernetes> _clusters = [];
     private CredentialSeal _seal = null!;
 
     public Task InitializeAsync()
     {
         _sites.TakeOverAfter = TimeSpan.FromSeconds(5);
         _seal = CredentialSeal.Open(Path.Combine(_directory.FullName, "key"));
-        foreach (var name in Names) _sites[name].Services["kube"] = (_clusters[name] = new Cluster()).AnswerAsync;
+        foreach (var name in Names) (_clusters[name] = _sites.StartKubernetes(name, "a")).DryRunMethods = [];
         return _sites.ReplicateAsync(1, _seal);
     }
 
@@ -53,7 +53,17 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
     }
 
     private Task HaveAsync(string shares) => _sites.UntilAsync(
-        $"the sites have {shares}", () => string.Join(' ', Names.Select(name => _clusters[name].ReplicasOf("web"))) == shares);
+        $"the sites have {shares}", () => string.Join(' ', Names.Select(name => ReplicasAt(name, "web"))) == shares);
+
+    // The number of a site's Deployment, DaemonSet or Job: empty where that has none, and "-" where the site lacks it.
+    private string ReplicasAt(string site, string name) =>
+        ((string[])[Deployments, DaemonSets, Jobs]).Select(kind => _clusters[site][$"{kind}/{name}"]).OfType<JsonNode>()
+        .Select(found => $"{found["spec"]?["replicas"]}").SingleOrDefault("-");
+
+    private string? ImageAt(string site) => (string?)_clusters[site][Web]!["spec"]!["image"];
+
+    private void MakeReady(string site, int replicas) =>
+        _clusters[site].Patch($"{Web}/status", $$$"""{"status":{"readyReplicas":{{{replicas}}}}}""");
 
     private static int Replicas(JsonNode of) => (int)of["spec"]!["replicas"]!;
 
@@ -121,7 +131,7 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
         await HaveAsync("1 1 -");
         await AskAsync("Site1", "PATCH", Web, Patch, """{"spec":{"image":"b"}}""");
         await HaveAsync("1 1 -");
-        await _sites.UntilAsync("both have the image", () => _clusters["Site1"].ImageOf("web") == "b" && _clusters["Site2"].ImageOf("web") == "b");
+        await _sites.UntilAsync("both have the image", () => ImageAt("Site1") == "b" && ImageAt("Site2") == "b");
         await AskAsync("Site1", "PATCH", Web, "Content-Type: application/json-patch+json\r\n", """[{"op":"test","path":"/spec/replicas","value":2},{"op":"replace","path":"/spec/replicas","value":5}]""");
         await HaveAsync("3 2 -");
     }
@@ -143,7 +153,7 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
     {
         await AskAsync("Site1", "POST", Deployments, Json + Both, """{"metadata":{"name":"web"},"spec":{"replicas":6}}""");
         await HaveAsync("3 3 -");
-        _sites["Site2"].Services["kube"] = _ => Task.FromResult<string?>(SimulatedSites.Answer(403, "{}"));
+        _clusters["Site2"].Fault = Fault.OnAll(403);
         var record = _sites["Site1"].Replication!.Index.Store.FindAll(_ => true).Single();
         var error = await Assert.ThrowsAsync<CommandException>(
             () => _sites.WithTimeAsync(DivideAsync(record, [new("Site1", 5), new("Site2", 1)], CancellationToken.None)));
@@ -192,11 +202,7 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
         await AskAsync("Site1", "POST", Deployments, Json + "Scope: everywhere\r\n", body);
         await HaveAsync("2 2 2");
         var (held, released) = (new TaskCompletionSource(), new TaskCompletionSource());
-        _sites["Site1"].Services["kube"] = async asked =>
-        {
-            if (!asked.FirstLine.StartsWith("GET", StringComparison.Ordinal) && held.TrySetResult()) await released.Task;
-            return await _clusters["Site1"].AnswerAsync(asked);
-        };
+        _clusters["Site1"].BeforeRequest = request => !request.IsRead && held.TrySetResult() ? released.Task : Task.CompletedTask;
         var record = _sites["Site1"].Replication!.Index.Find(new ReplicantKey("kube", Deployments, "web"))!;
         var weighing = DivideAsync(record, [new Named("Site1", 1), new Named("Site3", 2)], default);
         await _sites.UntilAsync("the weights are being decided", () => held.Task.IsCompleted);
@@ -253,13 +259,13 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
 
         // What is made meanwhile is not left to wait for it either.
         await AskAsync("Site1", "POST", Deployments, Json + "Scope: everywhere\r\n", """{"metadata":{"name":"api"},"spec":{"replicas":3}}""");
-        await _sites.UntilAsync("the others have all of the new one", () => _clusters["Site1"].ReplicasOf("api") == "2" && _clusters["Site2"].ReplicasOf("api") == "1");
+        await _sites.UntilAsync("the others have all of the new one", () => ReplicasAt("Site1", "api") == "2" && ReplicasAt("Site2", "api") == "1");
 
         // It is told its newest share, and none on the way that would end what runs there.
         CutOff("Site3", false);
         await HaveAsync("3 3 3");
-        Assert.Equal(["2", "3"], _clusters["Site3"].Had("web").Distinct());
-        await _sites.UntilAsync("it has its share of the new one", () => Names.All(name => _clusters[name].ReplicasOf("api") == "1"));
+        Assert.Equal([2, 3], _clusters["Site3"].HistoryOf(Web).Select(Replicas).Distinct());
+        await _sites.UntilAsync("it has its share of the new one", () => Names.All(name => ReplicasAt(name, "api") == "1"));
         Assert.Equal(9, Replicas(await AskAsync("Site3", "GET", Web)));
     }
 
@@ -270,7 +276,7 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
     {
         await AskAsync(lost, "POST", Deployments, Json + "Scope: Site1 % Site2 % Site3\r\n", """{"metadata":{"name":"web"},"spec":{"replicas":6}}""");
         await HaveAsync("2 2 2");
-        await _clusters[lost].AnswerAsync(new Asked($"DELETE {Web} HTTP/1.1\r\n", ""));
+        _clusters[lost].Remove(Web);
         await AskAsync("Site3", "PATCH", Web, Patch, """{"spec":{"image":"b"}}""");
         await _sites.UntilAsync("all know that it is lost", () => Names.All(site => !_sites[site].Replication!.Index.Find(new ReplicantKey("kube", Deployments, "web"))!.LocalIds.ContainsKey(lost)));
         CutOff("Site3", true);
@@ -285,7 +291,7 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
         await HaveAsync("3 3 2");
         await CommandAsync("divide", "weights", "Site1=1,Site2=1,Site3=2");
         await HaveAsync("2 2 4");
-        await _clusters["Site3"].AnswerAsync(new Asked($"DELETE {Web} HTTP/1.1\r\n", ""));
+        _clusters["Site3"].Remove(Web);
         await AskAsync("Site1", "PATCH", Web, Patch, """{"spec":{"image":"b"}}""");
         await HaveAsync("4 4 -");
 
@@ -319,7 +325,7 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
 
         // Whoever says what is there changes nothing; another total is divided anew.
         Assert.Equal(8, Replicas(await AskAsync("Site2", "PATCH", Web, Patch, """{"spec":{"replicas":8,"image":"b"}}""")));
-        await _sites.UntilAsync("both have the image", () => _clusters["Site1"].ImageOf("web") == "b" && _clusters["Site2"].ImageOf("web") == "b");
+        await _sites.UntilAsync("both have the image", () => ImageAt("Site1") == "b" && ImageAt("Site2") == "b");
         await HaveAsync("5 3 -");
         Assert.Equal(10, Replicas(await AskAsync("Site1", "PATCH", Web + "/scale", Patch, """{"spec":{"replicas":10}}""")));
         await HaveAsync("5 5 -");
@@ -332,10 +338,10 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
     {
         await AskAsync("Site1", "POST", Deployments, Json + Both, """{"metadata":{"name":"web"},"spec":{"replicas":6}}""");
         await HaveAsync("3 3 -");
-        await _clusters["Site2"].AnswerAsync(new Asked($"PATCH {Web} HTTP/1.1\r\n", """{"spec":{"replicas":4}}"""));
+        _clusters["Site2"].Patch(Web, """{"spec":{"replicas":4}}""");
         await AskAsync("Site1", "PATCH", Web + "/scale", Patch + "Authorization: Bearer autoscaler\r\n", """{"spec":{"replicas":5}}""");
         await _sites.UntilAsync("both have done it", () => TotalAt("Site2") == 8 && _sites["Site2"].Replication!.Groups.All(runner => runner.Read(state => state.OpenCount == 0)));
-        Assert.Equal("4", _clusters["Site2"].ReplicasOf("web"));
+        Assert.Equal("4", ReplicasAt("Site2", "web"));
     }
 
     private long TotalAt(string site) => Division.Parse(_sites[site].Replication!.Index.Find(new ReplicantKey("kube", Deployments, "web"))!.Shares)!.TotalOf("spec.replicas");
@@ -358,11 +364,11 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
     {
         await AskAsync("Site1", "POST", Deployments, Json + Both, """{"metadata":{"name":"web"},"spec":{"replicas":7}}""");
         await HaveAsync("3 4 -");
-        _clusters["Site1"].Ready("web", 3);
-        _clusters["Site2"].Ready("web", 4);
+        MakeReady("Site1", 3);
+        MakeReady("Site2", 4);
         foreach (var scope in (string[])["", Both])
         {
-            var tried = await AskAsync("Site1", method, Web + "?dryRun=All", Patch + scope, body);
+            var tried = await AskAsync("Site1", method, Web + "?dryRun=All", (method == "PUT" ? Json : Patch) + scope, body);
             Assert.Equal((total, 7), (Replicas(tried), (int)tried["status"]!["readyReplicas"]!));
         }
 
@@ -374,7 +380,7 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
     public async Task A_job_whose_pods_have_indexes_is_not_divided()
     {
         var answer = await _sites.WithTimeAsync(_sites["Site1"].AskAsync(
-            "kube", "POST", "/apis/batch/v1/namespaces/a/jobs", Json + Both, """{"metadata":{"name":"web"},"spec":{"completions":6,"completionMode":"Indexed"}}"""));
+            "kube", "POST", Jobs, Json + Both, """{"metadata":{"name":"web"},"spec":{"completions":6,"completionMode":"Indexed"}}"""));
         Assert.Contains(" 422 ", answer.FirstLine, StringComparison.Ordinal);
         Assert.Contains("spec.completionMode=Indexed cannot be divided", answer.Content, StringComparison.Ordinal);
         await HaveAsync("- - -");
@@ -385,10 +391,10 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
     {
         await AskAsync("Site1", "POST", Deployments, Json + Both, """{"metadata":{"name":"web"},"spec":{"replicas":7}}""");
         await HaveAsync("3 4 -");
-        _clusters["Site2"].Ready("web", 4);
+        MakeReady("Site2", 4);
         var seen = (string)(await AskAsync("Site2", "GET", Deployments))["metadata"]!["resourceVersion"]!;
         var watching = _sites["Site2"].AskAsync("kube", "GET", $"{Deployments}?watch=true&resourceVersion={seen}&timeoutSeconds=9", Json);
-        _clusters["Site1"].Ready("web", 3);
+        MakeReady("Site1", 3);
         var told = (await _sites.WithTimeAsync(watching)).Content.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonNode.Parse(line)!).ToArray();
         Assert.All(told, one => Assert.Equal(("MODIFIED", 7, seen), ((string)one["type"]!, Replicas(one["object"]!), (string)one["object"]!["metadata"]!["resourceVersion"]!)));
         Assert.Equal(7, (int)told[^1]["object"]!["status"]!["readyReplicas"]!);
@@ -404,8 +410,8 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
         await HaveAsync("3 4 -");
         var seen = (string)(await AskAsync(asked, "GET", Deployments, everywhere))["metadata"]!["resourceVersion"]!;
         var watching = _sites[asked].AskAsync("kube", "GET", $"{Deployments}?watch=true&resourceVersion={seen}&timeoutSeconds=9", everywhere);
-        _clusters["Site1"].Ready("web", 3);
-        _clusters["Site2"].Ready("web", 4);
+        MakeReady("Site1", 3);
+        MakeReady("Site2", 4);
         var told = (await _sites.WithTimeAsync(watching)).Content.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonNode.Parse(line)!["object"]!).ToArray();
         Assert.InRange(told.Length, 2, 6);
         Assert.All(told, one => Assert.Equal((7, "Site1,Site2"), (Replicas(one), (string?)one["metadata"]!["annotations"]!["cheops.io/site"])));
@@ -418,12 +424,8 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
     public async Task A_service_that_hangs_at_another_site_holds_lists_and_watches_up_for_seconds()
     {
         foreach (var name in (string[])["web", "api", "db"]) await AskAsync("Site1", "POST", Deployments, Json + Both, $$$"""{"metadata":{"name":"{{{name}}}"},"spec":{"replicas":7}}""");
-        await _sites.UntilAsync("both have all", () => Names[..2].All(site => _clusters[site].ReplicasOf("db") is "3" or "4"));
-        _sites["Site1"].Services["kube"] = async _ =>
-        {
-            await Task.Delay(Timeout.Infinite);
-            return null;
-        };
+        await _sites.UntilAsync("both have all", () => Names[..2].All(site => ReplicasAt(site, "db") is "3" or "4"));
+        _clusters["Site1"].Hang(_ => true);
         var begun = _sites.Time.GetUtcNow();
         var answer = await _sites.WithTimeAsync(_sites["Site2"].AskAsync("kube", "GET", Deployments, Json));
         Assert.InRange(_sites.Time.GetUtcNow() - begun, TimeSpan.FromSeconds(4), TimeSpan.FromSeconds(8));
@@ -432,7 +434,7 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
 
         var seen = (string)JsonNode.Parse(answer.Content)!["metadata"]!["resourceVersion"]!;
         var watching = _sites["Site2"].AskAsync("kube", "GET", $"{Deployments}?watch=true&resourceVersion={seen}&timeoutSeconds=7", Json);
-        _clusters["Site2"].Ready("web", 4);
+        MakeReady("Site2", 4);
         var told = (await _sites.WithTimeAsync(watching)).Content.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonNode.Parse(line)!["object"]!).ToArray();
         Assert.Contains(told, one => Replicas(one) == 7 && (int?)one["status"]?["readyReplicas"] == 4);
     }
@@ -442,15 +444,14 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
     {
         const int count = 8;
         for (var i = 0; i < count; i++) await AskAsync("Site1", "POST", Deployments, Json + Both, $$$"""{"metadata":{"name":"web{{{i}}}"},"spec":{"replicas":3}}""");
-        await _sites.UntilAsync("both have all", () => Names[..2].All(site => _clusters[site].ReplicasOf($"web{count - 1}") is "1" or "2"));
+        await _sites.UntilAsync("both have all", () => Names[..2].All(site => ReplicasAt(site, $"web{count - 1}") is "1" or "2"));
 
         // It answers once it was asked for all of them.
         var (asked, all) = (0, new TaskCompletionSource());
-        _sites["Site1"].Services["kube"] = async one =>
+        _clusters["Site1"].BeforeRequest = request =>
         {
-            if (one.FirstLine.Contains("/deployments/", StringComparison.Ordinal) && Interlocked.Increment(ref asked) == count) all.SetResult();
-            await all.Task;
-            return await _clusters["Site1"].AnswerAsync(one);
+            if (request.Path.Contains("/deployments/", StringComparison.Ordinal) && ++asked == count) all.SetResult();
+            return all.Task;
         };
         var answer = await _sites.WithTimeAsync(_sites["Site2"].AskAsync("kube", "GET", Deployments, Json));
         Assert.Equal(Enumerable.Repeat(3, count), JsonNode.Parse(answer.Content)!["items"]!.AsArray().Select(one => Replicas(one!)));
@@ -466,93 +467,13 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
         await AskAsync("Site2", "PATCH", Web + "?fieldManager=me", apply, """{"metadata":{"name":"web"},"spec":{"replicas":4}}""");
         await HaveAsync("2 2 -");
         await AskAsync("Site2", "PATCH", Deployments + "/other?fieldManager=me", apply + Both, """{"metadata":{"name":"other"},"spec":{"image":"a"}}""");
-        Assert.Equal(["-", "", "-"], Names.Select(name => _clusters[name].ReplicasOf("other")));
+        Assert.Equal(["-", "1", "-"], Names.Select(name => ReplicasAt(name, "other")));
     }
 
     [Fact]
     public async Task What_cannot_be_divided_is_at_the_first_site()
     {
         await AskAsync("Site1", "POST", "/apis/apps/v1/namespaces/a/daemonsets", Json + Both, """{"metadata":{"name":"web"}}""");
-        Assert.Equal(["-", "", "-"], Names.Select(name => _clusters[name].ReplicasOf("web")));
-    }
-
-    /// <summary>The least of an API server: objects by name, what has changed, merge patches and JSON patches of one operation.</summary>
-    private sealed class Cluster
-    {
-        private readonly Dictionary<string, JsonObject> _objects = [];
-        private readonly List<string> _changes = [];
-
-        public string ReplicasOf(string name)
-        {
-            lock (_objects) return _objects.TryGetValue(name, out var known) ? known["spec"]?["replicas"]?.ToString() ?? "" : "-";
-        }
-
-        /// <summary>How many replicas it has had, one after the other.</summary>
-        public string[] Had(string name)
-        {
-            lock (_objects) return [.. _changes.Select(one => JsonNode.Parse(one)!["object"]!).Where(one => one["metadata"]!["name"]!.ToString() == name).Select(one => one["spec"]!["replicas"]!.ToString())];
-        }
-
-        public string? ImageOf(string name)
-        {
-            lock (_objects) return _objects[name]["spec"]!["image"]?.ToString();
-        }
-
-        public void Ready(string name, int replicas)
-        {
-            lock (_objects)
-            {
-                _objects[name]["status"] = new JsonObject { ["readyReplicas"] = replicas };
-                Changed(_objects[name]);
-            }
-        }
-
-        private void Changed(JsonObject one)
-        {
-            one["metadata"]!["resourceVersion"] = $"{_changes.Count + 1}";
-            _changes.Add(new JsonObject { ["type"] = "MODIFIED", ["object"] = one.DeepClone() }.ToJsonString());
-        }
-
-        public Task<string?> AnswerAsync(Asked asked)
-        {
-            var words = asked.FirstLine.Split(' ');
-            var segments = words[1].Split('?')[0].Split('/');
-            var name = segments.Length > 7 ? segments[7] : "";
-            lock (_objects)
-            {
-                if (words[1].Contains("watch=true", StringComparison.Ordinal))
-                {
-                    var after = int.Parse(words[1].Split("resourceVersion=")[1].Split('&')[0], System.Globalization.CultureInfo.InvariantCulture);
-                    return Task.FromResult<string?>(SimulatedSites.Answer(200, string.Join('\n', _changes.Skip(after)), "Content-Type: application/json\r\n"));
-                }
-
-                var isApplied = asked.Field("Content-Type")?.EndsWith("yaml", StringComparison.Ordinal) == true;
-                var said = asked.Content.Length == 0 ? null : JsonNode.Parse(isApplied ? YamlJson.Convert(Encoding.UTF8.GetBytes(asked.Content)).Span : Encoding.UTF8.GetBytes(asked.Content));
-                if (isApplied && said!["spec"]!["replicas"] is { } number) said["spec"]!["replicas"] = int.Parse(number.ToString(), System.Globalization.CultureInfo.InvariantCulture);
-                var (status, answer) = Answer(isApplied && !_objects.ContainsKey(name) ? "POST" : words[0], name, said, words[1].Contains("dryRun=All", StringComparison.Ordinal));
-                return Task.FromResult<string?>(SimulatedSites.Answer(status, answer.ToJsonString(), "Content-Type: application/json\r\n"));
-            }
-        }
-
-        private (int Status, JsonNode Body) Answer(string method, string name, JsonNode? said, bool isTrial)
-        {
-            if (method == "POST")
-            {
-                name = said!["metadata"]!["name"]!.ToString();
-                said["metadata"]!["uid"] = Guid.NewGuid().ToString();
-                _objects[name] = (JsonObject)said;
-                Changed(_objects[name]);
-                return (201, said.DeepClone());
-            }
-
-            if (name.Length == 0) return (200, new JsonObject { ["kind"] = "DeploymentList", ["metadata"] = new JsonObject { ["resourceVersion"] = $"{_changes.Count}" }, ["items"] = new JsonArray([.. _objects.Values.Select(one => one.DeepClone())]) });
-            if (!_objects.TryGetValue(name, out var known)) return (404, new JsonObject());
-            if (isTrial) known = known.DeepClone().AsObject();
-            if (method == "DELETE") _objects.Remove(name);
-            if (said is JsonArray patch) known["spec"]!["replicas"] = patch.Single(one => one!["path"]!.ToString() == "/spec/replicas")!["value"]!.DeepClone();
-            else if (method == "PATCH" || isTrial) foreach (var (field, value) in said!["spec"]?.AsObject() ?? []) known["spec"]![field] = value?.DeepClone() ?? 1;
-            if (said is not null && !isTrial) Changed(known);
-            return (200, known.DeepClone());
-        }
+        Assert.Equal(["-", "", "-"], Names.Select(name => ReplicasAt(name, "web")));
     }
 }

@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Api;
 using Cheops.Proto;
+using Cheops.Tests.Twins.Kubernetes;
 using Cheops.Tests.Unit.Collaboration;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
@@ -30,32 +31,37 @@ public sealed class DriftTests : TwoClusters
     [Fact]
     public async Task Are_found_in_another_version_of_the_API()
     {
-        var made = MapCluster.InVersion("v1beta1");
-        await StatusAsync("Site1", "POST", made, Both + Json, MapCluster.Object("web", "both"));
+        const string Made = "/apis/shop.example/v1beta1/namespaces/a/widgets", Now = "/apis/shop.example/v1/namespaces/a/widgets/web";
+        foreach (var cluster in Clusters.Values) cluster.Create(FakeKubernetes.Definitions, Definition("v1beta1"));
+        await StatusAsync("Site1", "POST", Made, Both + Json, ConfigMaps.Object("web", "both"));
         await QuietAsync();
-        Clusters["Site2"].Serves = "v1";
+        Upgrade("Site2");
         Assert.Equal("Site1 known; Site2 known", await ListedAsync());
-        Clusters["Site1"].Serves = "v1";
+        Upgrade("Site1");
         LaterThanLastLook();
         Assert.Equal("Site1 known; Site2 known", await ListedAsync());
-        Clusters["Site2"].Change("web", "drifted");
+        Clusters["Site2"].Patch(Now, ConfigMaps.Object("web", "drifted"));
         LaterThanLastLook();
         Assert.Equal("Site1 known; Site2 differs data.of", await ListedAsync());
-        Assert.Contains("\"Site2\":{\"was\":\"different\"", (await TellOfAsync($"{made}/web", "repair")).Told, StringComparison.Ordinal);
+        Assert.Contains("\"Site2\":{\"was\":\"different\"", (await TellOfAsync($"{Made}/web", "repair")).Told, StringComparison.Ordinal);
         await QuietAsync();
-        Assert.Equal(("both", "both"), Seen);
-        Clusters["Site2"].Remove("web");
+        Assert.Equal(("both", "both"), (ValueAt("Site1"), ValueAt("Site2")));
+        Clusters["Site2"].Remove(Now);
         LaterThanLastLook();
         Assert.Equal("Site1 known; Site2 missing it is gone", await ListedAsync());
-        Assert.Contains("\"Site2\":{\"was\":\"missing\"", (await TellOfAsync($"{made}/web", "repair")).Told, StringComparison.Ordinal);
+        Assert.Contains("\"Site2\":{\"was\":\"missing\"", (await TellOfAsync($"{Made}/web", "repair")).Told, StringComparison.Ordinal);
         await QuietAsync();
-        Assert.Equal(("both", "both"), Seen);
+        Assert.Equal(("both", "both"), (ValueAt("Site1"), ValueAt("Site2")));
+
+        static string Definition(string version) => FakeKubernetes.Definition("shop.example", "Widget", version);
+        void Upgrade(string site) => Clusters[site].Patch($"{FakeKubernetes.Definitions}/widgets.shop.example", Definition("v1"));
+        string? ValueAt(string site) => (string?)Clusters[site][Now]?["data"]!["of"];
     }
 
     [Fact]
     public async Task Are_listed_as_they_are_until_they_are_the_same_again()
     {
-        await StatusAsync("Site1", "POST", Maps, Both + Json, MapCluster.Object("web", "both"));
+        await StatusAsync("Site1", "POST", Maps, Both + Json, ConfigMaps.Object("web", "both"));
         await QuietAsync();
         Assert.Equal("Site1 known; Site2 known", await ListedAsync());
         Clusters["Site2"].Change("web", "drifted");
@@ -65,7 +71,7 @@ public sealed class DriftTests : TwoClusters
         await QuietAsync();
         LaterThanLastLook();
         Assert.Equal("Site1 known; Site2 known", await ListedAsync());
-        Clusters["Site2"].Remove("web");
+        Clusters["Site2"].Remove(Web);
         LaterThanLastLook();
         Assert.Equal("Site1 known; Site2 missing it is gone", await ListedAsync());
     }
@@ -76,7 +82,7 @@ public sealed class DriftTests : TwoClusters
     [InlineData("this site's service")]
     public async Task Are_listed_as_soon_as_they_can_be_compared(string failing)
     {
-        await StatusAsync("Site1", "POST", Maps, Both + Json, MapCluster.Object("web", "both"));
+        await StatusAsync("Site1", "POST", Maps, Both + Json, ConfigMaps.Object("web", "both"));
         await QuietAsync();
         Clusters["Site2"].Change("web", "drifted");
         Fail(true);
@@ -88,20 +94,20 @@ public sealed class DriftTests : TwoClusters
         void Fail(bool fails)
         {
             if (failing == "the link") Sites.Hears = (_, _) => !fails;
-            else Clusters[failing == "its service" ? "Site2" : "Site1"].IsBlind = fails;
+            else Clusters[failing == "its service" ? "Site2" : "Site1"].Fault = fails ? Fault.OnReads(503) : null;
         }
     }
 
     [Fact]
     public async Task Are_listed_as_soon_as_their_site_has_caught_up()
     {
-        await StatusAsync("Site1", "POST", Maps, Both + Json, MapCluster.Object("web", "both"));
+        await StatusAsync("Site1", "POST", Maps, Both + Json, ConfigMaps.Object("web", "both"));
         await QuietAsync();
         Clusters["Site2"].Change("web", "drifted");
-        Clusters["Site2"].IsFailing = true;
+        Clusters["Site2"].Fault = Fault.OnWrites(500);
         await StatusAsync("Site1", "PATCH", Web, Merge, """{"data":{"more":"later"}}""");
         Assert.Equal("Site1 known; Site2 known", await ListedAsync());
-        Clusters["Site2"].IsFailing = false;
+        Clusters["Site2"].Fault = null;
         await QuietAsync();
         await Sites.PassAsync(2 * Bounds.ListProbeRetryMs);
         Assert.Equal("Site1 known; Site2 differs data.of", await ListedAsync());
@@ -110,7 +116,7 @@ public sealed class DriftTests : TwoClusters
     [Fact]
     public async Task Are_compared_once_for_all_who_list_them_meanwhile()
     {
-        await StatusAsync("Site1", "POST", Maps, Both + Json, MapCluster.Object("web", "both"));
+        await StatusAsync("Site1", "POST", Maps, Both + Json, ConfigMaps.Object("web", "both"));
         await QuietAsync();
         Clusters["Site2"].Change("web", "drifted");
         var slow = HoldReadsAtSite2();
@@ -123,8 +129,8 @@ public sealed class DriftTests : TwoClusters
     public async Task Are_described_while_a_list_waits_for_others()
     {
         for (var other = 0; other < Bounds.ConcurrentChecksMax; other++)
-            await StatusAsync("Site1", "POST", Maps, Both + Json, MapCluster.Object($"slow{other}", "both"));
-        await StatusAsync("Site1", "POST", Maps, Both + Json, MapCluster.Object("web", "both"));
+            await StatusAsync("Site1", "POST", Maps, Both + Json, ConfigMaps.Object($"slow{other}", "both"));
+        await StatusAsync("Site1", "POST", Maps, Both + Json, ConfigMaps.Object("web", "both"));
         await QuietAsync();
         Clusters["Site2"].Change("web", "drifted");
         var slow = HoldReadsAtSite2();
@@ -139,14 +145,14 @@ public sealed class DriftTests : TwoClusters
     [Fact]
     public async Task Stay_listed_when_an_earlier_comparison_fails_later()
     {
-        await StatusAsync("Site1", "POST", Maps, Both + Json, MapCluster.Object("web", "both"));
+        await StatusAsync("Site1", "POST", Maps, Both + Json, ConfigMaps.Object("web", "both"));
         await QuietAsync();
         Clusters["Site2"].Change("web", "drifted");
         var slow = HoldReadsAtSite2();
         await ListedAsync();
         Sites["Site2"].Services["kube"] = Clusters["Site2"].AnswerAsync;
         await AskApiAsync(HttpMethod.Post, "/check");
-        Clusters["Site2"].IsBlind = true;
+        Clusters["Site2"].Fault = Fault.OnReads(503);
         Assert.Single(slow).SetResult(SimulatedSites.Answer(503, "{}", Json));
         await Sites.PassAsync(100);
         Assert.Equal("Site1 known; Site2 differs data.of", await ListedAsync());
@@ -168,11 +174,11 @@ public sealed class DriftTests : TwoClusters
     [Fact]
     public async Task Are_noticed_without_a_person_when_an_application_is_put_back_to_a_backup()
     {
-        foreach (var name in (string[])["old", "web", "new"]) await StatusAsync("Site1", "POST", Maps, Both + Json, MapCluster.Object(name, "both"));
+        foreach (var name in (string[])["old", "web", "new"]) await StatusAsync("Site1", "POST", Maps, Both + Json, ConfigMaps.Object(name, "both"));
         await StatusAsync("Site1", "PATCH", Web, Merge, """{"data":{"of":"later"}}""");
         await QuietAsync();
         Clusters["Site2"].Change("web", "both");
-        Clusters["Site2"].Remove("new");
+        Clusters["Site2"].Remove($"{Maps}/new");
         Sites.Time.Advance(TimeSpan.FromMilliseconds(Bounds.SamplePauseMs));
         await Sites.UntilAsync("it is told", () => Sites["Site1"].Warnings.Any(warning => warning.Contains("of 3 compared with those at Site1: Site2: 1 missing, 1 different.", StringComparison.Ordinal)));
         Assert.DoesNotContain(Sites["Site2"].Warnings, warning => warning.Contains("compared", StringComparison.Ordinal));
@@ -184,7 +190,7 @@ public sealed class DriftTests : TwoClusters
     public async Task Cost_a_link_nothing_while_they_stay_as_they_are_and_are_still_noticed(int heartbeatS, int withinMinutes)
     {
         Sites.Heartbeat = TimeSpan.FromSeconds(heartbeatS);
-        await StatusAsync("Site1", "POST", Maps, Both + Json, MapCluster.Object("web", "both"));
+        await StatusAsync("Site1", "POST", Maps, Both + Json, ConfigMaps.Object("web", "both"));
         await QuietAsync();
         await PassAsync(3);
         var calls = 0;

@@ -1,3 +1,4 @@
+using Cheops.Tests.Twins.Kubernetes;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Tests.Unit.Replication;
@@ -24,7 +25,7 @@ public sealed class FormerSitesTests : IAsyncLifetime
     public async Task At_a_site_that_it_has_left_a_replicant_is_not_made_anew_while_it_lives(string replica)
     {
         await _sites.MoveAsync("Site1", "web", "remove", "Site2", replica);
-        var own = _sites["Site2"].All;
+        var own = _sites.PodsAt("Site2");
         foreach (var answer in new[] { await _sites.PutAsync("Site2", "web", "new", Both), await _sites.CreateAsync("Site2", "web", Both), await _sites.AskAsync("Site2", "DELETE", $"{MovingSites.Pods}/web", Both) })
         {
             Assert.True(MovingSites.Status(answer) == "409", answer.ToString());
@@ -33,8 +34,8 @@ public sealed class FormerSitesTests : IAsyncLifetime
         }
 
         await _sites.QuietAsync();
-        Assert.Equal(own, _sites["Site2"].All);
-        Assert.DoesNotContain("new", _sites["Site1"].All["web"], StringComparison.Ordinal);
+        Assert.Equal(own, _sites.PodsAt("Site2"));
+        Assert.DoesNotContain("new", _sites.PodsAt("Site1")["web"], StringComparison.Ordinal);
         Assert.Equal(("Site1", ""), (_sites.KnownAt("Site1", "web"), _sites.KnownAt("Site2", "web")));
     }
 
@@ -48,7 +49,7 @@ public sealed class FormerSitesTests : IAsyncLifetime
         var answer = await _sites.PutAsync("Site2", "web", "new", Both);
         Assert.True(MovingSites.Status(answer) == "409", answer.ToString());
         Assert.Contains("it is at Site3 & Site4", answer.Body, StringComparison.Ordinal);
-        Assert.Empty(_sites["Site1"].All.Keys.Concat(_sites["Site2"].All.Keys));
+        Assert.Empty(_sites.PodsAt("Site1").Keys.Concat(_sites.PodsAt("Site2").Keys));
     }
 
     [Fact]
@@ -60,7 +61,7 @@ public sealed class FormerSitesTests : IAsyncLifetime
         var answer = await _sites.PutAsync("Site2", "web", "new", "Site1 & Site2");
         Assert.True(MovingSites.Status(answer) == "503", answer.ToString());
         Assert.Contains("Site1 & Site3", answer.Body, StringComparison.Ordinal);
-        Assert.Empty(_sites["Site2"].All);
+        Assert.Empty(_sites.PodsAt("Site2"));
     }
 
     [Theory]
@@ -75,13 +76,13 @@ public sealed class FormerSitesTests : IAsyncLifetime
         var answer = await _sites.CreateAsync(at, "web", Both);
         Assert.True(MovingSites.Status(answer) == "201", answer.ToString());
         await _sites.QuietAsync();
-        Assert.Equal((1, 1, 0), (_sites["Site1"].All.Count, _sites["Site2"].All.Count, _sites["Site3"].All.Count));
+        Assert.Equal((1, 1, 0), (_sites.PodsAt("Site1").Count, _sites.PodsAt("Site2").Count, _sites.PodsAt("Site3").Count));
         Assert.Equal((Both, Both, ""), (_sites.KnownAt("Site1", "web"), _sites.KnownAt("Site2", "web"), _sites.KnownAt("Site3", "web")));
 
         // What is done to it later is this one's.
         Assert.Equal("200", MovingSites.Status(await _sites.PutAsync("Site2", "web", "later")));
         await _sites.QuietAsync();
-        Assert.All((string[])["Site1", "Site2"], site => Assert.Contains("later", _sites[site].All["web"], StringComparison.Ordinal));
+        Assert.All((string[])["Site1", "Site2"], site => Assert.Contains("later", _sites.PodsAt(site)["web"], StringComparison.Ordinal));
         Assert.Equal("200", MovingSites.Status(await _sites.AskAsync("Site1", "DELETE", $"{MovingSites.Pods}/web")));
         await _sites.QuietAsync();
         Assert.Equal("201", MovingSites.Status(await _sites.CreateAsync(at, "web", Both)));
@@ -96,7 +97,7 @@ public sealed class FormerSitesTests : IAsyncLifetime
     public async Task What_is_not_done_at_a_former_site_keeps_the_name_also_when_it_has_moved_on(string at)
     {
         await _sites.MoveAsync("Site1", "web", "add", "Site3");
-        _sites["Site2"].IsBusy = true;
+        _sites["Site2"].Fault = Fault.OnWrites(503);
         Assert.Equal("200", MovingSites.Status(await _sites.PutAsync("Site1", "web", "late")));
         var (status, told) = await _sites.TellAsync("Site1", MovingSites.SitesOf("web"), HttpMethod.Post, ("remove", "Site2"), ("replica", "keep"));
         Assert.True(status == 200, told.ToString());
@@ -105,12 +106,12 @@ public sealed class FormerSitesTests : IAsyncLifetime
         var early = await _sites.CreateAsync(at, "web", Both);
         Assert.True(MovingSites.Status(early) == "409", early.ToString());
         Assert.Contains("Site2", early.Body, StringComparison.Ordinal);
-        _sites["Site2"].IsBusy = false;
+        _sites["Site2"].Fault = null;
         await _sites.QuietAsync();
         Assert.Equal("200", MovingSites.Status(await _sites.AskAsync("Site2", "DELETE", $"{MovingSites.Pods}/web")));
         Assert.Equal("201", MovingSites.Status(await _sites.CreateAsync(at, "web", Both)));
         await _sites.QuietAsync();
-        Assert.Equal((1, 1, 0), (_sites["Site1"].All.Count, _sites["Site2"].All.Count, _sites["Site3"].All.Count));
+        Assert.Equal((1, 1, 0), (_sites.PodsAt("Site1").Count, _sites.PodsAt("Site2").Count, _sites.PodsAt("Site3").Count));
     }
 
     // Its own resource of that name is what the replica was that it was left with.
@@ -127,23 +128,23 @@ public sealed class FormerSitesTests : IAsyncLifetime
         Assert.True(MovingSites.Status(answer) == "409", answer.ToString());
         Assert.Contains("is deleted there", answer.Body, StringComparison.Ordinal);
         await _sites.QuietAsync();
-        Assert.DoesNotContain("late", _sites["Site2"].All["web"], StringComparison.Ordinal);
+        Assert.DoesNotContain("late", _sites.PodsAt("Site2")["web"], StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task A_delete_that_is_not_done_at_a_former_site_keeps_the_name()
     {
         await _sites.MoveAsync("Site1", "web", "add", "Site3");
-        _sites["Site2"].IsBusy = true;
+        _sites["Site2"].Fault = Fault.OnWrites(503);
         Assert.Equal("200", MovingSites.Status(await _sites.AskAsync("Site3", "DELETE", $"{MovingSites.Pods}/web")));
         await _sites.Sites.UntilAsync("it is gone at Site1", () => _sites.KnownAt("Site1", "web").Length == 0);
         var early = await _sites.CreateAsync("Site1", "web", Both);
         Assert.True(MovingSites.Status(early) == "409", early.ToString());
         Assert.Contains("at Site2", early.Body, StringComparison.Ordinal);
-        _sites["Site2"].IsBusy = false;
+        _sites["Site2"].Fault = null;
         await _sites.QuietAsync();
         Assert.Equal("201", MovingSites.Status(await _sites.CreateAsync("Site1", "web", Both)));
         await _sites.QuietAsync();
-        Assert.Equal((1, 1, 0), (_sites["Site1"].All.Count, _sites["Site2"].All.Count, _sites["Site3"].All.Count));
+        Assert.Equal((1, 1, 0), (_sites.PodsAt("Site1").Count, _sites.PodsAt("Site2").Count, _sites.PodsAt("Site3").Count));
     }
 }

@@ -1,4 +1,6 @@
 using Cheops.Agent.Replication.Bodies;
+using Cheops.Tests.Twins.Kubernetes;
+using Cheops.Tests.Unit.Collaboration;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Tests.Unit.Replication;
@@ -25,7 +27,7 @@ public sealed class LostWhileMovingTests : IAsyncLifetime
     public async Task A_move_that_the_leaving_site_asked_for_is_over_although_another_site_is_lost()
     {
         // Site1 and Site2 cannot open it yet.
-        foreach (var site in (string[])["Site1", "Site2"]) _sites[site].IsBusy = true;
+        foreach (var site in (string[])["Site1", "Site2"]) _sites[site].Fault = Fault.OnWrites(503);
         Assert.Equal("200", MovingSites.Status(await _sites.PutAsync("Site3", "web", "before")));
         var asking = _sites.TellAsync("Site3", MovingSites.SitesOf("web"), HttpMethod.Post, ("remove", "Site3"), ("replica", "keep"));
         await _sites.Sites.UntilAsync("the move has begun", () => _sites.Sites["Site1"].Replication!.Groups.Any(runner => runner.Read(state => state.Moving.Any())));
@@ -34,14 +36,14 @@ public sealed class LostWhileMovingTests : IAsyncLifetime
             runner => runner.Read(state => state.Moving.ToArray()).Any(move => _sites.Sites["Site1"].Replication!.Mover.WhyWaiting(runner, move).Contains("not done yet", StringComparison.Ordinal))));
         var told = (await OperationsAsync("Site3")).Single(one => one.GetProperty("kind").GetString() == "move");
         Assert.StartsWith("Site1 completes it", told.GetProperty("problem").GetString(), StringComparison.Ordinal);
-        _sites["Site1"].IsBusy = false;
+        _sites["Site1"].Fault = null;
         await RemoveAsync("Site1", "Site2");
         await asking;
         await _sites.QuietAsync();
         var put = await _sites.PutAsync("Site1", "web", "after");
         Assert.True(MovingSites.Status(put) == "200", put.ToString());
         Assert.Equal(("Site1 & Site2", ""), (_sites.KnownAt("Site1", "web"), _sites.KnownAt("Site3", "web")));
-        Assert.Contains("after", _sites["Site1"].All["web"], StringComparison.Ordinal);
+        Assert.Contains("after", _sites.PodsAt("Site1")["web"], StringComparison.Ordinal);
     }
 
     [Fact]
@@ -62,7 +64,7 @@ public sealed class LostWhileMovingTests : IAsyncLifetime
     public async Task A_large_body_that_only_a_removed_site_had_is_told_and_holds_nothing_up(string method, bool isDecided)
     {
         KeepContentsAt("Site1");
-        _sites["Site1"].Hangs = !isDecided;
+        if (!isDecided) _sites["Site1"].Hang(request => !request.IsRead);
         var large = _sites.AskAsync("Site1", method, $"{MovingSites.Pods}/web", "", $$$"""{"metadata":{"name":"web"},"value":"{{{new string('x', 300_000)}}}"}""");
         if (isDecided) Assert.Equal("200", MovingSites.Status(await large));
         var waits = isDecided ? "accepted, and they try" : "it is proposed";
@@ -92,7 +94,7 @@ public sealed class LostWhileMovingTests : IAsyncLifetime
         var again = await _sites.AskAsync("Site2", "PUT", $"{MovingSites.Pods}/web", "", $$$"""{"metadata":{"name":"web"},"value":"{{{new string('y', 300_000)}}}"}""");
         Assert.True(MovingSites.Status(again) == "200", again.ToString());
         await _sites.QuietAsync();
-        Assert.All(Others, site => Assert.Contains("yyy", _sites[site].All["web"], StringComparison.Ordinal));
+        Assert.All(Others, site => Assert.Contains("yyy", _sites.PodsAt(site)["web"], StringComparison.Ordinal));
 
         IEnumerable<string> Steps() => _sites.Sites["Site2"].Replication!.Groups.SelectMany(runner => runner.Read(state => state.Open.SelectMany(one => one.View.Describe().Split("; ")).Select(one => one.Split('=')[1]).ToArray()));
     }

@@ -1,3 +1,5 @@
+using Cheops.Tests.Twins.Kubernetes;
+
 namespace Cheops.Tests.Unit.Replication;
 
 /// <summary>Somebody has deleted a replica past the agent: requests that name both sites do what their user means, wherever they come in.</summary>
@@ -8,9 +10,9 @@ public sealed class MissingReplicaRoutingTests : TwoClusters
     // Whoever deletes past the agent tells nobody: the first request that names it does.
     private async Task IsLostAsync(params string[] sites)
     {
-        Assert.Equal("201", await StatusAsync("Site1", "POST", Maps, Both + Json, MapCluster.Object("web", "both")));
+        Assert.Equal("201", await StatusAsync("Site1", "POST", Maps, Both + Json, ConfigMaps.Object("web", "both")));
         await QuietAsync();
-        foreach (var site in sites) Clusters[site].Remove("web");
+        foreach (var site in sites) Clusters[site].Remove(Web);
         foreach (var site in sites) Assert.Equal("404", await StatusAsync(site, "PATCH", Web, Merge, """{"data":{"of":"nothing"}}"""));
         await QuietAsync();
     }
@@ -35,7 +37,7 @@ public sealed class MissingReplicaRoutingTests : TwoClusters
         var read = await AskAsync("Site1", "GET", Web, Both + Apply);
         Assert.Contains(" 200 ", read.FirstLine, StringComparison.Ordinal);
         Assert.DoesNotContain("both", read.Content, StringComparison.Ordinal);
-        Assert.Equal("200", await StatusAsync("Site1", "PATCH", Web, Both + Apply + Merge, MapCluster.Object("web", "both")));
+        Assert.Equal("200", await StatusAsync("Site1", "PATCH", Web, Both + Apply + Merge, ConfigMaps.Object("web", "both")));
         await QuietAsync();
         Assert.Equal(("both", "both"), Seen);
     }
@@ -46,7 +48,7 @@ public sealed class MissingReplicaRoutingTests : TwoClusters
     public async Task A_create_there_makes_the_replica_again_if_it_says_what_the_other_site_has(string says, string status)
     {
         await IsLostAsync("Site1");
-        var answer = await AskAsync("Site1", "POST", Maps, Both + Json, MapCluster.Object("web", says));
+        var answer = await AskAsync("Site1", "POST", Maps, Both + Json, ConfigMaps.Object("web", says));
         Assert.Equal(status, answer.FirstLine.Split(' ')[1]);
         if (status == "409") Assert.Contains($"'cheops replicants add-site {Web} Site1' at Site2", answer.Content, StringComparison.Ordinal);
         await QuietAsync();
@@ -62,9 +64,9 @@ public sealed class MissingReplicaRoutingTests : TwoClusters
     [InlineData("DELETE", "", null)]
     public async Task Who_is_the_first_to_find_it_gone_is_told_to_repeat_and_that_does_it(string method, string body, string? after)
     {
-        await StatusAsync("Site1", "POST", Maps, Both + Json, MapCluster.Object("web", "both"));
+        await StatusAsync("Site1", "POST", Maps, Both + Json, ConfigMaps.Object("web", "both"));
         await QuietAsync();
-        Clusters["Site1"].Remove("web");
+        Clusters["Site1"].Remove(Web);
         var told = await AskAsync("Site1", method, Web, Both + Merge, body);
         Assert.Contains(" 503 ", told.FirstLine, StringComparison.Ordinal);
         Assert.Equal("1", told.Field("Retry-After"));
@@ -82,12 +84,12 @@ public sealed class MissingReplicaRoutingTests : TwoClusters
         Assert.All(Clusters.Keys, site => Assert.Null(Sites[site].Replication!.Index.Find(new("kube", Maps, "web"))));
         if (isAdopted)
         {
-            Assert.Equal("201", await StatusAsync("Site1", "POST", Maps, Json, MapCluster.Object("web", "own")));
+            Assert.Equal("201", await StatusAsync("Site1", "POST", Maps, Json, ConfigMaps.Object("web", "own")));
             Assert.Equal("200", await StatusAsync("Site1", "PATCH", Web, Both + Merge, """{"data":{"of":"new"}}"""));
         }
         else
         {
-            Assert.Equal("201", await StatusAsync("Site1", "POST", Maps, Both + Json, MapCluster.Object("web", "new")));
+            Assert.Equal("201", await StatusAsync("Site1", "POST", Maps, Both + Json, ConfigMaps.Object("web", "new")));
         }
 
         await QuietAsync();
@@ -98,10 +100,10 @@ public sealed class MissingReplicaRoutingTests : TwoClusters
     public async Task What_a_site_has_made_of_its_own_since_is_left_alone_and_the_message_says_how_to_go_on()
     {
         await IsLostAsync("Site1");
-        Assert.Equal("201", await StatusAsync("Site1", "POST", Maps, Json, MapCluster.Object("web", "own")));
+        Assert.Equal("201", await StatusAsync("Site1", "POST", Maps, Json, ConfigMaps.Object("web", "own")));
         foreach (var (method, path) in new[] { ("PATCH", Web), ("DELETE", Web), ("POST", Maps) })
         {
-            var refused = await AskAsync("Site1", method, path, Both + (method == "PATCH" ? Merge : Json), method == "DELETE" ? "" : MapCluster.Object("web", "now"));
+            var refused = await AskAsync("Site1", method, path, Both + (method == "PATCH" ? Merge : Json), method == "DELETE" ? "" : ConfigMaps.Object("web", "now"));
             Assert.Contains(" 409 ", refused.FirstLine, StringComparison.Ordinal);
             Assert.Contains($"'cheops replicants add-site {Web} Site1' at Site2", refused.Content, StringComparison.Ordinal);
         }
@@ -113,9 +115,10 @@ public sealed class MissingReplicaRoutingTests : TwoClusters
     [Fact]
     public async Task What_a_following_site_refuses_for_the_moment_it_gets_a_moment_later()
     {
-        Clusters["Site2"].RefusesNewWith = "Operation cannot be fulfilled on resourcequotas \"small\": the object has been modified";
-        Assert.Equal("201", await StatusAsync("Site1", "POST", Maps, Both + Json, MapCluster.Object("web", "both")));
-        Clusters["Site2"].RefusesNewWith = null;
+        Clusters["Site2"].Fault = Fault.OnCreates(
+            409, "Operation cannot be fulfilled on resourcequotas \"small\": the object has been modified");
+        Assert.Equal("201", await StatusAsync("Site1", "POST", Maps, Both + Json, ConfigMaps.Object("web", "both")));
+        Clusters["Site2"].Fault = null;
         await QuietAsync();
         Assert.Equal(("both", "both"), Seen);
     }
@@ -123,11 +126,11 @@ public sealed class MissingReplicaRoutingTests : TwoClusters
     [Fact]
     public async Task What_is_being_deleted_for_long_there_gives_way_to_the_replica_in_the_end()
     {
-        Clusters["Site2"].RefusesNewWith = "object is being deleted: configmaps \"web\" already exists";
-        Assert.Equal("201", await StatusAsync("Site1", "POST", Maps, Both + Json + "Authorization: Bearer dev\r\n", MapCluster.Object("web", "both")));
+        Clusters["Site2"].Fault = Fault.OnCreates(409, "object is being deleted: configmaps \"web\" already exists");
+        Assert.Equal("201", await StatusAsync("Site1", "POST", Maps, Both + Json + "Authorization: Bearer dev\r\n", ConfigMaps.Object("web", "both")));
         await Sites.PassAsync(40_000);
         await Sites.UntilAsync("it is refused", () => Sites["Site1"].Replication!.Groups.Any(runner => runner.Read(state => state.Open.Any(one => one.IsDiverged))));
-        Clusters["Site2"].RefusesNewWith = null;
+        Clusters["Site2"].Fault = null;
         await QuietAsync();
         Assert.Equal(("both", "both"), Seen);
     }
@@ -139,14 +142,14 @@ public sealed class MissingReplicaRoutingTests : TwoClusters
     [InlineData(Maps, "")]
     public async Task A_deletion_that_is_only_to_be_tried_deletes_nothing_though_it_has_a_body(string path, string scope)
     {
-        Assert.Equal("201", await StatusAsync("Site1", "POST", Maps, Both + Json, MapCluster.Object("web", "both")));
+        Assert.Equal("201", await StatusAsync("Site1", "POST", Maps, Both + Json, ConfigMaps.Object("web", "both")));
         await QuietAsync();
         Assert.Equal("200", await StatusAsync("Site1", "DELETE", $"{path}?dryRun=All", scope + Json, """{"propagationPolicy":"Foreground"}"""));
         await QuietAsync();
         Assert.Equal(("both", "both"), Seen);
 
         // So it is at a site that a scope names.
-        Assert.Equal("201", await StatusAsync("Site2", "POST", Maps, Json, MapCluster.Object("own", "Site2")));
+        Assert.Equal("201", await StatusAsync("Site2", "POST", Maps, Json, ConfigMaps.Object("own", "Site2")));
         Assert.Equal("200", await StatusAsync("Site1", "DELETE", $"{Maps}/own?dryRun=All", "Scope: Site2\r\n" + Json, "{}"));
         Assert.Equal("Site2", Clusters["Site2"].Of("own"));
     }

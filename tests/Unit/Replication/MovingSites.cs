@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json;
 using Cheops.Agent.Api;
 using Cheops.Agent.Identity;
+using Cheops.Tests.Twins.Kubernetes;
 using Cheops.Tests.Unit.Collaboration;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
@@ -17,19 +18,23 @@ internal sealed class MovingSites : IAsyncDisposable
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("cheops-unit-");
     private readonly string[] _names;
     private readonly HashSet<string> _lost = [];
-    private readonly Dictionary<string, PodServer> _pods = [];
+    private readonly Dictionary<string, FakeKubernetes> _clusters = [];
     private CredentialSeal? _seal;
 
     public MovingSites(params string[] names)
     {
         (_names, Sites) = (names, new SimulatedSites(names));
-        foreach (var name in names) Sites[name].Services["kube"] = (_pods[name] = new PodServer()).AnswerAsync;
+        foreach (var name in names) (_clusters[name] = Sites.StartKubernetes(name, "a")).DryRunMethods = [];
     }
 
     public SimulatedSites Sites { get; }
 
     /// <summary>The Kubernetes of a site.</summary>
-    public PodServer this[string site] => _pods[site];
+    public FakeKubernetes this[string site] => _clusters[site];
+
+    /// <summary>The pods of a site by their names, each as its text.</summary>
+    public Dictionary<string, string> PodsAt(string site) =>
+        this[site].NamesIn(Pods).ToDictionary(name => name, name => this[site][$"{Pods}/{name}"]!.ToJsonString());
 
     public async Task<MovingSites> StartAsync()
     {
@@ -62,8 +67,12 @@ internal sealed class MovingSites : IAsyncDisposable
         Sites.Groups!.CutOff(site, false);
     }
 
-    public Task<Asked> AskAsync(string site, string method, string target, string scope = "", string body = "") =>
-        Sites.WithTimeAsync(Sites[site].AskAsync("kube", method, target, (scope.Length > 0 ? $"Scope: {scope}\r\n" : "") + Json, body));
+    public Task<Asked> AskAsync(string site, string method, string target, string scope = "", string body = "")
+    {
+        var type = method == "PATCH" ? $"Content-Type: {KubeRequest.MergePatch}\r\n" : Json;
+        var headers = (scope.Length > 0 ? $"Scope: {scope}\r\n" : "") + type;
+        return Sites.WithTimeAsync(Sites[site].AskAsync("kube", method, target, headers, body));
+    }
 
     public Task<Asked> CreateAsync(string site, string name, string scope) =>
         AskAsync(site, "POST", Pods, scope, $$$"""{"metadata":{"name":"{{{name}}}"}}""");
@@ -111,49 +120,5 @@ internal sealed class MovingSites : IAsyncDisposable
         var replicator = Sites[site].Replication!;
         return replicator.Index.FindByMetaId("kube", Encoding.ASCII.GetBytes($"{Pods}/{name}")) is { } record
             ? string.Join(" & ", replicator.Groups.Find(record.Group)!.Founding.Sites) : "";
-    }
-
-    /// <summary>An API server that keeps pods as they were last written.</summary>
-    internal sealed class PodServer
-    {
-        private readonly SortedDictionary<string, string> _pods = new(StringComparer.Ordinal);
-
-        /// <summary>Whether it has no time now for any change.</summary>
-        public bool IsBusy { get; set; }
-
-        /// <summary>Whether it takes no delete now.</summary>
-        public bool KeepsAll { get; set; }
-
-        /// <summary>Whether it never answers a change.</summary>
-        public bool Hangs { get; set; }
-
-        /// <summary>The pods, each with its body.</summary>
-        public Dictionary<string, string> All
-        {
-            get
-            {
-                lock (_pods) return new(_pods);
-            }
-        }
-
-        public Task<string?> AnswerAsync(Asked asked)
-        {
-            var words = asked.FirstLine.Split(' ');
-            if (Hangs && words[0] != "GET") return new TaskCompletionSource<string?>().Task;
-            if (IsBusy && words[0] != "GET") return Task.FromResult<string?>(SimulatedSites.Answer(503, "{}"));
-            if (KeepsAll && words[0] == "DELETE") return Task.FromResult<string?>(SimulatedSites.Answer(429, "{}"));
-            lock (_pods) return Task.FromResult<string?>(Answer(words[0], words[1].Split('?')[0], asked.Content));
-        }
-
-        private string Answer(string method, string path, string body)
-        {
-            var isNew = method == "POST";
-            var name = isNew ? JsonDocument.Parse(body).RootElement.GetProperty("metadata").GetProperty("name").GetString()! : path[(path.LastIndexOf('/') + 1)..];
-            if (isNew == _pods.ContainsKey(name) && method != "PUT") return SimulatedSites.Answer(isNew ? 409 : 404, "{}", Json);
-            var stands = method == "GET" ? _pods[name] : body;
-            if (method == "DELETE") _pods.Remove(name);
-            else _pods[name] = stands;
-            return SimulatedSites.Answer(isNew ? 201 : 200, stands.Length > 0 ? stands : "{}", Json);
-        }
     }
 }

@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
+using System.Text.Json.Nodes;
 using Cheops.Agent.Api;
+using Cheops.Tests.Twins.Kubernetes;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Tests.Unit.Replication;
@@ -7,9 +9,9 @@ namespace Cheops.Tests.Unit.Replication;
 /// <summary>Sites have things of their own that are called like replicants: whatever is done to one reaches the other never.</summary>
 public sealed class NamesakeTests : TwoClusters
 {
-    private MapCluster First => Clusters["Site1"];
+    private FakeKubernetes First => Clusters["Site1"];
 
-    private MapCluster Second => Clusters["Site2"];
+    private FakeKubernetes Second => Clusters["Site2"];
 
     // Nothing goes on by itself any more; what failed at a site stays for a person.
     private Task SettledAsync() => Sites.UntilAsync(
@@ -20,15 +22,15 @@ public sealed class NamesakeTests : TwoClusters
     [Fact]
     public async Task What_a_site_has_of_its_own_is_neither_changed_nor_deleted_with_a_replicant_of_its_name()
     {
-        await StatusAsync("Site2", "POST", Maps, Json, MapCluster.Object("web", "people at Site2"));
-        Assert.Equal("409", await StatusAsync("Site1", "POST", Maps, Both + Json, MapCluster.Object("web", "Site1")));
+        await StatusAsync("Site2", "POST", Maps, Json, ConfigMaps.Object("web", "people at Site2"));
+        Assert.Equal("409", await StatusAsync("Site1", "POST", Maps, Both + Json, ConfigMaps.Object("web", "Site1")));
         Assert.Null(First.Of("web"));
 
         // Where it is not seen before, it is refused there afterwards.
-        Second.IsBlind = true;
-        Assert.Equal("201", await StatusAsync("Site1", "POST", Maps, Both + Json, MapCluster.Object("web", "Site1")));
+        Second.Fault = Fault.OnReads(503);
+        Assert.Equal("201", await StatusAsync("Site1", "POST", Maps, Both + Json, ConfigMaps.Object("web", "Site1")));
         await SettledAsync();
-        Second.IsBlind = false;
+        Second.Fault = null;
         Assert.Equal("200", await StatusAsync("Site1", "PATCH", $"{Maps}/web", Merge, """{"data":{"size":"5"}}"""));
         await SettledAsync();
         Assert.Equal(("Site1", "people at Site2"), (First.Of("web"), Second.Of("web")));
@@ -51,7 +53,7 @@ public sealed class NamesakeTests : TwoClusters
     [InlineData("Site2")]
     public async Task What_was_made_in_place_of_a_replica_is_itsSites_own(string site)
     {
-        Assert.Equal("201", await StatusAsync("Site1", "POST", Maps, Both + Json, MapCluster.Object("web", "both")));
+        Assert.Equal("201", await StatusAsync("Site1", "POST", Maps, Both + Json, ConfigMaps.Object("web", "both")));
         await SettledAsync();
 
         // Past the agent.
@@ -70,7 +72,7 @@ public sealed class NamesakeTests : TwoClusters
     [Fact]
     public async Task A_request_about_what_took_a_replicas_place_stays_at_its_site()
     {
-        Assert.Equal("201", await StatusAsync("Site1", "POST", Maps, Both + Json, MapCluster.Object("web", "both")));
+        Assert.Equal("201", await StatusAsync("Site1", "POST", Maps, Both + Json, ConfigMaps.Object("web", "both")));
         await SettledAsync();
         First.Replace("web", "another");
         Assert.Equal("200", await StatusAsync("Site1", "PATCH", $"{Maps}/web", Merge, """{"data":{"of":"own"}}"""));
@@ -85,7 +87,7 @@ public sealed class NamesakeTests : TwoClusters
     [Fact]
     public async Task What_is_deleted_and_not_gone_yet_is_still_the_replicant()
     {
-        Assert.Equal("201", await StatusAsync("Site1", "POST", Maps, Both + Json, MapCluster.Object("held", "both", ""","finalizers":["shop.example/hold"]""")));
+        Assert.Equal("201", await StatusAsync("Site1", "POST", Maps, Both + Json, ConfigMaps.Object("held", "both", ""","finalizers":["shop.example/hold"]""")));
         await SettledAsync();
         Assert.Equal("200", await StatusAsync("Site1", "DELETE", $"{Maps}/held"));
         await SettledAsync();
@@ -95,7 +97,7 @@ public sealed class NamesakeTests : TwoClusters
         await Sites.UntilAsync("no site knows it", () => Clusters.Keys.All(site => Sites[site].Replication!.Index.Find("kube", "/api/v1/namespaces/a/configmaps/held"u8) is null));
 
         // The name is free: each site's own from now on.
-        Assert.Equal("201", await StatusAsync("Site2", "POST", Maps, Json, MapCluster.Object("held", "Site2")));
+        Assert.Equal("201", await StatusAsync("Site2", "POST", Maps, Json, ConfigMaps.Object("held", "Site2")));
         Assert.Equal("404", await StatusAsync("Site1", "DELETE", $"{Maps}/held"));
         Assert.Equal("Site2", Second.Of("held"));
     }
@@ -103,12 +105,13 @@ public sealed class NamesakeTests : TwoClusters
     [Fact]
     public async Task What_is_of_a_kind_that_is_known_no_more_is_no_replicant_any_more()
     {
-        var path = MapCluster.InVersion("v1beta1");
-        Assert.Equal("201", await StatusAsync("Site1", "POST", MapCluster.Definitions, Both + Json, MapCluster.Object(MapCluster.Definition, "kind")));
-        Assert.Equal("201", await StatusAsync("Site1", "POST", path, Both + Json, MapCluster.Object("web", "both")));
-        Assert.Equal("201", await StatusAsync("Site1", "POST", Maps, Both + Json, MapCluster.Object("other", "both")));
+        var path = "/apis/shop.example/v1beta1/namespaces/a/widgets";
+        var definition = FakeKubernetes.Definition("shop.example", "Widget", "v1beta1");
+        Assert.Equal("201", await StatusAsync("Site1", "POST", FakeKubernetes.Definitions, Both + Json, definition));
+        Assert.Equal("201", await StatusAsync("Site1", "POST", path, Both + Json, ConfigMaps.Object("web", "both")));
+        Assert.Equal("201", await StatusAsync("Site1", "POST", Maps, Both + Json, ConfigMaps.Object("other", "both")));
         await SettledAsync();
-        Assert.Equal("200", await StatusAsync("Site1", "DELETE", $"{MapCluster.Definitions}/{MapCluster.Definition}"));
+        Assert.Equal("200", await StatusAsync("Site1", "DELETE", $"{FakeKubernetes.Definitions}/widgets.shop.example"));
         await Sites.UntilAsync("no site knows it", () => Clusters.Keys.All(site => Sites[site].Replication!.Index.Find(new("kube", path, "web")) is null));
         Assert.All(Clusters.Keys, site => Assert.NotNull(Sites[site].Replication!.Index.Find(new("kube", Maps, "other"))));
     }
@@ -116,18 +119,18 @@ public sealed class NamesakeTests : TwoClusters
     [Fact]
     public async Task What_waits_at_a_site_is_ended_by_a_person()
     {
-        Second.IsFailing = true;
-        Assert.Equal("201", await StatusAsync("Site1", "POST", Maps, Both + Json, MapCluster.Object("web", "both")));
+        Second.Fault = Fault.OnWrites(500);
+        Assert.Equal("201", await StatusAsync("Site1", "POST", Maps, Both + Json, ConfigMaps.Object("web", "both")));
         var runner = Sites["Site1"].Replication!.Groups.Single();
         var id = runner.Read(state => state.Open.Single().Id);
         var api = Sites["Site1"].Replication!.Api;
         var answer = await Sites.WithTimeAsync(api.AnswerAsync(new ApiRequest(HttpMethod.Post, $"{ReplicationPaths.Operations}/{id}/skip", ImmutableDictionary<string, string>.Empty.Add("site", "Site2"), MayChange: true)).AsTask());
         Assert.Equal(200, answer.Status);
         await Sites.UntilAsync("nothing is open", () => OpenAt("Site1") + OpenAt("Site2") == 0);
-        Second.IsFailing = false;
+        Second.Fault = null;
 
         // Site2 has no replica: what it makes of that name is its own.
-        Assert.Equal("201", await StatusAsync("Site2", "POST", Maps, Json, MapCluster.Object("web", "Site2")));
+        Assert.Equal("201", await StatusAsync("Site2", "POST", Maps, Json, ConfigMaps.Object("web", "Site2")));
         Assert.Equal("200", await StatusAsync("Site1", "DELETE", $"{Maps}/web"));
         await SettledAsync();
         Assert.Equal((null, "Site2"), (First.Of("web"), Second.Of("web")));
@@ -145,18 +148,28 @@ public sealed class NamesakeTests : TwoClusters
     [InlineData(8)]
     public async Task Whatever_people_do_with_one_name_nobody_changes_what_is_anotherSites_own(int seed)
     {
-        var chance = new Random(seed);
+        var (chance, wrongs) = (new Random(seed), new List<KubeRequest>());
+        foreach (var (name, cluster) in Clusters)
+        {
+            cluster.BeforeRequest = request =>
+            {
+                if (IsForeignWrite(name, request)) wrongs.Add(request);
+                return Task.CompletedTask;
+            };
+        }
+
         for (var step = 0; step < 40; step++)
         {
             var (site, path) = (chance.Next(2) == 0 ? "Site1" : "Site2", $"{Maps}/web");
             var says = $$$"""{"by":"{{{site}}}","data":{"of":"{{{step}}}"}}""";
+            var own = ConfigMaps.Object("web", $"{step}", $$""","labels":{"own":"{{site}}"}""");
             switch (chance.Next(7))
             {
                 case 0:
-                    await StatusAsync(site, "POST", Maps, Json, MapCluster.Object("web", $"{step}").Replace("{\"metadata\"", $"{{\"own\":\"{site}\",\"metadata\"", StringComparison.Ordinal));
+                    await StatusAsync(site, "POST", Maps, Json, own);
                     break;
                 case 1 or 2:
-                    await StatusAsync(site, "POST", Maps, Both + Json, MapCluster.Object("web", $"{step}", chance.Next(3) == 0 ? ""","finalizers":["shop.example/hold"]""" : ""));
+                    await StatusAsync(site, "POST", Maps, Both + Json, ConfigMaps.Object("web", $"{step}", chance.Next(3) == 0 ? ""","finalizers":["shop.example/hold"]""" : ""));
                     break;
                 case 3 or 4:
                     await StatusAsync(site, "PATCH", path, Merge, chance.Next(3) == 0 ? says.Replace("{\"by\"", "{\"metadata\":{\"finalizers\":null},\"by\"", StringComparison.Ordinal) : says);
@@ -165,7 +178,8 @@ public sealed class NamesakeTests : TwoClusters
                     await StatusAsync(site, "DELETE", $"{path}?by={site}");
                     break;
                 default:
-                    Clusters[site].Replace("web", $"{step}", site);
+                    Clusters[site].Remove(path);
+                    Clusters[site].Create(Maps, own);
                     break;
             }
 
@@ -173,6 +187,17 @@ public sealed class NamesakeTests : TwoClusters
         }
 
         await SettledAsync();
-        Assert.All(Clusters.Values, cluster => Assert.Empty(cluster.Wrongs));
+        Assert.Empty(wrongs);
+    }
+
+    // Whether a request that was made at another site would change an object of this site's own. One that names another uid is refused.
+    private bool IsForeignWrite(string site, KubeRequest request)
+    {
+        if (request.Method is not ("PATCH" or "DELETE") || Clusters[site][request.Path] is not { } known) return false;
+        var sent = (request.Body.Length > 0 ? JsonNode.Parse(request.Body) as JsonObject : null) ?? [];
+        var by = request.Method == "DELETE" ? request.Query("by") : $"{sent["by"]}";
+        var uid = $"{(sent["metadata"] ?? sent["preconditions"])?["uid"]}";
+        var isRefused = uid.Length > 0 && uid != known.Meta("uid");
+        return !isRefused && known["metadata"]!["labels"]?["own"] is not null && by.Length > 0 && by != site;
     }
 }

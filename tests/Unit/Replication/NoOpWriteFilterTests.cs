@@ -1,20 +1,21 @@
 using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Proto.Operations;
+using Cheops.Tests.Twins.Kubernetes;
 
 namespace Cheops.Tests.Unit.Replication;
 
 /// <summary>Tools that bring the same manifest again and again.</summary>
 public sealed class NoOpWriteFilterTests : TwoClusters
 {
-    private static readonly string Manifest = MapCluster.Object("web", "said");
+    private static readonly string Manifest = ConfigMaps.Object("web", "said");
 
     // The group's log holds each operation, be it refused.
     private long Operations => Sites["Site1"].Replication!.Groups.Max(runner => runner.AppliedIndex);
 
     private async Task MadeAsync()
     {
-        foreach (var cluster in Clusters.Values) cluster.TakesTrials = true;
-        Assert.Equal("201", await StatusAsync("Site1", "POST", Maps, Both + Json, MapCluster.Object("web", "before")));
+        foreach (var cluster in Clusters.Values) cluster.DryRunMethods = ["PATCH"];
+        Assert.Equal("201", await StatusAsync("Site1", "POST", Maps, Both + Json, ConfigMaps.Object("web", "before")));
         Assert.Equal("200", await StatusAsync("Site1", "PATCH", Web, Merge, Manifest));
         await QuietAsync();
     }
@@ -25,12 +26,13 @@ public sealed class NoOpWriteFilterTests : TwoClusters
     public async Task Make_no_operation_while_every_site_is_as_it_says(string site)
     {
         await MadeAsync();
-        var (before, there) = (Operations, Clusters[site == "Site1" ? "Site2" : "Site1"].Changes);
+        var (before, there) = (Operations, Clusters[site == "Site1" ? "Site2" : "Site1"]);
+        there.TakeWrites();
         var answer = await AskAsync(site, "PATCH", Web, Merge, Manifest);
         Assert.Contains(" 200 ", answer.FirstLine, StringComparison.Ordinal);
         Assert.Contains("\"of\":\"said\"", answer.Content, StringComparison.Ordinal);
         Assert.Equal("Site1=applied; Site2=applied", answer.Field("Cheops-Replicas"));
-        Assert.Equal((before, there), (Operations, Clusters[site == "Site1" ? "Site2" : "Site1"].Changes));
+        Assert.Equal((before, 0), (Operations, there.TakeWrites().Length));
     }
 
     [Theory]
@@ -49,18 +51,18 @@ public sealed class NoOpWriteFilterTests : TwoClusters
     public async Task Give_a_site_that_is_away_one_operation_and_not_one_each_time()
     {
         await MadeAsync();
-        Clusters["Site2"].IsFailing = true;
-        Assert.Equal("200", await StatusAsync("Site1", "PATCH", Web, Merge, MapCluster.Object("web", "next")));
+        Clusters["Site2"].Fault = Fault.OnWrites(500);
+        Assert.Equal("200", await StatusAsync("Site1", "PATCH", Web, Merge, ConfigMaps.Object("web", "next")));
         var before = Operations;
         for (var i = 0; i < 3; i++)
         {
-            var answer = await AskAsync("Site1", "PATCH", Web, Merge, MapCluster.Object("web", "next"));
+            var answer = await AskAsync("Site1", "PATCH", Web, Merge, ConfigMaps.Object("web", "next"));
             Assert.Equal("Site1=applied; Site2=pending", answer.Field("Cheops-Replicas"));
             Assert.Contains("configmaps/web at Site2: still under way there", answer.Field("Warning"), StringComparison.Ordinal);
         }
 
         Assert.Equal(before, Operations);
-        Clusters["Site2"].IsFailing = false;
+        Clusters["Site2"].Fault = null;
         await QuietAsync();
         Assert.Equal(("next", "next"), Seen);
     }
@@ -76,7 +78,7 @@ public sealed class NoOpWriteFilterTests : TwoClusters
         {
             foreach (var site in (string[])["Site1", "Site2"])
             {
-                warnings.Add((await AskAsync(site, "PATCH", Web, Merge, MapCluster.Object("web", site))).Field("Warning"));
+                warnings.Add((await AskAsync(site, "PATCH", Web, Merge, ConfigMaps.Object("web", site))).Field("Warning"));
                 await QuietAsync();
             }
         }
@@ -89,7 +91,7 @@ public sealed class NoOpWriteFilterTests : TwoClusters
             Assert.Equal("a client at Site1, a client at Site2", string.Join(", ", WritersAt(site)));
         }
 
-        await StatusAsync("Site1", "PATCH", Web, Merge, MapCluster.Object("web", "settled"));
+        await StatusAsync("Site1", "PATCH", Web, Merge, ConfigMaps.Object("web", "settled"));
         Assert.Empty(WritersAt("Site1"));
 
         IEnumerable<string> WritersAt(string site)

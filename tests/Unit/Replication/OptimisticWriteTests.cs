@@ -26,7 +26,7 @@ public sealed class OptimisticWriteTests : TwoClusters
     {
         Sites.EntryVersion = entryVersion;
         Clusters["Site2"].Replace("web", "own");
-        var refused = await AskAsync("Site1", "POST", Maps, Both + Json, MapCluster.Object("web", "new"));
+        var refused = await AskAsync("Site1", "POST", Maps, Both + Json, ConfigMaps.Object("web", "new"));
         await QuietAsync();
         Assert.Contains(" 409 ", refused.FirstLine, StringComparison.Ordinal);
         Assert.Contains("Site2 has a different web of its own", refused.Content, StringComparison.Ordinal);
@@ -39,7 +39,7 @@ public sealed class OptimisticWriteTests : TwoClusters
     {
         Clusters["Site2"].Replace("web", "own");
         var creates = Enumerable.Range(0, 2)
-            .Select(_ => Sites["Site1"].AskAsync("kube", "POST", Maps, Both + Json, MapCluster.Object("web", "new")));
+            .Select(_ => Sites["Site1"].AskAsync("kube", "POST", Maps, Both + Json, ConfigMaps.Object("web", "new")));
         var refused = await Sites.WithTimeAsync(Task.WhenAll(creates));
         Assert.All(refused, one => Assert.DoesNotContain(" 201 ", one.FirstLine, StringComparison.Ordinal));
         Assert.Equal((null, "own"), Seen);
@@ -48,7 +48,7 @@ public sealed class OptimisticWriteTests : TwoClusters
     [Fact]
     public async Task An_equal_resource_there_becomes_the_replica_at_the_second_attempt()
     {
-        Assert.Equal("201", await StatusAsync("Site2", "POST", Maps, Json, MapCluster.Object("web", "new")));
+        Assert.Equal("201", await StatusAsync("Site2", "POST", Maps, Json, ConfigMaps.Object("web", "new")));
         Assert.Equal("201", await CreateAsync());
         await QuietAsync();
         Assert.Equal([Decision.NotExecuted, Decision.Accepted], Decisions);
@@ -57,5 +57,5 @@ public sealed class OptimisticWriteTests : TwoClusters
         Assert.Equal(("later", "later"), Seen);
     }
 
-    private Task<string> CreateAsync() => StatusAsync("Site1", "POST", Maps, Both + Json, MapCluster.Object("web", "new"));
+    private Task<string> CreateAsync() => StatusAsync("Site1", "POST", Maps, Both + Json, ConfigMaps.Object("web", "new"));
 }

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using Cheops.Agent.Api;
 using Cheops.Agent.Identity;
+using Cheops.Tests.Twins.Kubernetes;
 using Cheops.Tests.Unit.Collaboration;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
@@ -16,13 +17,13 @@ public sealed class ReplicaChecksTests : IAsyncLifetime
 
     private readonly SimulatedSites _sites = new("Site1", "Site2");
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("cheops-unit-");
-    private readonly Dictionary<string, Dictionary<string, string>> _maps = new() { ["Site1"] = [], ["Site2"] = [] };
+    private readonly Dictionary<string, FakeKubernetes> _clusters = [];
     private CredentialSeal _seal = null!;
 
     public Task InitializeAsync()
     {
         _seal = CredentialSeal.Open(Path.Combine(_directory.FullName, "key"));
-        foreach (var site in _maps.Keys) _sites[site].Services["kube"] = asked => Task.FromResult<string?>(Answer(site, asked));
+        foreach (var site in (string[])["Site1", "Site2"]) _clusters[site] = _sites.StartKubernetes(site, "a");
         return _sites.ReplicateAsync(1, _seal);
     }
 
@@ -33,23 +34,6 @@ public sealed class ReplicaChecksTests : IAsyncLifetime
         _directory.Delete(recursive: true);
     }
 
-    private string Answer(string site, Asked asked)
-    {
-        var words = asked.FirstLine.Split(' ');
-        var path = words[1].Split('?')[0];
-        lock (_maps)
-        {
-            var maps = _maps[site];
-            if (words[0] == "POST")
-            {
-                path = $"{Maps}/{JsonDocument.Parse(asked.Body).RootElement.GetProperty("metadata").GetProperty("name").GetString()}";
-                maps[path] = asked.Body.Replace("\"name\"", $"\"uid\":\"{site}\",\"name\"", StringComparison.Ordinal);
-            }
-
-            return maps.TryGetValue(path, out var map) ? SimulatedSites.Answer(200, map, Json) : SimulatedSites.Answer(404, "{}", Json);
-        }
-    }
-
     [Fact]
     public async Task Are_told_with_the_fields_in_which_they_differ()
     {
@@ -58,15 +42,15 @@ public sealed class ReplicaChecksTests : IAsyncLifetime
             await _sites.WithTimeAsync(_sites["Site1"].AskAsync("kube", "POST", Maps, "Scope: Site1 & Site2\r\n" + Json, $$$"""{"metadata":{"name":"{{{name}}}"},"data":{"a":"1","b":"2"}}"""));
         }
 
-        await _sites.UntilAsync("nothing is open", () => _maps.Keys.All(site => _sites[site].Replication!.Groups.All(runner => runner.Read(state => state.OpenCount == 0))));
-        lock (_maps)
-        {
-            var there = _maps["Site2"];
-            there[$"{Maps}/changed"] = """{"metadata":{"uid":"Site2","name":"changed"},"data":{"a":"1","b":"3"}}""";
-            there[$"{Maps}/scaled"] = """{"metadata":{"uid":"Site2","name":"scaled","managedFields":[{"manager":"x","subresource":"scale","fieldsV1":{"f:data":{"f:b":{}}}}]},"data":{"a":"1","b":"3"}}""";
-            there.Remove($"{Maps}/gone");
-            there[$"{Maps}/another"] = """{"metadata":{"uid":"other","name":"another"},"data":{"a":"1","b":"2"}}""";
-        }
+        await _sites.UntilAsync("nothing is open", () => _clusters.Keys.All(site => _sites[site].Replication!.Groups.All(runner => runner.Read(state => state.OpenCount == 0))));
+        var there = _clusters["Site2"];
+        there.Patch($"{Maps}/changed", """{"data":{"b":"3"}}""");
+        there.Patch($"{Maps}/scaled", """
+            {"metadata":{"managedFields":[{"manager":"x","subresource":"scale","fieldsV1":{"f:data":{"f:b":{}}}}]},"data":{"b":"3"}}
+            """);
+        there.Remove($"{Maps}/gone");
+        there.Remove($"{Maps}/another");
+        there.Create(Maps, """{"metadata":{"name":"another"},"data":{"a":"1","b":"2"}}""");
 
         var api = _sites["Site1"].Replication!.Api;
         var answer = await _sites.WithTimeAsync(api.AnswerAsync(new ApiRequest(HttpMethod.Post, "/_cheops/v1/replicants/check", ImmutableDictionary<string, string>.Empty, MayChange: true)).AsTask());

@@ -1,13 +1,14 @@
 using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using Cheops.Agent.Api;
-using Cheops.Agent.Applications.Kubernetes;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Replication.Probing;
 using Cheops.Proto.Operations;
 using Cheops.Tests.Simulation.Worlds;
+using Cheops.Tests.Twins.Kubernetes;
 using Cheops.Tests.Unit.Collaboration;
 using Cheops.Tests.Unit.Translation;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
@@ -22,11 +23,13 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
     private const string Both = "Scope: Site1 & Site2\r\n";
     private const string Json = "Content-Type: application/json\r\n";
     private const string Kept = """{"metadata":{"name":"kept"}}""";
+    private const string KeptWithOne = """{"metadata":{"name":"kept"},"spec":{"x":1}}""";
+    private const string KeptWithTwo = """{"metadata":{"name":"kept"},"spec":{"x":2}}""";
     private const string Protobuf = "Content-Type: application/vnd.kubernetes.protobuf\r\n";
 
     private readonly SimulatedSites _sites = new("Site1", "Site2", "Site3");
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("cheops-unit-");
-    private readonly Dictionary<string, Cluster> _clusters = [];
+    private readonly Dictionary<string, FakeKubernetes> _clusters = [];
     private readonly OwnCredential _own = new();
     private CredentialSeal _seal = null!;
 
@@ -35,7 +38,8 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
     public Task InitializeAsync()
     {
         _seal = CredentialSeal.Open(Path.Combine(_directory.FullName, "key"));
-        foreach (var name in (string[])["Site1", "Site2", "Site3"]) _sites[name].Services["kube"] = (_clusters[name] = new Cluster(name)).AnswerAsync;
+        foreach (var name in (string[])["Site1", "Site2", "Site3"])
+            (_clusters[name] = _sites.StartKubernetes(name, "a")).DryRunMethods = [];
         return _sites.ReplicateAsync(1, _seal);
     }
 
@@ -60,6 +64,12 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
         lock (_sites[site].Log) return [.. _sites[site].Log.Select(one => one.Asked).Where(asked => !asked.FirstLine.StartsWith("GET ", StringComparison.Ordinal))];
     }
 
+    private string[] PodsAt(string site) => [.. _clusters[site].NamesIn(Pods).Select(name => $"{Pods}/{name}")];
+
+    private static Fault AllCredentialsBut(string credential) => new(401, request => request.Authorization != credential);
+
+    private static Fault WritesWith(string text) => new(500, request => request.Body.Contains(text, StringComparison.Ordinal));
+
     private static string Status(Asked answer) => answer.FirstLine.Split(' ')[1];
 
     [Fact]
@@ -68,7 +78,7 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
         var answer = await AskAsync("Site1", "POST", Pods, Both + Protobuf, Encoding.Latin1.GetString(KubernetesBodies.Of("Pod", "web-1", "", "a")));
         Assert.Equal("201", Status(answer));
         await QuietAsync();
-        Assert.All(_clusters.Where(pair => pair.Key != "Site3"), pair => Assert.Equal([$"{Pods}/web-1"], pair.Value.Names));
+        Assert.All(_clusters.Where(pair => pair.Key != "Site3"), pair => Assert.Equal([$"{Pods}/web-1"], PodsAt(pair.Key)));
 
         // What belongs to the first site did not come to the second.
         Assert.Contains("b3c7", Changes("Site1")[0].Body, StringComparison.Ordinal);
@@ -76,8 +86,8 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
         var gone = await AskAsync("Site2", "DELETE", $"{Pods}/web-1");
         Assert.True(Status(gone) == "200", gone.ToString());
         await QuietAsync();
-        Assert.Empty(_clusters["Site1"].Names);
-        Assert.Empty(_clusters["Site2"].Names);
+        Assert.Empty(PodsAt("Site1"));
+        Assert.Empty(PodsAt("Site2"));
     }
 
     // A weaker operator than the one that was asked for would be carried out without a word.
@@ -166,7 +176,7 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
     [Fact]
     public async Task Lists_say_when_there_is_more_than_they_show()
     {
-        _clusters["Site2"].Takes = "nothing that anybody has";
+        _clusters["Site2"].Fault = AllCredentialsBut("nothing that anybody has");
         foreach (var name in (string[])["one", "two"])
             Assert.Equal("201", Status(await AskAsync("Site1", "POST", Pods, Both + Json, $$$"""{"kind":"Pod","metadata":{"name":"{{{name}}}"}}""")));
         Assert.Equal((2, false), await ListAsync("operations", 2));
@@ -192,21 +202,21 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
     [InlineData(false)]
     public async Task What_another_site_would_refuse_is_made_nowhere(bool takesTrials)
     {
-        await AskAsync("Site2", "POST", Pods, Json, Kept);
-        _clusters["Site1"].TakesTrials = _clusters["Site2"].TakesTrials = takesTrials;
-        var answer = await AskInTimeAsync("Site1", "POST", Pods, Both + Json, Kept);
+        await AskAsync("Site2", "POST", Pods, Json, KeptWithTwo);
+        _clusters["Site1"].DryRunMethods = _clusters["Site2"].DryRunMethods = takesTrials ? ["POST", "PATCH"] : [];
+        var answer = await AskInTimeAsync("Site1", "POST", Pods, Both + Json, KeptWithOne);
         Assert.Equal("409", Status(answer));
-        Assert.Empty(_clusters["Site1"].Names);
+        Assert.Empty(PodsAt("Site1"));
         Assert.Contains("Site2", answer.Body, StringComparison.Ordinal);
 
         // What both refuse is answered as the service here says it.
         answer = await AskInTimeAsync("Site2", "POST", Pods, Both + Json, Kept);
         Assert.Equal("409", Status(answer));
-        Assert.StartsWith("{\"kind\":\"Status\",\"message\":\"pods", answer.Body, StringComparison.Ordinal);
+        Assert.Equal((await _clusters["Site2"].SendAsync(new("POST", Pods, Kept))).Body, answer.Body);
 
         // What both take is made at both, and once.
         Assert.Equal("201", Status(await AskInTimeAsync("Site1", "POST", Pods, Both + Json, """{"metadata":{"name":"new"}}""")));
-        await _sites.UntilAsync("both have it", () => _clusters["Site1"].Names.Contains($"{Pods}/new") && _clusters["Site2"].Names.Contains($"{Pods}/new"));
+        await _sites.UntilAsync("both have it", () => PodsAt("Site1").Contains($"{Pods}/new") && PodsAt("Site2").Contains($"{Pods}/new"));
     }
 
     [Fact]
@@ -227,8 +237,7 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
     {
         await AskAsync("Site1", "POST", Pods, Both + Json, """{"metadata":{"name":"first"}}""");
         await QuietAsync();
-        _clusters["Site2"].Refuses = why == "refuses";
-        _clusters["Site2"].IsBusy = why is "busy" or "away";
+        _clusters["Site2"].Fault = why == "refuses" ? Fault.OnCreates(409, "pods \"kept\" already exists") : Fault.OnWrites(503);
         if (why == "away") _sites.Down.Add("Site2");
         var answer = await AskAsync("Site1", "POST", Pods, Both + Json, Kept);
         Assert.Equal(("201", warning, $"Site1=applied; Site2={step}"), (Status(answer), answer.Field("Warning"), answer.Field("Cheops-Replicas")));
@@ -242,7 +251,7 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
         const string Merge = "Content-Type: application/merge-patch+json\r\n";
         await AskAsync("Site1", "POST", Pods, Both + Json, Kept);
         await QuietAsync();
-        _clusters["Site2"].Breaks = "x";
+        _clusters["Site2"].Fault = WritesWith("x");
         await AskAsync("Site1", "PATCH", $"{Pods}/kept", Merge, """{"spec":{"x":1}}""");
         await _sites.UntilAsync("it waits", () => _sites["Site2"].Warnings.Any(warning => warning.Contains("the service answered 500", StringComparison.Ordinal)));
 
@@ -251,20 +260,20 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
         Assert.Equal(("200", "Site1=applied; Site2=pending"), (Status(answer), answer.Field("Cheops-Replicas")));
         Assert.Equal("299 - \"pods/kept at Site2: waits there for an earlier change of it; 'cheops operations' at Site2 tells why\"", answer.Field("Warning"));
         Assert.Equal("200", Status(await AskInTimeAsync("Site1", "PATCH", $"{Pods}/kept", Merge, """{"spec":{"x":3}}""")));
-        _clusters["Site2"].Breaks = "";
+        _clusters["Site2"].Fault = null;
         await QuietAsync();
-        Assert.Equal("""{"spec":{"x":3}}""", Changes("Site2")[^1].Body);
+        Assert.Equal(3, (int)_clusters["Site2"][$"{Pods}/kept"]!["spec"]!["x"]!);
     }
 
     [Fact]
     public async Task A_server_side_apply_takes_no_name_that_another_site_has_given()
     {
         const string Apply = "Content-Type: application/apply-patch+yaml\r\n";
-        await AskAsync("Site2", "POST", Pods, Json, Kept);
-        _clusters["Site1"].TakesTrials = _clusters["Site2"].TakesTrials = true;
-        var answer = await AskInTimeAsync("Site1", "PATCH", $"{Pods}/kept?fieldManager=k", Both + Apply, Kept);
+        await AskAsync("Site2", "POST", Pods, Json, KeptWithTwo);
+        _clusters["Site1"].DryRunMethods = _clusters["Site2"].DryRunMethods = ["POST", "PATCH"];
+        var answer = await AskInTimeAsync("Site1", "PATCH", $"{Pods}/kept?fieldManager=k", Both + Apply, KeptWithOne);
         Assert.Equal("409", Status(answer));
-        Assert.Empty(_clusters["Site1"].Names);
+        Assert.Empty(PodsAt("Site1"));
     }
 
     [Fact]
@@ -299,13 +308,13 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
         var body = asProtobuf ? Encoding.Latin1.GetString(KubernetesBodies.Of("Pod", "", "web-", "a")) : """{"kind":"Pod","metadata":{"generateName":"web-"}}""";
         var answer = await AskAsync("Site1", "POST", Pods, Both + (asProtobuf ? Protobuf : Json), body);
         await QuietAsync();
-        var name = Assert.Single(_clusters["Site1"].Names);
+        var name = Assert.Single(PodsAt("Site1"));
         Assert.StartsWith($"{Pods}/web-", name, StringComparison.Ordinal);
-        Assert.Equal([name], _clusters["Site2"].Names);
+        Assert.Equal([name], PodsAt("Site2"));
         Assert.Contains(name[(Pods.Length + 1)..], answer.Body, StringComparison.Ordinal);
         await AskAsync("Site2", "DELETE", name);
         await QuietAsync();
-        Assert.Empty(_clusters["Site1"].Names);
+        Assert.Empty(PodsAt("Site1"));
     }
 
     [Fact]
@@ -354,32 +363,55 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("PATCH", "application/json-patch+json", """[{"op":"test","path":"/metadata/resourceVersion","value":"7"},{"op":"add","path":"/spec/x","value":1}]""", """[{"op":"add","path":"/spec/x","value":1}]""")]
-    [InlineData("PATCH", "application/merge-patch+json", """{"metadata":{"resourceVersion":"7"},"spec":{"x":1}}""", """{"metadata":{},"spec":{"x":1}}""")]
-    [InlineData("PUT", "application/json", """{"metadata":{"name":"kept","resourceVersion":"7"},"spec":{}}""", """{"metadata":{"name":"kept","resourceVersion":"Site2's"},"spec":{}}""")]
+    [InlineData(
+        "PATCH",
+        KubeRequest.JsonPatch,
+        """[{"op":"test","path":"/metadata/resourceVersion","value":"VERSION"},{"op":"add","path":"/spec/x","value":1}]""",
+        """[{"op":"test","path":"/metadata/uid","value":"UID"},{"op":"add","path":"/spec/x","value":1}]""")]
+    [InlineData(
+        "PATCH",
+        KubeRequest.MergePatch,
+        """{"metadata":{"resourceVersion":"VERSION"},"spec":{"x":1}}""",
+        """{"metadata":{"uid":"UID"},"spec":{"x":1}}""")]
+    [InlineData(
+        "PUT",
+        KubeRequest.Json,
+        """{"metadata":{"name":"kept","resourceVersion":"VERSION"},"spec":{"x":1}}""",
+        """{"metadata":{"name":"kept","resourceVersion":"VERSION","uid":"UID"},"spec":{"x":1}}""")]
     public async Task Another_site_gets_a_change_without_what_belongs_to_the_first(string method, string type, string body, string left)
     {
-        await AskAsync("Site1", "POST", Pods, Both + Json, """{"metadata":{"name":"kept"}}""");
-        await AskAsync("Site1", method, $"{Pods}/kept", $"Content-Type: {type}\r\n", body);
+        await AskAsync("Site1", "POST", Pods, Both + Json, KeptWithTwo);
+        var (version, expected) = (OfKeptAt("Site1", "VERSION"), OfKeptAt("Site2", left));
+        await AskAsync("Site1", method, $"{Pods}/kept", $"Content-Type: {type}\r\n", OfKeptAt("Site1", body));
         await QuietAsync();
-        Assert.Equal(body, Changes("Site1")[^1].Body);
-        Assert.Equal(left, Changes("Site2")[^1].Body);
+        Assert.Contains($"\"{version}\"", Changes("Site1")[^1].Body, StringComparison.Ordinal);
+        Assert.True(JsonNode.DeepEquals(JsonNode.Parse(expected), JsonNode.Parse(Changes("Site2")[^1].Body)), Changes("Site2")[^1].Body);
+        Assert.All((string[])["Site1", "Site2"], site => Assert.Equal(1, (int)_clusters[site][$"{Pods}/kept"]!["spec"]!["x"]!));
     }
 
     [Fact]
     public async Task A_large_body_too()
     {
-        await AskAsync("Site1", "POST", Pods, Both + Json, """{"metadata":{"name":"kept"}}""");
+        await AskAsync("Site1", "POST", Pods, Both + Json, Kept);
         var data = new string('x', 300_000);
-        await AskAsync("Site1", "PUT", $"{Pods}/kept", Json, $$$"""{"metadata":{"name":"kept","resourceVersion":"7"},"data":{"x":"{{{data}}}"}}""");
+        var body = $$$"""{"metadata":{"name":"kept","resourceVersion":"VERSION"},"data":{"x":"{{{data}}}"}}""";
+        await AskAsync("Site1", "PUT", $"{Pods}/kept", Json, OfKeptAt("Site1", body));
         await QuietAsync();
         Assert.Equal($$$"""{"metadata":{"name":"kept"},"data":{"x":"{{{data}}}"}}""", Changes("Site2")[^1].Body);
+    }
+
+    // Puts what a site's pod has now in place of VERSION and UID.
+    private string OfKeptAt(string site, string text)
+    {
+        var pod = _clusters[site][$"{Pods}/kept"]!;
+        return text.Replace("VERSION", pod.Meta("resourceVersion"), StringComparison.Ordinal)
+            .Replace("UID", pod.Meta("uid"), StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task The_sites_own_credential_takes_the_users_place_only_when_a_person_says_so()
     {
-        _clusters["Site2"].Takes = "Bearer own";
+        _clusters["Site2"].Fault = AllCredentialsBut("Bearer own");
         var answer = await AskAsync("Site1", "POST", Pods, Both + Json + "Authorization: Basic user\r\n", """{"metadata":{"name":"kept"}}""");
         Assert.Equal("201", Status(answer));
         await _sites.UntilAsync("it says why it waits", () => _sites["Site2"].Warnings.Any(warning => warning.Contains("answered 401; no service credential is set (CHEOPS_SERVICE_CREDENTIAL_KUBE)", StringComparison.Ordinal)));
@@ -388,10 +420,10 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
         Assert.Contains("401; no service credential", open.WhyWaiting(create), StringComparison.Ordinal);
         _own.Credential = "Bearer own";
         await _sites.UntilAsync("it says what to do", () => open.WhyWaiting(create)?.Contains("cheops operations retry", StringComparison.Ordinal) == true);
-        Assert.Empty(_clusters["Site2"].Names);
+        Assert.Empty(PodsAt("Site2"));
         await ResolveAsync("Site1", create.Id, "retry", "Site2");
         await QuietAsync();
-        Assert.Equal([$"{Pods}/kept"], _clusters["Site2"].Names);
+        Assert.Equal([$"{Pods}/kept"], PodsAt("Site2"));
         Assert.Equal("Basic user", Changes("Site1")[^1].Field("Authorization"));
         Assert.Equal("Bearer own", Changes("Site2")[^1].Field("Authorization"));
     }
@@ -400,7 +432,7 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
     [Fact]
     public async Task What_waits_for_its_user_at_a_site_is_over_when_it_is_deleted()
     {
-        _clusters["Site2"].Takes = "Basic somebody-else";
+        _clusters["Site2"].Fault = AllCredentialsBut("Basic somebody-else");
         _own.Credential = "Basic somebody-else";
         await AskAsync("Site1", "POST", Pods, Both + Json + "Authorization: Basic user\r\n", Kept);
         await _sites.UntilAsync("it waits", () => _sites["Site2"].Warnings.Any(warning => warning.Contains("does not take the user's credential", StringComparison.Ordinal)));
@@ -415,14 +447,15 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
     {
         await AskAsync("Site1", "POST", Pods, Both + Json, Kept);
         await QuietAsync();
-        _clusters["Site2"].Breaks = "webhooked";
+        _clusters["Site2"].Fault = WritesWith("webhooked");
         await AskAsync("Site1", "POST", Pods, Both + Json, """{"metadata":{"name":"webhooked"}}""");
         await _sites.UntilAsync("it waits", () => _sites["Site2"].Warnings.Any(warning => warning.Contains("the service answered 500", StringComparison.Ordinal)));
+        var (type, invalid) = ("Content-Type: application/json-patch+json\r\n", """[{"op":"remove","path":"/none"}]""");
         var begun = _sites.Time.GetTimestamp();
-        Assert.Equal("422", Status(await AskAsync("Site2", "PUT", $"{Pods}/kept", Json, """{"metadata":{"name":"kept"},"spec":"invalid"}""")));
+        Assert.Equal("422", Status(await AskAsync("Site2", "PATCH", $"{Pods}/kept", type, invalid)));
         Assert.True(_sites.Time.GetElapsedTime(begun) < TimeSpan.FromSeconds(5));
         Assert.Single(_sites["Site2"].Replication!.Groups.Single().Read(state => state.Open.ToArray()));
-        _clusters["Site2"].Breaks = "";
+        _clusters["Site2"].Fault = null;
         await QuietAsync();
     }
 
@@ -430,7 +463,7 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
     [Fact]
     public async Task What_waits_can_be_said_to_be_done()
     {
-        _clusters["Site2"].Breaks = "webhooked";
+        _clusters["Site2"].Fault = WritesWith("webhooked");
         await AskAsync("Site1", "POST", Pods, Both + Json, """{"metadata":{"name":"webhooked"}}""");
         await ResolveAsync("Site1", _sites["Site1"].Replication!.Groups.Single().Read(state => state.Open.Single().Id), "done", "Site2");
         await QuietAsync();
@@ -447,12 +480,12 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
     [Fact]
     public async Task A_credential_is_sealed_also_for_a_site_that_was_not_heard_since_the_start()
     {
-        _clusters["Site2"].Takes = "Basic user";
+        _clusters["Site2"].Fault = AllCredentialsBut("Basic user");
         await _sites.UntilAsync("Site1 has noted the key of Site2", () => _sites["Site1"].SiteKeys.Of("Site2").Length > 0);
         _sites.Unheard.Add("Site2");
         await AskAsync("Site1", "POST", Pods, Both + Json + "Authorization: Basic user\r\nX-Service-Token: of-a-service\r\n", Kept);
         await QuietAsync();
-        Assert.Equal([$"{Pods}/kept"], _clusters["Site2"].Names);
+        Assert.Equal([$"{Pods}/kept"], PodsAt("Site2"));
         foreach (var site in (string[])["Site1", "Site2"])
             Assert.Equal(("Basic user", "of-a-service"), (Changes(site)[^1].Field("Authorization"), Changes(site)[^1].Field("X-Service-Token")));
         Assert.Empty(_sites["Site1"].Warnings);
@@ -493,12 +526,12 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
     {
         await AskAsync("Site1", "POST", Pods, Both + Json, Kept);
         await QuietAsync();
-        _clusters["Site2"].IsBusy = true;
+        _clusters["Site2"].Fault = Fault.OnWrites(503);
         await AskAsync("Site1", "PUT", $"{Pods}/kept", $"{Json}{field}: a-marker\r\nX-Other: stays\r\n", Kept);
         var record = await OpenRecordAsync();
         Assert.Contains("X-Other: stays", record, StringComparison.Ordinal);
         Assert.DoesNotContain("a-marker", record, StringComparison.Ordinal);
-        _clusters["Site2"].IsBusy = false;
+        _clusters["Site2"].Fault = null;
         await QuietAsync();
         Assert.Equal("a-marker", Changes("Site2")[^1].Field(field));
     }
@@ -512,7 +545,7 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
     {
         await AskAsync("Site1", "POST", Pods, Both + Json, Kept);
         await QuietAsync();
-        _clusters["Site2"].IsBusy = true;
+        _clusters["Site2"].Fault = Fault.OnWrites(503);
         await AskAsync("Site1", "PUT", $"{Pods}/kept?{query}", Json, Kept);
         Assert.DoesNotContain("a-marker", await OpenRecordAsync(), StringComparison.Ordinal);
         foreach (var site in (string[])["Site1", "Site2"])
@@ -523,7 +556,7 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
             Assert.DoesNotContain("a-marker", Encoding.UTF8.GetString(told.Body.Span), StringComparison.Ordinal);
         }
 
-        _clusters["Site2"].IsBusy = false;
+        _clusters["Site2"].Fault = null;
         await QuietAsync();
         Assert.All((string[])["Site1", "Site2"], site => Assert.Equal($"PUT {Pods}/kept?{query} HTTP/1.1", Changes(site)[^1].FirstLine));
         Assert.DoesNotContain("a-marker", string.Join('\n', _sites["Site1"].Warnings.Concat(_sites["Site2"].Warnings)), StringComparison.Ordinal);
@@ -548,66 +581,5 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
 
         public ValueTask<ReadOnlyMemory<byte>> GetAsync(string service, ReadOnlyMemory<byte> refused, CancellationToken cancellation) =>
             new(Encoding.ASCII.GetBytes($"Authorization: {Credential}\r\n"));
-    }
-
-    /// <summary>An API server that knows objects by their paths, as names in JSON or protobuf say them.</summary>
-    private sealed class Cluster(string site)
-    {
-        private readonly SortedSet<string> _names = new(StringComparer.Ordinal);
-
-        /// <summary>Whether it has no time now for any change.</summary>
-        public bool IsBusy { get; set; }
-
-        /// <summary>What is answered with 500 when it is in a change; empty for nothing.</summary>
-        public string Breaks { get; set; } = "";
-
-        /// <summary>Whether a name is taken that nobody sees.</summary>
-        public bool Refuses { get; set; }
-
-        /// <summary>Whether it says that it takes trials.</summary>
-        public bool TakesTrials { get; set; }
-
-        /// <summary>The only credential that it takes; empty for any.</summary>
-        public string Takes { get; set; } = "";
-
-        public string[] Names
-        {
-            get
-            {
-                lock (_names) return [.. _names];
-            }
-        }
-
-        public Task<string?> AnswerAsync(Asked asked)
-        {
-            if (Takes.Length > 0 && asked.Field("Authorization") != Takes) return Task.FromResult<string?>(SimulatedSites.Answer(401, "{}"));
-            var words = asked.FirstLine.Split(' ');
-            if (IsBusy && words[0] != "GET") return Task.FromResult<string?>(SimulatedSites.Answer(503, "{}"));
-            if (Breaks.Length > 0 && words[0] != "GET" && asked.Body.Contains(Breaks, StringComparison.Ordinal)) return Task.FromResult<string?>(SimulatedSites.Answer(500, "{}"));
-            if (asked.Body.Contains("invalid", StringComparison.Ordinal)) return Task.FromResult<string?>(SimulatedSites.Answer(422, """{"message":"spec is no object"}"""));
-            lock (_names) return Task.FromResult<string?>(Answer(words[0], words[1].Split('?')[0], asked));
-        }
-
-        private string Answer(string method, string path, Asked asked)
-        {
-            var isDry = asked.Head.Contains("dryRun", StringComparison.Ordinal) || asked.Body.Contains("dryRun", StringComparison.Ordinal);
-            if (path == "/openapi/v2" && TakesTrials) return SimulatedSites.Answer(200, """{"paths":{"/api/v1/namespaces/{namespace}/pods":{"post":{"parameters":[{"name":"dryRun"}]}},"/api/v1/namespaces/{namespace}/pods/{name}":{"patch":{"parameters":[{"name":"dryRun"}]}}}}""", Json);
-            if (method == "POST" && path.EndsWith("/pods", StringComparison.Ordinal)) return Made(path, asked, isDry);
-            if (method == "POST") return SimulatedSites.Answer(201, "{}", Json);
-            var isApplied = asked.Field("Content-Type")?.Contains("apply-patch", StringComparison.Ordinal) == true;
-            if (isApplied && !isDry && _names.Add(path)) return SimulatedSites.Answer(201, "{}", Json);
-            if (!_names.Contains(path)) return isApplied ? SimulatedSites.Answer(201, "{}", Json) : SimulatedSites.Answer(404, "{}", Json);
-            if (method == "DELETE" && !isDry) _names.Remove(path);
-            return SimulatedSites.Answer(200, $$$"""{"metadata":{"resourceVersion":"{{{site}}}'s"}}""", Json);
-        }
-
-        private string Made(string path, Asked asked, bool isDry)
-        {
-            var name = asked.Field("Content-Type")!.Contains("protobuf", StringComparison.Ordinal)
-                ? KubernetesObject.Read(Encoding.Latin1.GetBytes(asked.Body))!.Name
-                : JsonDocument.Parse(asked.Body).RootElement.GetProperty("metadata").GetProperty("name").GetString()!;
-            if (isDry ? _names.Contains($"{path}/{name}") : Refuses || !_names.Add($"{path}/{name}")) return SimulatedSites.Answer(409, $$"""{"kind":"Status","message":"pods \"{{name}}\" already exists","reason":"AlreadyExists"}""", Json);
-            return SimulatedSites.Answer(201, $$$"""{"metadata":{"name":"{{{name}}}"}}""", Json);
-        }
     }
 }

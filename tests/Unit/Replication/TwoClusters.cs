@@ -2,16 +2,17 @@ using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Api;
 using Cheops.Agent.Identity;
+using Cheops.Tests.Twins.Kubernetes;
 using Cheops.Tests.Unit.Collaboration;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Tests.Unit.Replication;
 
-/// <summary>Two sites that replicate what two clusters have.</summary>
+/// <summary>Two sites that replicate what two clusters have. These offer no dry runs, unless a test says so.</summary>
 [InSimulatedTime]
 public abstract class TwoClusters : IAsyncLifetime
 {
-    protected const string Maps = MapCluster.Maps;
+    protected const string Maps = ConfigMaps.Path;
     protected const string Web = $"{Maps}/web";
     protected const string Both = "Scope: Site1 & Site2\r\n";
     protected const string Json = "Content-Type: application/json\r\n";
@@ -22,12 +23,12 @@ public abstract class TwoClusters : IAsyncLifetime
 
     private protected SimulatedSites Sites { get; } = new("Site1", "Site2");
 
-    private protected Dictionary<string, MapCluster> Clusters { get; } = [];
+    private protected Dictionary<string, FakeKubernetes> Clusters { get; } = [];
 
     public Task InitializeAsync()
     {
         _seal = CredentialSeal.Open(Path.Combine(_directory.FullName, "key"));
-        foreach (var name in (string[])["Site1", "Site2"]) Sites[name].Services["kube"] = (Clusters[name] = new MapCluster(name, Sites.Time)).AnswerAsync;
+        foreach (var name in (string[])["Site1", "Site2"]) (Clusters[name] = Sites.StartKubernetes(name, "a")).DryRunMethods = [];
         return Sites.ReplicateAsync(1, _seal);
     }
 

@@ -19,7 +19,7 @@ public sealed class ForeignUserTests : GuardedSites
 
     private async Task ShareAsync()
     {
-        await KubeAsync("Site1", "admin", "POST", Maps, Both + Json, MapCluster.Object("web", "one"));
+        await KubeAsync("Site1", "admin", "POST", Maps, Both + Json, ConfigMaps.Object("web", "one"));
         await QuietAsync();
         Set("Site1", "FOREIGN_USERS=prefixed");
         Set("Site2", "FOREIGN_USERS_KUBE=prefixed");
@@ -72,7 +72,7 @@ public sealed class ForeignUserTests : GuardedSites
         foreach (var site in (string[])["Site1", "Site2"]) Set(site, "FOREIGN_USERS=prefixed");
         Rights[("Site2", "cheops:Site1:admin")] = All;
         var scope = $"Scope: Site1 {replication} Site2\r\n";
-        Assert.Equal(201, StatusOf(await KubeAsync("Site1", "admin", "POST", Maps, scope + Json, MapCluster.Object("web", "one"))));
+        Assert.Equal(201, StatusOf(await KubeAsync("Site1", "admin", "POST", Maps, scope + Json, ConfigMaps.Object("web", "one"))));
         Assert.Equal(200, StatusOf(await KubeAsync("Site1", "admin", "PATCH", Web, Merge, Change)));
         await Sites.UntilAsync("Site2 has the change", () => Clusters["Site2"].Of("web") == "now");
         Assert.Equal(["admin in devs"], WritersAt("Site1"));
@@ -86,7 +86,7 @@ public sealed class ForeignUserTests : GuardedSites
     {
         Rights[("Site1", "ann")] = Rights[("Site3", "ann")] = All;
         Sites.Down.Add("Site2");
-        await KubeAsync("Site1", "ann", "POST", Maps, "Scope: Site1 & Site2 & Site3\r\n" + Json, MapCluster.Object("web", "one"));
+        await KubeAsync("Site1", "ann", "POST", Maps, "Scope: Site1 & Site2 & Site3\r\n" + Json, ConfigMaps.Object("web", "one"));
         Assert.Equal(200, StatusOf(await KubeAsync("Site1", changer, "PATCH", Web, Merge, Change)));
         Sites.Down.Clear();
         await FailureAtAsync("Site2");
@@ -101,7 +101,7 @@ public sealed class ForeignUserTests : GuardedSites
     [InlineData(true, "now")]
     public async Task No_automatic_repair_brings_the_value_of_a_skipped_change_before_a_person_has_repaired(bool isRepaired, string of)
     {
-        await KubeAsync("Site1", "admin", "POST", Maps, Both + Json, MapCluster.Object("web", "one"));
+        await KubeAsync("Site1", "admin", "POST", Maps, Both + Json, ConfigMaps.Object("web", "one"));
         Rights[("Site1", "ann")] = Rights[("Site1", "bob")] = All;
         await KubeAsync("Site1", "ann", "PATCH", Web, Merge, """{"data":{"by":"ann"}}""");
         await FailureAtAsync("Site2");
@@ -140,7 +140,7 @@ public sealed class ForeignUserTests : GuardedSites
     [InlineData("&~", "Site2", null)]
     public async Task A_replica_that_leaves_is_deleted_as_the_operator_who_has_asked(string replication, string asker, string? left)
     {
-        await KubeAsync("Site1", "admin", "POST", Maps, $"Scope: Site1 {replication} Site2\r\n" + Json, MapCluster.Object("web", "one"));
+        await KubeAsync("Site1", "admin", "POST", Maps, $"Scope: Site1 {replication} Site2\r\n" + Json, ConfigMaps.Object("web", "one"));
         await Sites.UntilAsync("Site2 has it", () => Clusters["Site2"].Of("web") == "one");
         Set("Site2", "FOREIGN_USERS=prefixed");
         var request = new Agent.Api.ApiRequest(
@@ -156,7 +156,7 @@ public sealed class ForeignUserTests : GuardedSites
     [Fact]
     public async Task A_change_that_stays_refused_is_retried_ever_more_seldom()
     {
-        await KubeAsync("Site1", "admin", "POST", Maps, "Scope: Site1 &~ Site2\r\n" + Json, MapCluster.Object("web", "one"));
+        await KubeAsync("Site1", "admin", "POST", Maps, "Scope: Site1 &~ Site2\r\n" + Json, ConfigMaps.Object("web", "one"));
         await Sites.UntilAsync("Site2 has it", () => Clusters["Site2"].Of("web") == "one");
         Set("Site2", "FOREIGN_USERS=prefixed");
         await KubeAsync("Site1", "admin", "PATCH", Web, Merge, Change);

@@ -3,6 +3,7 @@ using Cheops.Agent.Identity;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Settings;
 using Cheops.Agent.Support;
+using Cheops.Tests.Twins.Kubernetes;
 using Cheops.Tests.Unit.Collaboration;
 using Cheops.Tests.Unit.Replication;
 
@@ -12,7 +13,7 @@ namespace Cheops.Tests.Unit.Rights;
 [InSimulatedTime]
 public abstract class GuardedSites : IAsyncLifetime
 {
-    protected const string Maps = MapCluster.Maps;
+    protected const string Maps = ConfigMaps.Path;
     protected const string Web = $"{Maps}/web";
     protected const string Tea = "/v1/items/tea";
     protected const string Both = "Scope: Site1 & Site2\r\n";
@@ -27,7 +28,7 @@ public abstract class GuardedSites : IAsyncLifetime
 
     private protected SimulatedSites Sites { get; } = new(Names);
 
-    private protected Dictionary<string, MapCluster> Clusters { get; } = [];
+    private protected Dictionary<string, FakeKubernetes> Clusters { get; } = [];
 
     /// <summary>Each shop's documents, by path.</summary>
     protected Dictionary<string, Dictionary<string, JsonObject>> Shops { get; } = [];
@@ -39,7 +40,8 @@ public abstract class GuardedSites : IAsyncLifetime
     {
         foreach (var name in Names)
         {
-            var (cluster, shop) = (Clusters[name] = new MapCluster(name, Sites.Time) { TakesTrials = true }, Shops[name] = []);
+            var (cluster, shop) = (Clusters[name] = Sites.StartKubernetes(name, "a"), Shops[name] = []);
+            cluster.DryRunMethods = ["PATCH"];
             Sites[name].Services["kube"] = asked =>
                 Refusal(name, asked) is { } refusal ? Task.FromResult<string?>(refusal) : cluster.AnswerAsync(asked);
             Sites[name].Services["shop"] = asked => Task.FromResult<string?>(Refusal(name, asked) ?? Serve(shop, asked));

@@ -15,7 +15,7 @@ public sealed class MirrorCreatorTests : GuardedSites
     private const string Plus = "Scope: Site1 + Site2\r\n";
 
     private Task<Asked> MakeAsync(string user, string headers = "", string at = "Site1") =>
-        KubeAsync(at, user, "POST", Maps, Plus + Json + headers, MapCluster.Object("web", "one"));
+        KubeAsync(at, user, "POST", Maps, Plus + Json + headers, ConfigMaps.Object("web", "one"));
 
     private async Task<int> ReadAsync() => StatusOf(await KubeAsync("Site2", "admin", "GET", Web));
 
@@ -47,7 +47,7 @@ public sealed class MirrorCreatorTests : GuardedSites
         Sites["Site2"].MayCreate = static asked => UserOf(asked) == "admin";
         await MakeAsync("admin");
         Assert.Equal(200, await ReadAsync());
-        Clusters["Site1"].Remove("web");
+        Clusters["Site1"].Remove(Web);
         await MakeAsync("ann");
         Assert.Equal(404, await ReadAsync());
     }

@@ -72,7 +72,7 @@ public sealed class SiteAccessTests : GuardedSites
     [Fact]
     public async Task A_request_gains_nothing_by_passing_a_site_that_may_write()
     {
-        await KubeAsync("Site1", "admin", "POST", Maps, Both + Json, MapCluster.Object("web", "one"));
+        await KubeAsync("Site1", "admin", "POST", Maps, Both + Json, ConfigMaps.Object("web", "one"));
         await QuietAsync();
         Sites.HearsGrants = false;
         Set("Site2", "ALLOW=Site1=write, Site3=read");
@@ -90,9 +90,9 @@ public sealed class SiteAccessTests : GuardedSites
         Sites.HearsGrants = false;
         Set("Site2", "ALLOW=Site1=read, Site3=write");
         foreach (var (method, target, body) in (ValueTuple<string, string, string>[])
-            [("PATCH", Web, "{}"), ("POST", Maps, MapCluster.Object("new", "one"))])
+            [("PATCH", Web, "{}"), ("POST", Maps, ConfigMaps.Object("new", "one"))])
         {
-            var refused = await KubeAsync("Site1", "admin", method, target, Both + Json, body);
+            var refused = await KubeAsync("Site1", "admin", method, target, Both + (method == "PATCH" ? Merge : Json), body);
             Assert.Equal(403, StatusOf(refused));
             Assert.Contains("CHEOPS_ALLOW at Site2", refused.Content, StringComparison.Ordinal);
         }
@@ -108,10 +108,10 @@ public sealed class SiteAccessTests : GuardedSites
         string site, string rules, bool isKnown)
     {
         Set(site, $"ALLOW={rules}");
-        var made = await KubeAsync("Site1", "admin", "POST", Maps, "Scope: Site1 + Site2\r\n" + Json, MapCluster.Object("web", "one"));
+        var made = await KubeAsync("Site1", "admin", "POST", Maps, "Scope: Site1 + Site2\r\n" + Json, ConfigMaps.Object("web", "one"));
         Assert.Equal((201, isKnown), (StatusOf(made), made.WarnsOfOneSiteOnly));
         Sites.HearsGrants = false;
-        await KubeAsync("Site1", "admin", "POST", Maps, "Scope: Site1 + Site2\r\n" + Json, MapCluster.Object("more", "one"));
+        await KubeAsync("Site1", "admin", "POST", Maps, "Scope: Site1 + Site2\r\n" + Json, ConfigMaps.Object("more", "one"));
         Assert.Equal(isKnown ? 2 : 0, Sites["Site2"].KnownFiles.Names.Count());
     }
 
@@ -160,7 +160,7 @@ public sealed class SiteAccessTests : GuardedSites
     [Fact]
     public async Task A_change_that_has_waited_overwrites_nothing_that_was_changed_alone()
     {
-        await KubeAsync("Site1", "admin", "POST", Maps, Both + Json, MapCluster.Object("web", "one"));
+        await KubeAsync("Site1", "admin", "POST", Maps, Both + Json, ConfigMaps.Object("web", "one"));
         await QuietAsync();
         Sites.Groups!.CutOff("Site1", true);
         await Sites.PassAsync(5_000);

@@ -24,7 +24,7 @@ public sealed class UserRightsTests : GuardedSites
     [InlineData(false, false)]
     public async Task A_user_who_may_only_read_here_ties_and_copies_nothing(bool hasDryRuns, bool isAtBoth)
     {
-        Clusters["Site1"].TakesTrials = Clusters["Site2"].TakesTrials = hasDryRuns;
+        Clusters["Site1"].DryRunMethods = Clusters["Site2"].DryRunMethods = hasDryRuns ? ["PATCH"] : [];
         (Rights[("Site1", "dev")], Rights[("Site2", "dev")]) = ("GET", All);
         Clusters["Site1"].Replace("web", "one");
         if (isAtBoth) Clusters["Site2"].Replace("web", "one");
@@ -110,7 +110,7 @@ public sealed class UserRightsTests : GuardedSites
     [Fact]
     public async Task A_kind_for_which_the_service_lists_no_dry_run_gets_none()
     {
-        Clusters["Site1"].TakesTrials = Clusters["Site2"].TakesTrials = false;
+        Clusters["Site1"].DryRunMethods = Clusters["Site2"].DryRunMethods = [];
         Clusters["Site1"].Replace("web", "one");
         Clusters["Site2"].Replace("web", "one");
         Assert.Equal(200, StatusOf(await KubeAsync("Site1", "admin", "PATCH", Web, Both + Merge, Change)));
@@ -163,7 +163,7 @@ public sealed class UserRightsTests : GuardedSites
     {
         (Rights[("Site1", "ann")], Rights[("Site2", "ann")]) = (All, "GET POST");
         Clusters["Site2"].Replace("web", "one");
-        var body = MapCluster.Object("web", "one");
+        var body = ConfigMaps.Object("web", "one");
         var refused = await KubeAsync("Site1", "ann", "POST", Maps, Both + Json, body);
         Assert.Equal((403, null), (StatusOf(refused), Clusters["Site1"].Of("web")));
 
@@ -180,27 +180,23 @@ public sealed class UserRightsTests : GuardedSites
     [Fact]
     public async Task A_refusal_in_a_dry_run_counts_while_an_unrelated_change_waits_there()
     {
-        const string OpenApi = """{"paths":{"/api/v1/namespaces/{n}/configmaps":{"post":{"parameters":[{"name":"dryRun"}]}}}}""";
         Sites.Down.Add("Site2");
-        await KubeAsync("Site1", "admin", "POST", Maps, Both + Json, MapCluster.Object("other", "one"));
+        await KubeAsync("Site1", "admin", "POST", Maps, Both + Json, ConfigMaps.Object("other", "one"));
         Sites.Down.Clear();
         await QuietAsync();
-        var serve = Sites["Site2"].Services["kube"];
-        Sites["Site2"].Services["kube"] = asked => asked.FirstLine.Contains("/openapi/", StringComparison.Ordinal)
-            ? Task.FromResult<string?>(Collaboration.SimulatedSites.Answer(200, OpenApi, Json))
-            : serve(asked);
+        Clusters["Site2"].DryRunMethods = ["POST"];
         (Rights[("Site1", "dev")], Rights[("Site2", "dev")]) = (All, "GET");
 
         var waiting = await KubeAsync("Site1", "dev", "PATCH", $"{Maps}/other", Merge, Change);
         Assert.Equal("Site1=applied; Site2=pending", waiting.Field("Cheops-Replicas"));
-        var refused = await KubeAsync("Site1", "dev", "POST", Maps, Both + Json, MapCluster.Object("web", "one"));
+        var refused = await KubeAsync("Site1", "dev", "POST", Maps, Both + Json, ConfigMaps.Object("web", "one"));
         Assert.Equal((403, null), (StatusOf(refused), Clusters["Site1"].Of("web")));
     }
 
     [Fact]
     public async Task An_impersonated_user_is_shown_no_more_than_it_may_read()
     {
-        await KubeAsync("Site1", "admin", "POST", Maps, Both + Json, MapCluster.Object("web", "sesame"));
+        await KubeAsync("Site1", "admin", "POST", Maps, Both + Json, ConfigMaps.Object("web", "sesame"));
         await QuietAsync();
         var read = await KubeAsync("Site1", "admin", "GET", Web, Both + AsTenant + "Kubectl-Command: kubectl apply\r\n");
         Assert.Equal(403, StatusOf(read));
@@ -235,9 +231,9 @@ public sealed class UserRightsTests : GuardedSites
     [Fact]
     public async Task A_lost_replica_comes_back_by_the_rights_of_the_user_who_asks_and_not_of_its_creator()
     {
-        await KubeAsync("Site1", "admin", "POST", Maps, Both + Json, MapCluster.Object("web", "one"));
+        await KubeAsync("Site1", "admin", "POST", Maps, Both + Json, ConfigMaps.Object("web", "one"));
         await QuietAsync();
-        Clusters["Site2"].Remove("web");
+        Clusters["Site2"].Remove(Web);
         (Rights[("Site1", "dev")], Rights[("Site2", "dev")]) = (All, "GET PATCH");
         Sites["Site2"].Log.Clear();
         await KubeAsync("Site1", "dev", "PATCH", Web, Both + Merge + "Kubectl-Command: kubectl apply\r\n", Change);
@@ -254,7 +250,7 @@ public sealed class UserRightsTests : GuardedSites
     {
         (Rights[("Site1", "tenant")], Rights[("Site2", "tenant")]) = (All, "GET");
         Sites.Down.Add("Site2");
-        await KubeAsync("Site1", "admin", "POST", Maps, Both + Json + (isCreate ? AsTenant : ""), MapCluster.Object("web", "one"));
+        await KubeAsync("Site1", "admin", "POST", Maps, Both + Json + (isCreate ? AsTenant : ""), ConfigMaps.Object("web", "one"));
         Sites.Down.Clear();
         foreach (var of in (string[])["two", "now"])
             await KubeAsync("Site1", "admin", "PATCH", Web, Merge + AsTenant, $$$"""{"data":{"of":"{{{of}}}"}}""");
@@ -269,7 +265,7 @@ public sealed class UserRightsTests : GuardedSites
     [Fact]
     public async Task Changes_of_one_user_with_and_without_impersonation_are_not_brought_by_either()
     {
-        await KubeAsync("Site1", "admin", "POST", Maps, Both + Json, MapCluster.Object("web", "one"));
+        await KubeAsync("Site1", "admin", "POST", Maps, Both + Json, ConfigMaps.Object("web", "one"));
         await QuietAsync();
         (Rights[("Site1", "tenant")], Rights[("Site1", "gate")], Rights[("Site2", "gate")]) = (All, All, "GET");
         await KubeAsync("Site1", "gate", "PATCH", Web, Merge, """{"data":{"more":"too"}}""");
@@ -287,10 +283,10 @@ public sealed class UserRightsTests : GuardedSites
     [InlineData("PUT", Json, "")]
     public async Task A_role_without_the_read_changes_all_replicas(string method, string type, string headers)
     {
-        await KubeAsync("Site1", "admin", "POST", Maps, Both + Json, MapCluster.Object("web", "one"));
+        await KubeAsync("Site1", "admin", "POST", Maps, Both + Json, ConfigMaps.Object("web", "one"));
         await QuietAsync();
         Rights[("Site1", "tenant")] = Rights[("Site2", "tenant")] = method;
-        var response = await KubeAsync("Site1", "admin", method, Web, type + headers + AsTenant, MapCluster.Object("web", "now"));
+        var response = await KubeAsync("Site1", "admin", method, Web, type + headers + AsTenant, ConfigMaps.Object("web", "now"));
         Assert.Equal(200, StatusOf(response));
         await QuietAsync();
         Assert.Equal(("now", "now"), (Clusters["Site1"].Of("web"), Clusters["Site2"].Of("web")));
@@ -299,7 +295,7 @@ public sealed class UserRightsTests : GuardedSites
     [Fact]
     public async Task What_the_agent_has_read_for_itself_is_not_the_response()
     {
-        await KubeAsync("Site1", "admin", "POST", Maps, Both + Json, MapCluster.Object("web", "sesame"));
+        await KubeAsync("Site1", "admin", "POST", Maps, Both + Json, ConfigMaps.Object("web", "sesame"));
         await QuietAsync();
         Rights[("Site1", "dev")] = Rights[("Site2", "dev")] = "PATCH";
         var serve = Sites["Site1"].Services["kube"];
@@ -314,10 +310,10 @@ public sealed class UserRightsTests : GuardedSites
     [InlineData(All, "****", true)]
     public async Task Without_dry_runs_a_create_ties_what_its_user_may_patch(string rights, string value, bool isTied)
     {
-        Clusters["Site1"].TakesTrials = Clusters["Site2"].TakesTrials = false;
+        Clusters["Site1"].DryRunMethods = Clusters["Site2"].DryRunMethods = [];
         (Rights[("Site1", "ann")], Rights[("Site2", "ann")]) = (All, rights);
         Clusters["Site2"].Replace("web", value);
-        var made = await KubeAsync("Site1", "ann", "POST", Maps, Both + Json, MapCluster.Object("web", value));
+        var made = await KubeAsync("Site1", "ann", "POST", Maps, Both + Json, ConfigMaps.Object("web", value));
         Assert.Equal($"Site1=applied; Site2={(isTied ? "applied" : "failed")}", made.Field("Cheops-Replicas"));
         Assert.Equal(value, Clusters["Site2"].Of("web"));
         Assert.DoesNotContain(Got("Site2"), asked => MethodOf(asked) == "PUT");
@@ -334,7 +330,7 @@ public sealed class UserRightsTests : GuardedSites
     [InlineData("status unknown for quota", 200, false, false)]
     public async Task A_missing_role_at_a_ready_site_is_told_at_once(string message, int readiness, bool wasAway, bool isFinal)
     {
-        await KubeAsync("Site1", "admin", "POST", Maps, Both + Json, MapCluster.Object("web", "one"));
+        await KubeAsync("Site1", "admin", "POST", Maps, Both + Json, ConfigMaps.Object("web", "one"));
         await QuietAsync();
         Rights[("Site1", "dev")] = All;
         var (serve, isAway) = (Sites["Site2"].Services["kube"], wasAway);
@@ -369,14 +365,14 @@ public sealed class UserRightsTests : GuardedSites
     [Fact]
     public async Task The_deletion_of_a_collection_warns_of_replicas_that_remain()
     {
-        await KubeAsync("Site1", "admin", "POST", Maps, Both + Json, MapCluster.Object("web", "one"));
+        await KubeAsync("Site1", "admin", "POST", Maps, Both + Json, ConfigMaps.Object("web", "one"));
         await QuietAsync();
         Rights[("Site1", "dev")] = All;
         var serve = Sites["Site1"].Services["kube"];
         Sites["Site1"].Services["kube"] = asked =>
         {
             if (MethodOf(asked) != "DELETE") return serve(asked);
-            Clusters["Site1"].Remove("web");
+            Clusters["Site1"].Remove(Web);
             return Task.FromResult<string?>(Collaboration.SimulatedSites.Answer(200, "{}", Json));
         };
         var response = await KubeAsync("Site1", "dev", "DELETE", Maps);

@@ -1,3 +1,5 @@
+using Cheops.Tests.Twins.Kubernetes;
+
 namespace Cheops.Tests.Unit.Replication.Needs;
 
 /// <summary>A whole application over several sites, and the warnings where a resource does not fit its scope.</summary>
@@ -15,8 +17,8 @@ public sealed class PlacingTests : ThreeClusters
         await CreateAsync(Deep, "/apis/apps/v1/namespaces/default/daemonsets", Named("logs"));
         Says("at Site1 alone", await CreateAsync(Deep, "/apis/batch/v1/namespaces/default/cronjobs", Named("nightly")));
         await CreateAsync(Deep, Deployments, Deployment("", """ "replicas":5, """));
-        Assert.Equal("configmaps/settings daemonsets/logs cronjobs/nightly deployments/web", One.Names);
-        Assert.Equal("configmaps/settings daemonsets/logs deployments/web", Two.Names);
+        Assert.Equal("configmaps/settings daemonsets/logs cronjobs/nightly deployments/web", ObjectsOf(One));
+        Assert.Equal("configmaps/settings daemonsets/logs deployments/web", ObjectsOf(Two));
         Assert.Equal("3 2", Spec($"{Deployments}/web", "replicas"));
         Assert.Single(Sites["Site1"].Replication!.Groups);
     }
@@ -34,7 +36,7 @@ public sealed class PlacingTests : ThreeClusters
     public async Task Plain_plus_makes_it_at_the_first_site_and_names_deep()
     {
         Says($"at Site1 alone, and not at Site2: the scope {Deep}", await CreateAsync("Site1 + Site2", $"{Core}/services", Named("web")));
-        Assert.Empty(Two.Names);
+        Assert.Empty(ObjectsOf(Two));
     }
 
     [Fact]
@@ -48,7 +50,8 @@ public sealed class PlacingTests : ThreeClusters
     public async Task A_later_manifest_without_a_number_leaves_the_shares()
     {
         await CreateAsync(Deep, Deployments, Deployment("", """ "replicas":5, """));
-        await SendAsync(200, Deep, "PATCH", $"{Deployments}/web", Deployment("", """ "paused":true, """), "application/apply-patch+yaml");
+        var manifest = Deployment("", """ "paused":true, """);
+        await SendAsync(200, Deep, "PATCH", $"{Deployments}/web?fieldManager=me", manifest, KubeRequest.ApplyPatch);
         Assert.Equal(("3 2", "true true"), (Spec($"{Deployments}/web", "replicas"), Spec($"{Deployments}/web", "paused")));
     }
 
@@ -59,7 +62,7 @@ public sealed class PlacingTests : ThreeClusters
     public async Task What_works_only_with_its_whole_application_is_refused(string collection)
     {
         Says("with '&': the scope Site1 & Site2", await SendAsync(422, Deep, "POST", collection, Named("hook")));
-        Assert.Empty(One.Names + Two.Names);
+        Assert.Empty(ObjectsOf(One) + ObjectsOf(Two));
     }
 
     [Fact]
@@ -68,7 +71,7 @@ public sealed class PlacingTests : ThreeClusters
         await CreateAsync(Deep, $"{Core}/persistentvolumeclaims", Named("data"));
         var body = Deployment(""" "volumes":[{"persistentVolumeClaim":{"claimName":"data"}}] """, """ "replicas":2, """);
         Says("relies on persistentvolumeclaims/data, which is there once. With '&'", await SendAsync(422, Deep, "POST", Deployments, body));
-        Assert.Equal(("persistentvolumeclaims/data", ""), (One.Names, Two.Names));
+        Assert.Equal(("persistentvolumeclaims/data", ""), (ObjectsOf(One), ObjectsOf(Two)));
     }
 
     [Theory]
@@ -98,7 +101,8 @@ public sealed class PlacingTests : ThreeClusters
     {
         await CreateAsync("each(everywhere)", collection, Named("shared"));
         var body = Named("shared", """ "note":"later" """);
-        Says(expected, await SendAsync(status, "Site1 & Site2", "PATCH", $"{collection}/shared", body, "application/apply-patch+yaml"));
+        var target = $"{collection}/shared?fieldManager=me";
+        Says(expected, await SendAsync(status, "Site1 & Site2", "PATCH", target, body, KubeRequest.ApplyPatch));
         Assert.Equal(status == 200, Three[$"{collection}/shared"]!["note"] is not null);
         await SendAsync(409, "Site1 & Site2", "DELETE", $"{collection}/shared");
     }

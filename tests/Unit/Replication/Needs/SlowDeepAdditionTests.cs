@@ -13,17 +13,11 @@ public sealed class SlowDeepAdditionTests : ThreeClusters
         await CreateAsync("Site1 & Site2", "/api/v1/namespaces", Named("shop"));
         await CreateAsync("Site1 & Site2", $"{Shop}/configmaps", Named("settings"));
         var held = new TaskCompletionSource();
-        Sites["Site3"].Services["kube"] = async asked =>
-        {
-            // The first reads after the create are the comparison that completes the copy.
-            if (Three[$"{Shop}/configmaps/settings"] is not null
-                && asked.FirstLine.StartsWith($"GET {Shop}/conf", StringComparison.Ordinal))
-            {
-                await held.Task;
-            }
 
-            return await Three.AnswerAsync(asked);
-        };
+        // The first reads after the create are the comparison that completes the copy.
+        const string Settings = $"{Shop}/configmaps/settings";
+        Three.BeforeRequest = request =>
+            request is { IsRead: true, Path: Settings } && Three[Settings] is not null ? held.Task : Task.CompletedTask;
         Assert.Equal(202, (await TryAddSiteDeeplyAsync(Shop, "Site3")).Status);
         var records = Sites["Site1"].Replication!.Status.Records("", 10).Items;
         Assert.Contains("Site3", records.Single(record => record.Key.MetaId == "settings").LocalIds.Keys);

@@ -2,12 +2,13 @@ using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Api;
 using Cheops.Agent.Identity;
+using Cheops.Tests.Twins.Kubernetes;
 using Cheops.Tests.Unit.Collaboration;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Tests.Unit.Replication.Needs;
 
-/// <summary>Three sites with whole agents, whose clusters take objects of any kind.</summary>
+/// <summary>Three sites with whole agents, whose clusters offer dry runs of creates.</summary>
 [InSimulatedTime]
 public abstract class ThreeClusters : IAsyncLifetime
 {
@@ -17,20 +18,21 @@ public abstract class ThreeClusters : IAsyncLifetime
     private static readonly string[] Names = ["Site1", "Site2", "Site3"];
 
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("cheops-unit-");
+    private readonly Dictionary<string, FakeKubernetes> _clusters = [];
     private CredentialSeal _seal = null!;
 
     private protected SimulatedSites Sites { get; } = new(Names);
 
-    private protected KindsCluster One { get; } = new("Site1");
+    protected FakeKubernetes One => ClusterAt("Site1");
 
-    private protected KindsCluster Two { get; } = new("Site2");
+    protected FakeKubernetes Two => ClusterAt("Site2");
 
-    private protected KindsCluster Three { get; } = new("Site3");
+    protected FakeKubernetes Three => ClusterAt("Site3");
 
     public Task InitializeAsync()
     {
         _seal = CredentialSeal.Open(Path.Combine(_directory.FullName, "key"));
-        foreach (var (name, cluster) in Names.Zip([One, Two, Three])) Sites[name].Services["kube"] = cluster.AnswerAsync;
+        foreach (var name in Names) (_clusters[name] = Sites.StartKubernetes(name)).DryRunMethods = ["POST"];
         return Sites.ReplicateAsync(1, _seal);
     }
 
@@ -41,6 +43,12 @@ public abstract class ThreeClusters : IAsyncLifetime
         _seal.Dispose();
         _directory.Delete(recursive: true);
     }
+
+    protected FakeKubernetes ClusterAt(string site) => _clusters[site];
+
+    /// <summary>What was created in a cluster since its start, in that order.</summary>
+    protected static string ObjectsOf(FakeKubernetes cluster) =>
+        string.Join(' ', cluster.Objects.Where(name => name != "namespaces/default"));
 
     protected static string Named(string name, string members = "") =>
         $$"""{"metadata":{"name":"{{name}}"}{{(members.Length > 0 ? "," : "")}}{{members}}}""";

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 using Cheops.Proto;
-using Cheops.Tests.Unit.Collaboration;
+using Cheops.Tests.Twins.Kubernetes;
 
 namespace Cheops.Tests.Unit.Replication.Needs;
 
@@ -19,11 +19,11 @@ public sealed class UnresponsiveNeedsTests : ThreeClusters
     [InlineData("Site2")]
     public async Task A_slow_service_is_waited_for_when_the_need_is_required(string site)
     {
-        One.HasDryRuns = Two.HasDryRuns = false;
-        One.Add($"{Core}/serviceaccounts", Named("web"));
+        One.DryRunMethods = Two.DryRunMethods = [];
+        One.Create($"{Core}/serviceaccounts", Named("web"));
         Delay(site, "/serviceaccounts/web");
         Says("serviceaccounts/web, which Site2 lacks", await SendAsync(422, Both, "POST", $"{Core}/pods", Pod));
-        Assert.Equal(("serviceaccounts/web", ""), (One.Names, Two.Names));
+        Assert.Equal(("serviceaccounts/web", ""), (ObjectsOf(One), ObjectsOf(Two)));
     }
 
     [Theory]
@@ -31,7 +31,7 @@ public sealed class UnresponsiveNeedsTests : ThreeClusters
     [InlineData("Site2")]
     public async Task A_slow_service_is_not_waited_for_when_only_a_warning_depends_on_it(string site)
     {
-        One.Add($"{Core}/configmaps", Named("settings"));
+        One.Create($"{Core}/configmaps", Named("settings"));
         Delay(site, "/configmaps/settings");
         var begun = Sites.Time.GetTimestamp();
         await CreateAsync(Both, Deployments, Deployment(Settings));
@@ -41,8 +41,8 @@ public sealed class UnresponsiveNeedsTests : ThreeClusters
     [Fact]
     public async Task A_service_that_its_site_reports_as_failing_is_not_waited_for()
     {
-        One.HasDryRuns = Two.HasDryRuns = false;
-        foreach (var cluster in (KindsCluster[])[One, Two]) cluster.Add($"{Core}/serviceaccounts", Named("web"));
+        One.DryRunMethods = Two.DryRunMethods = [];
+        foreach (var cluster in (FakeKubernetes[])[One, Two]) cluster.Create($"{Core}/serviceaccounts", Named("web"));
         Delay("Site2", "/serviceaccounts/web");
         Sites["Site2"].Troubles = Sites["Site2"].Troubles.Add("kube", "it does not respond");
         Assert.InRange(await TimeOfCreateAsync("one"), 0, 2 * Bounds.ProbeTimeMaxMs);
@@ -53,14 +53,14 @@ public sealed class UnresponsiveNeedsTests : ThreeClusters
     [InlineData(false)]
     public async Task A_service_that_hangs_is_waited_for_once_and_again_after_a_response_or_a_pause(bool responds)
     {
-        One.HasDryRuns = Two.HasDryRuns = false;
-        foreach (var cluster in (KindsCluster[])[One, Two]) cluster.Add($"{Core}/serviceaccounts", Named("web"));
+        One.DryRunMethods = Two.DryRunMethods = [];
+        foreach (var cluster in (FakeKubernetes[])[One, Two]) cluster.Create($"{Core}/serviceaccounts", Named("web"));
         Delay("Site2", "/serviceaccounts/web", times: 2, ms: 2 * Bounds.SlowProbeTimeMaxMs);
         Assert.InRange(await TimeOfCreateAsync("first"), Bounds.SlowProbeTimeMaxMs, Bounds.SlowProbeTimeMaxMs + Bounds.ProbeTimeMaxMs);
         Assert.InRange(await TimeOfCreateAsync("second"), 0, 2 * Bounds.ProbeTimeMaxMs);
         await (responds ? TimeOfCreateAsync("third") : Sites.PassAsync(Bounds.LookupPatiencePauseMs));
 
-        One.Add($"{Core}/serviceaccounts", Named("other"));
+        One.Create($"{Core}/serviceaccounts", Named("other"));
         Delay("Site2", "/serviceaccounts/other");
         await SendAsync(422, Both, "POST", $"{Core}/pods", Pod.Replace("web", "other", StringComparison.Ordinal));
     }
@@ -68,17 +68,17 @@ public sealed class UnresponsiveNeedsTests : ThreeClusters
     [Fact]
     public async Task Deep_brings_what_a_slow_service_has()
     {
-        One.Add($"{Core}/configmaps", Named("settings"));
+        One.Create($"{Core}/configmaps", Named("settings"));
         Delay("Site1", "/configmaps/settings", times: 1);
         Says("configmaps/settings to Site2", await CreateAsync(Deep, Deployments, Deployment(Settings)));
-        Assert.Equal("configmaps/settings deployments/web", Two.Names);
+        Assert.Equal("configmaps/settings deployments/web", ObjectsOf(Two));
     }
 
     [Fact]
     public async Task Deep_leaves_what_a_slow_site_has_for_itself()
     {
-        One.Add($"{Core}/configmaps", Named("settings", """ "data":{"of":"one"} """));
-        Two.Add($"{Core}/configmaps", Named("settings", """ "data":{"of":"two"} """));
+        One.Create($"{Core}/configmaps", Named("settings", """ "data":{"of":"one"} """));
+        Two.Create($"{Core}/configmaps", Named("settings", """ "data":{"of":"two"} """));
         Delay("Site2", "/configmaps/settings", times: 1);
         Says("is not brought to Site2, where there is one already", await CreateAsync(Deep, Deployments, Deployment(Settings)));
     }
@@ -89,20 +89,20 @@ public sealed class UnresponsiveNeedsTests : ThreeClusters
     [InlineData(0, "no response within 20 s")]
     public async Task Deep_is_refused_when_a_need_cannot_be_read_and_succeeds_when_repeated(int status, string reason)
     {
-        One.Add($"{Core}/configmaps", Named("settings"));
+        One.Create($"{Core}/configmaps", Named("settings"));
         if (status > 0) Fail("Site1", "/configmaps/settings", status);
         else Delay("Site1", "/configmaps/settings", times: 1, ms: 2 * Bounds.SlowProbeTimeMaxMs);
         Says($"configmaps/settings could not be read ({reason})", await SendAsync(503, Deep, "POST", Deployments, Deployment(Settings)));
-        Assert.Equal(("configmaps/settings", ""), (One.Names, Two.Names));
+        Assert.Equal(("configmaps/settings", ""), (ObjectsOf(One), ObjectsOf(Two)));
 
         await CreateAsync(Deep, Deployments, Deployment(Settings));
-        Assert.Equal("configmaps/settings deployments/web", Two.Names);
+        Assert.Equal("configmaps/settings deployments/web", ObjectsOf(Two));
     }
 
     [Fact]
     public async Task A_deep_change_is_refused_when_its_resource_cannot_be_read()
     {
-        One.Add($"{Core}/configmaps", Named("settings"));
+        One.Create($"{Core}/configmaps", Named("settings"));
         await CreateAsync(Both, Deployments, Deployment(Settings));
         Fail("Site1", "/deployments/web", 500);
         Says("deployments/web could not be read", await SendAsync(503, Deep, "PATCH", $"{Deployments}/web", """{"status":{}}"""));
@@ -115,32 +115,17 @@ public sealed class UnresponsiveNeedsTests : ThreeClusters
     [InlineData(0, 500, 503)]
     public async Task Deep_does_not_go_on_without_the_dry_run_that_shows_the_needs_of_a_json_patch(int delayMs, int failure, int status)
     {
-        const string OpenApi = """
-            {"paths":{"/apis/{group}/{version}/namespaces/{namespace}/{kind}/{name}":{"parameters":[{"name":"dryRun"}],"patch":{}}}}
-            """;
         var dryRuns = 0;
-        foreach (var (site, cluster) in ((string, KindsCluster)[])[("Site1", One), ("Site2", Two)])
-            Sites[site].Services["kube"] = asked => PatchAsync(cluster, asked);
-        One.Add($"{Core}/configmaps", Named("settings"));
+        One.DryRunMethods = Two.DryRunMethods = ["PATCH"];
+        One.BeforeRequest = request =>
+            request.IsDryRun && ++dryRuns == 1 ? Task.Delay(TimeSpan.FromMilliseconds(delayMs), Sites.Time) : Task.CompletedTask;
+        if (failure > 0) One.Fault = new(failure, request => request.IsDryRun && dryRuns == 1);
+        One.Create($"{Core}/configmaps", Named("settings"));
         await CreateAsync(Both, Deployments, Deployment(""));
 
         var patch = $$"""[{"op":"add","path":"/spec","value":{{JsonNode.Parse(Deployment(Settings))!["spec"]!.ToJsonString()}}}]""";
         await SendAsync(status, Deep, "PATCH", $"{Deployments}/web", patch, "application/json-patch+json");
-        Assert.Equal(status == 200 ? "deployments/web configmaps/settings" : "deployments/web", Two.Names);
-
-        async Task<string?> PatchAsync(KindsCluster cluster, Asked asked)
-        {
-            if (IsReadOf(asked, "/openapi/v2")) return SimulatedSites.Answer(200, OpenApi, "Content-Type: application/json\r\n");
-            if (!asked.Content.StartsWith('[')) return await cluster.AnswerAsync(asked);
-            if (asked.FirstLine.Contains("dryRun", StringComparison.Ordinal) && Interlocked.Increment(ref dryRuns) == 1)
-            {
-                await Task.Delay(TimeSpan.FromMilliseconds(delayMs), Sites.Time);
-                if (failure > 0) return SimulatedSites.Answer(failure, "{}");
-            }
-
-            var added = JsonNode.Parse(asked.Content)!.AsArray().Single(step => (string?)step!["path"] == "/spec")!["value"];
-            return await cluster.AnswerAsync(new(asked.FirstLine, $$"""{"spec":{{added}}}"""));
-        }
+        Assert.Equal(status == 200 ? "deployments/web configmaps/settings" : "deployments/web", ObjectsOf(Two));
     }
 
     [Theory]
@@ -159,21 +144,21 @@ public sealed class UnresponsiveNeedsTests : ThreeClusters
     [InlineData("/deployments/web")]
     public async Task A_site_is_not_added_deeply_without_what_could_not_be_read(string failing)
     {
-        One.Add($"{Core}/configmaps", Named("settings"));
+        One.Create($"{Core}/configmaps", Named("settings"));
         await CreateAsync(Both, Deployments, Deployment(Settings));
         Fail("Site1", failing, 500);
         var failed = await TryAddSiteDeeplyAsync($"{Deployments}/web", "Site3");
-        Assert.Equal((503, ""), (failed.Status, Three.Names));
+        Assert.Equal((503, ""), (failed.Status, ObjectsOf(Three)));
         Says($"{failing} could not be read", JsonNode.Parse(failed.Body.Span)!["detail"]!.ToString());
 
         await AddSiteDeeplyAsync($"{Deployments}/web", "Site3");
-        Assert.Equal("configmaps/settings deployments/web", Three.Names);
+        Assert.Equal("configmaps/settings deployments/web", ObjectsOf(Three));
     }
 
     [Fact]
     public async Task A_failed_create_still_waits_for_its_need_after_the_service_has_failed()
     {
-        foreach (var cluster in (KindsCluster[])[One, Two]) cluster.Add($"{Core}/serviceaccounts", Named("web"));
+        foreach (var cluster in (FakeKubernetes[])[One, Two]) cluster.Create($"{Core}/serviceaccounts", Named("web"));
         await CreateAsync($"{Both} & Site3", $"{Core}/secrets", Named("first"));
         Sites.Down.Add("Site3");
         await CreateAsync($"{Both} & Site3", $"{Core}/pods", Pod);
@@ -181,15 +166,15 @@ public sealed class UnresponsiveNeedsTests : ThreeClusters
         await Sites.PassAsync(60_000);
         Fail("Site3", "/serviceaccounts/web", 503);
         await Sites.PassAsync(120_000);
-        Assert.Equal("secrets/first", Three.Names);
+        Assert.Equal("secrets/first", ObjectsOf(Three));
 
-        Three.Add($"{Core}/serviceaccounts", Named("web"));
+        Three.Create($"{Core}/serviceaccounts", Named("web"));
         await Sites.PassAsync(2 * Bounds.NeedPauseMaxMs);
-        Assert.Equal("secrets/first serviceaccounts/web pods/one", Three.Names);
+        Assert.Equal("secrets/first serviceaccounts/web pods/one", ObjectsOf(Three));
     }
 
-    private static bool IsReadOf(Asked asked, string path) =>
-        asked.FirstLine.StartsWith("GET", StringComparison.Ordinal) && asked.FirstLine.Contains(path, StringComparison.Ordinal);
+    private static bool IsReadOf(KubeRequest request, string path) =>
+        request.IsRead && request.Path.Contains(path, StringComparison.Ordinal);
 
     // In simulated milliseconds.
     private async Task<double> TimeOfCreateAsync(string pod)
@@ -199,22 +184,13 @@ public sealed class UnresponsiveNeedsTests : ThreeClusters
         return Sites.Time.GetElapsedTime(begun).TotalMilliseconds;
     }
 
-    private void Delay(string site, string path, int times = int.MaxValue, int ms = SlowMs)
-    {
-        var service = Sites[site].Services["kube"];
-        Sites[site].Services["kube"] = async asked =>
-        {
-            if (IsReadOf(asked, path) && Interlocked.Decrement(ref times) >= 0) await Task.Delay(TimeSpan.FromMilliseconds(ms), Sites.Time);
-            return await service(asked);
-        };
-    }
+    private void Delay(string site, string path, int times = int.MaxValue, int ms = SlowMs) => ClusterAt(site).BeforeRequest = request =>
+        IsReadOf(request, path) && times-- > 0 ? Task.Delay(TimeSpan.FromMilliseconds(ms), Sites.Time) : Task.CompletedTask;
 
     // Only the next read fails.
     private void Fail(string site, string path, int status)
     {
-        var (service, reads) = (Sites[site].Services["kube"], 0);
-        Sites[site].Services["kube"] = asked => IsReadOf(asked, path) && Interlocked.Increment(ref reads) == 1
-            ? Task.FromResult<string?>(SimulatedSites.Answer(status, "{}"))
-            : service(asked);
+        var reads = 0;
+        ClusterAt(site).Fault = new(status, request => IsReadOf(request, path) && ++reads == 1);
     }
 }

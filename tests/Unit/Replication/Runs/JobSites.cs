@@ -1,31 +1,35 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Api;
+using Cheops.Tests.Twins.Kubernetes;
 using Cheops.Tests.Unit.Collaboration;
 using Cheops.Tests.Unit.Replication.Copies;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Tests.Unit.Replication.Runs;
 
-/// <summary>Three sites with a <see cref="JobCluster"/> each. Replicants are at the first two.</summary>
+/// <summary>Three sites with a cluster each, which has the namespace <c>b</c>. Replicants are at the first two.</summary>
 public abstract class JobSites : CommandedSites
 {
     protected const string Namespaces = "/api/v1/namespaces";
     protected const string Maps = $"{Namespaces}/a/configmaps";
     protected const string Web = $"{Maps}/web";
 
-    private readonly Dictionary<string, JobCluster> _clusters = [];
+    private readonly Dictionary<string, FakeKubernetes> _clusters = [];
 
     private protected JobSites() : base(new SimulatedSites(Names))
     {
-        foreach (var name in Names) Sites[name].Services["kube"] = (_clusters[name] = new JobCluster(name, Sites.Time)).AnswerAsync;
+        foreach (var name in Names) _clusters[name] = Sites.StartKubernetes(name, "b");
     }
 
-    private protected JobCluster First => _clusters["Site1"];
+    protected FakeKubernetes First => _clusters["Site1"];
 
-    private protected JobCluster Second => _clusters["Site2"];
+    protected FakeKubernetes Second => _clusters["Site2"];
 
     protected string Scope { get; set; } = "Site1 & Site2";
+
+    /// <summary>The writes that Site2 has executed since the last call.</summary>
+    protected string TakeWritesOfSecond() => string.Join(", ", Second.TakeWrites());
 
     /// <summary>Each of these returns the head of the response, which must be a success.</summary>
     protected Task<string> CreateAsync(string collection, string name, string more = "", string metadata = "") =>

@@ -12,15 +12,10 @@ public sealed class OwnContainerTests : JobSites
     private async Task<string> AdoptAsync(string how, string symbol = "&")
     {
         Scope = $"Site1 {symbol} Site2";
-        Second.Add(Namespaces, "a");
-        Second.Add(Maps, "theirs");
+        Second.Add(Shop);
+        Second.Add(Theirs);
         await Sites.PassAsync(1500);
-        if (how is "change" or "add-site")
-        {
-            First.Add(Namespaces, "a");
-            First[Shop]!["spec"] = Parse("{'tier':'gold'}");
-        }
-
+        if (how is "change" or "add-site") First.Create(Namespaces, """{"metadata":{"name":"a"},"spec":{"tier":"gold"}}""");
         if (how == "move")
         {
             Scope = "Site1 & Site3";
@@ -63,15 +58,15 @@ public sealed class OwnContainerTests : JobSites
     {
         var told = await AdoptAsync(how, symbol);
         if (how != "create while away" && (how, symbol) != ("create", "&~")) Assert.Contains(Told, told, StringComparison.Ordinal);
-        Second.TakeChanges();
+        TakeWritesOfSecond();
         Assert.Contains(Told, await CreateAsync(Maps, "web"), StringComparison.Ordinal);
         await SetAsync(Shop, "2");
         await SettleAsync();
-        Assert.Equal("POST configmaps/web", Second.TakeChanges());
+        Assert.Equal("POST configmaps/web", TakeWritesOfSecond());
 
         Assert.Contains(Told, await DeleteAsync(Shop), StringComparison.Ordinal);
         await SettleAsync();
-        Assert.Equal("DELETE configmaps/web", Second.TakeChanges());
+        Assert.Equal("DELETE configmaps/web", TakeWritesOfSecond());
         Assert.Null(First[Shop]);
         await SettleAsync();
         Assert.Equal((0, 0), (await ReplicantsAtAsync("Site1"), await ReplicantsAtAsync("Site2")));
@@ -145,6 +140,6 @@ public sealed class OwnContainerTests : JobSites
         Assert.DoesNotContain("Warning", await CreateAsync(Namespaces, "a"), StringComparison.Ordinal);
         await DeleteAsync(Shop);
         await SettleAsync();
-        Assert.Equal("POST namespaces/a, DELETE namespaces/a", Second.TakeChanges());
+        Assert.Equal("POST namespaces/a, DELETE namespaces/a", TakeWritesOfSecond());
     }
 }

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Cheops.Tests.Twins.Kubernetes;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Tests.Unit.Replication.Runs;
@@ -13,12 +14,20 @@ public sealed class RunWaitTests : JobSites
     private const string OfShop = ",'labels':{'app.kubernetes.io/instance':'shop'}";
     private const string Hook = ",'annotations':{'helm.sh/hook':'pre-upgrade'}";
 
+    public RunWaitTests()
+    {
+        foreach (var cluster in (FakeKubernetes[])[First, Second]) cluster.Add($"{Namespaces}/a");
+    }
+
+    private static void EndJob(FakeKubernetes cluster, string condition = "Complete") =>
+        cluster.Patch($"{Migrate}/status", $$$"""{"status":{"conditions":[{"type":"{{{condition}}}","status":"True"}]}}""");
+
     private async Task InstallAsync(string symbol = "&")
     {
         Scope = $"Site1 {symbol} Site2";
         await CreateAsync(Maps, "web");
         await SettleAsync();
-        Assert.Equal("POST configmaps/web", Second.TakeChanges());
+        Assert.Equal("POST configmaps/web", TakeWritesOfSecond());
     }
 
     // As Helm runs a hook with the policy hook-succeeded.
@@ -26,7 +35,7 @@ public sealed class RunWaitTests : JobSites
     {
         await CreateAsync(Accounts, "hook");
         await CreateAsync(Jobs, "migrate");
-        First.End(Migrate);
+        EndJob(First);
         await DeleteAsync(Migrate);
         await DeleteAsync($"{Accounts}/hook");
         await SetAsync(Web, version);
@@ -35,7 +44,7 @@ public sealed class RunWaitTests : JobSites
     private async Task<string> ChangesAsync()
     {
         await SettleAsync();
-        return string.Join(", ", Second.TakeChanges().Split(", ").Order(StringComparer.Ordinal));
+        return string.Join(", ", TakeWritesOfSecond().Split(", ").Order(StringComparer.Ordinal));
     }
 
     private async Task<JsonNode> WaitingAsync(string site = "Site2") =>
@@ -62,7 +71,7 @@ public sealed class RunWaitTests : JobSites
 
         Assert.Contains("jobs/migrate, which had finished at Site1", (await WaitingAsync()).ToJsonString(), StringComparison.Ordinal);
         Assert.Contains("not before jobs/migrate", (await WaitingAsync("Site1")).ToJsonString(), StringComparison.Ordinal);
-        Second.End(Migrate);
+        EndJob(Second);
         Assert.Equal("DELETE jobs/migrate, DELETE serviceaccounts/hook, PATCH configmaps/web", await ChangesAsync());
         await QuietAsync();
     }
@@ -83,12 +92,12 @@ public sealed class RunWaitTests : JobSites
         await ChangesAsync();
         CutSecond(true);
         await CreateAsync(Jobs, "migrate", metadata: OfShop);
-        First.End(Migrate);
+        EndJob(First);
         await DeleteAsync($"{collection}/shop");
         CutSecond(false);
         var deletion = $"DELETE {collection.Split('/')[^1]}/shop";
         Assert.Equal(waits ? "POST jobs/migrate" : $"{deletion}, POST jobs/migrate", await ChangesAsync());
-        Second.End(Migrate);
+        EndJob(Second);
         Assert.Equal(waits ? deletion : "", await ChangesAsync());
     }
 
@@ -101,15 +110,15 @@ public sealed class RunWaitTests : JobSites
         await UpgradeAsync("3");
         CutSecond(false);
         await ChangesAsync();
-        Second.IsBusy = path => path == Web;
-        Second.End(Migrate);
+        Second.Fault = new(503, request => request is { IsRead: false, Path: Web });
+        EndJob(Second);
         Assert.Equal("DELETE jobs/migrate, DELETE serviceaccounts/hook, POST serviceaccounts/hook", await ChangesAsync());
 
-        Second.IsBusy = _ => false;
+        Second.Fault = null;
         await Sites.UntilAsync("the second job starts", () => Second[Migrate] is not null);
         await SettleAsync();
-        Assert.Equal("PATCH configmaps/web, POST jobs/migrate", Second.TakeChanges());
-        Second.End(Migrate);
+        Assert.Equal("PATCH configmaps/web, POST jobs/migrate", TakeWritesOfSecond());
+        EndJob(Second);
         await QuietAsync();
         Assert.Equal("3", Second[Web]!["data"]!["of"]!.ToString());
     }
@@ -123,8 +132,8 @@ public sealed class RunWaitTests : JobSites
         await InstallAsync(symbol);
         await CreateAsync(Jobs, "migrate");
         await ChangesAsync();
-        First.End(Migrate);
-        Second.End(Migrate, "Failed");
+        EndJob(First);
+        EndJob(Second, "Failed");
         Assert.Contains("at Site2: waits there until jobs/migrate has finished", await SetAsync(Web, "2"), StringComparison.Ordinal);
         await CreateAsync($"{Namespaces}/b/configmaps", "elsewhere");
         Assert.Equal("POST configmaps/elsewhere", await ChangesAsync());
@@ -144,13 +153,13 @@ public sealed class RunWaitTests : JobSites
     {
         await InstallAsync(symbol);
         CutSecond(down == "link");
-        Second.IsBusy = _ => down != "link";
+        if (down != "link") Second.Fault = Fault.OnWrites(503);
         await CreateAsync(Jobs, "migrate");
         await DeleteAsync(Migrate);
         await SetAsync(Web, "2");
         if (down == "agent") await CrashAsync("Site2");
         CutSecond(false);
-        Second.IsBusy = _ => false;
+        Second.Fault = null;
         if (down == "agent") await StartAsync("Site2");
         await SettleAsync();
         Assert.Equal("PATCH configmaps/web", await ChangesAsync());
@@ -160,17 +169,18 @@ public sealed class RunWaitTests : JobSites
     [Fact]
     public async Task A_namespace_is_deleted_after_the_earlier_creates_in_it_though_it_was_made_anew_since()
     {
+        foreach (var cluster in (FakeKubernetes[])[First, Second]) cluster.Remove($"{Namespaces}/a");
         await CreateAsync(Namespaces, "a");
         await ChangesAsync();
-        Second.IsBusy = path => path == Maps;
+        Second.Fault = new(503, request => request is { IsRead: false, Path: Maps });
         await CreateAsync(Maps, "web");
         await DeleteAsync($"{Namespaces}/a");
         await SettleAsync();
         await CreateAsync(Namespaces, "a");
         Assert.Equal("", await ChangesAsync());
-        Second.IsBusy = _ => false;
+        Second.Fault = null;
         await QuietAsync();
-        Assert.Equal("POST configmaps/web, DELETE namespaces/a, POST namespaces/a", Second.TakeChanges());
+        Assert.Equal("POST configmaps/web, DELETE namespaces/a, POST namespaces/a", TakeWritesOfSecond());
     }
 
     [Fact]
@@ -187,10 +197,10 @@ public sealed class RunWaitTests : JobSites
     {
         await InstallAsync();
         await CreateAsync(Jobs, "migrate");
-        First.End(Migrate, "Failed");
+        EndJob(First, "Failed");
         await SetAsync(Web, "2");
         Assert.Equal("POST jobs/migrate", await ChangesAsync());
-        Second.End(Migrate, "Failed");
+        EndJob(Second, "Failed");
         Assert.Equal("PATCH configmaps/web", await ChangesAsync());
     }
 
@@ -218,13 +228,13 @@ public sealed class RunWaitTests : JobSites
         Scope = "Site2 % Site1";
         await CreateAsync(Jobs, "migrate", ",'spec':{'completions':1,'parallelism':1}");
         Assert.Equal("0", First[Migrate]!["spec"]!["completions"]!.ToString());
-        First.End(Migrate);
+        EndJob(First);
         CutSecond(isAway);
         Scope = "";
         await SetAsync(Web, "2");
         CutSecond(false);
         Assert.Equal(changes, await ChangesAsync());
-        Second.End(Migrate);
+        EndJob(Second);
         await QuietAsync();
     }
 
@@ -245,8 +255,8 @@ public sealed class RunWaitTests : JobSites
     {
         await InstallAsync();
         await CreateAsync(Jobs, "migrate");
-        First.End(Migrate);
-        Second.End(Migrate);
+        EndJob(First);
+        EndJob(Second);
         await SetAsync(Web, "2");
         await SettleAsync();
         Assert.All(Names, site => Assert.False(Sites[site].Replication!.Index.Store.Runs.HasUnsettled));
@@ -258,7 +268,7 @@ public sealed class RunWaitTests : JobSites
         Sites.EntryVersion = 7;
         await InstallAsync();
         await CreateAsync(Jobs, "migrate");
-        First.End(Migrate);
+        EndJob(First);
         Assert.Contains("Site2 runs an earlier release, and does not wait", await SetAsync(Web, "2"), StringComparison.Ordinal);
     }
 }

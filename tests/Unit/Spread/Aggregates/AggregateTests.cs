@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Cheops.Agent.Identity;
+using Cheops.Tests.Twins.Kubernetes;
 using Cheops.Tests.Unit.Collaboration;
 
 namespace Cheops.Tests.Unit.Spread.Aggregates;
@@ -17,17 +18,17 @@ public sealed class AggregateTests : IAsyncLifetime
 
     private readonly SimulatedSites _sites = new(Names);
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("cheops-unit-");
-    private readonly Dictionary<string, Cluster> _clusters = Names.ToDictionary(name => name, name => new Cluster(name));
+    private readonly Dictionary<string, FakeKubernetes> _clusters = [];
     private CredentialSeal _seal = null!;
 
     public async Task InitializeAsync()
     {
         _seal = CredentialSeal.Open(Path.Combine(_directory.FullName, "key"));
-        foreach (var name in Names) _sites[name].Services["kube"] = asked => Task.FromResult<string?>(_clusters[name].Answer(asked));
+        foreach (var name in Names) _clusters[name] = _sites.StartKubernetes(name, "a");
         await _sites.ReplicateAsync(1, _seal);
         await AskAsync("Site1", "POST", Deployments, Both + Json, """{"metadata":{"name":"web"},"spec":{"replicas":2}}""");
         await SettleAsync();
-        foreach (var name in Names[..2]) _clusters[name].Run(2);
+        foreach (var name in Names[..2]) MakeReady(name, 2);
     }
 
     public async Task DisposeAsync()
@@ -46,13 +47,13 @@ public sealed class AggregateTests : IAsyncLifetime
     [InlineData("Site3", "Scope: everywhere\r\n", "Site1")]
     public async Task List_read_and_watch_show_one_replica_that_is_finished_when_each_site_is(string at, string scope, string shown)
     {
-        var other = _clusters[shown == "Site1" ? "Site2" : "Site1"];
+        var other = shown == "Site1" ? "Site2" : "Site1";
         foreach (var ready in (int[])[1, 2])
         {
-            other.Run(ready);
+            MakeReady(other, ready);
             var events = await WatchAsync(at, scope, "");
             foreach (var one in (JsonNode[])[await ReadAsync(at, scope), await ListedAsync(at, scope), .. events.Select(ObjectOf)])
-                Assert.Equal(($"uid-{shown}", ready == 2), ((string?)one["metadata"]!["uid"], IsFinished(one)));
+                Assert.Equal((UidAt(shown), ready == 2), ((string?)one["metadata"]!["uid"], IsFinished(one)));
             Assert.NotEmpty(events);
         }
     }
@@ -60,7 +61,7 @@ public sealed class AggregateTests : IAsyncLifetime
     [Fact]
     public async Task Without_a_scope_a_read_is_the_replica_and_asks_nobody()
     {
-        _clusters["Site2"].Run(0);
+        MakeReady("Site2", 0);
         var asked = _sites["Site2"].Log.Count;
         Assert.True(IsFinished(await ReadAsync("Site1", "")) && IsFinished(await ListedAsync("Site1", "")));
         Assert.Equal(asked, _sites["Site2"].Log.Count);
@@ -69,16 +70,16 @@ public sealed class AggregateTests : IAsyncLifetime
     [Fact]
     public async Task A_list_asks_for_no_single_element_while_no_change_is_under_way()
     {
-        _clusters["Site1"].Run(0);
-        var asked = _clusters.Values.Sum(cluster => cluster.Reads);
+        MakeReady("Site1", 0);
+        var asked = ReadsOfWeb();
         Assert.False(IsFinished(await ListedAsync("Site2", Both)));
-        Assert.Equal(asked, _clusters.Values.Sum(cluster => cluster.Reads));
+        Assert.Equal(asked, ReadsOfWeb());
     }
 
     [Fact]
     public async Task Pages_have_the_own_replica_once()
     {
-        _clusters["Site1"].Own = "zebra";
+        var own = _clusters["Site1"].Add($"{Deployments}/zebra").Meta("uid");
         var (seen, next) = (new List<string>(), "");
         do
         {
@@ -87,18 +88,18 @@ public sealed class AggregateTests : IAsyncLifetime
             next = (string?)page["metadata"]!["continue"];
         }
         while (next is not null);
-        Assert.Equal(["zebra own", "web uid-Site2"], seen);
+        Assert.Equal([$"zebra {own}", $"web {UidAt("Site2")}"], seen);
     }
 
     [Fact]
     public async Task A_change_that_waits_is_held_and_a_watch_tells_its_end_though_no_site_has_an_event()
     {
-        _clusters["Site2"].ChangeStatus = 503;
+        _clusters["Site2"].Fault = OnChanges(503);
         await ChangeAsync();
         var list = JsonNode.Parse((await AskAsync("Site1", "GET", Deployments, Both)).Content)!;
         Assert.False(IsFinished(list["items"]![0]!) || IsFinished(await ReadAsync("Site1", Both)));
 
-        _clusters["Site2"].ChangeStatus = 200;
+        _clusters["Site2"].Fault = null;
         var events = await WatchAsync("Site1", Both, (string)list["metadata"]!["resourceVersion"]!, seconds: 60);
         Assert.True(IsFinished(ObjectOf(events[^1])));
     }
@@ -108,16 +109,16 @@ public sealed class AggregateTests : IAsyncLifetime
     {
         await AskAsync("Site1", "DELETE", Web, Both);
         await SettleAsync();
-        _clusters["Site2"].ChangeStatus = 503;
+        _clusters["Site2"].Fault = OnChanges(503);
         await AskAsync("Site1", "POST", Deployments, Both + Json, """{"metadata":{"name":"web"},"spec":{"replicas":2}}""");
-        _clusters["Site1"].Run(2);
+        MakeReady("Site1", 2);
         foreach (var at in Names) Assert.False(IsFinished(await ListedAsync(at, Both)) || IsFinished(await ReadAsync(at, Both)), at);
     }
 
     [Fact]
     public async Task A_change_that_a_site_has_refused_is_a_failure()
     {
-        _clusters["Site2"].ChangeStatus = 422;
+        _clusters["Site2"].Fault = OnChanges(422);
         await ChangeAsync();
         var list = await AskAsync("Site1", "GET", Deployments, Both);
         Assert.Contains("has failed at Site2", list.Field("Warning"), StringComparison.Ordinal);
@@ -127,18 +128,18 @@ public sealed class AggregateTests : IAsyncLifetime
     [Fact]
     public async Task Another_sites_progress_is_an_event_of_the_own_object()
     {
-        _clusters["Site2"].Run(0);
+        MakeReady("Site2", 0);
         var version = await VersionAsync();
-        _clusters["Site2"].Run(2);
+        MakeReady("Site2", 2);
         var last = ObjectOf((await WatchAsync("Site1", Both, version))[^1]);
-        Assert.Equal(("uid-Site1", true), ((string?)last["metadata"]!["uid"], IsFinished(last)));
+        Assert.Equal((UidAt("Site1"), true), ((string?)last["metadata"]!["uid"], IsFinished(last)));
     }
 
     [Fact]
     public async Task A_site_that_refuses_the_user_is_warned_of_and_holds_nothing()
     {
-        _clusters["Site2"].Run(0);
-        _clusters["Site2"].Refuses = true;
+        MakeReady("Site2", 0);
+        _clusters["Site2"].Fault = Fault.OnAll(403);
         var read = await AskAsync("Site1", "GET", Web, Both);
         Assert.True(IsFinished(JsonNode.Parse(read.Content)!));
         Assert.Contains("Site2 is missing", read.Field("Warning"), StringComparison.Ordinal);
@@ -150,18 +151,18 @@ public sealed class AggregateTests : IAsyncLifetime
     public async Task It_is_gone_when_it_is_gone_at_each_site_and_keeps_its_uid_until_then(string scope)
     {
         var version = await VersionAsync();
-        _clusters["Site2"].HasFinalizer = true;
+        AddFinalizer("Site2");
         await AskAsync("Site1", "DELETE", Web, Both);
         await SettleAsync();
-        Assert.Equal("uid-Site1", (string?)(await ReadAsync("Site1", scope))["metadata"]!["uid"]);
-        Assert.Equal("uid-Site1", (string?)(await ListedAsync("Site1", scope))["metadata"]!["uid"]);
+        Assert.Equal(UidAt("Site1"), (string?)(await ReadAsync("Site1", scope))["metadata"]!["uid"]);
+        Assert.Equal(UidAt("Site1"), (string?)(await ListedAsync("Site1", scope))["metadata"]!["uid"]);
         Assert.DoesNotContain("DELETED", (await WatchAsync("Site1", scope, version)).Select(one => (string?)one["type"]));
 
         version = await VersionAsync();
-        _clusters["Site2"].Remove();
+        _clusters["Site2"].Remove(Web);
         Assert.Contains(" 404 ", (await AskAsync("Site1", "GET", Web, scope)).FirstLine, StringComparison.Ordinal);
         var last = (await WatchAsync("Site1", scope, version))[^1];
-        Assert.Equal(("DELETED", "uid-Site1"), ((string?)last["type"], (string?)ObjectOf(last)["metadata"]!["uid"]));
+        Assert.Equal(("DELETED", UidAt("Site1")), ((string?)last["type"], (string?)ObjectOf(last)["metadata"]!["uid"]));
     }
 
     [Theory]
@@ -176,19 +177,19 @@ public sealed class AggregateTests : IAsyncLifetime
         await DeleteBesideNamesakeAsync();
         var list = await AskAsync("Site1", "GET", Deployments + query, Both + fields);
         var watch = await AskAsync("Site1", "GET", $"{Deployments}{query}&watch=true&timeoutSeconds=2", Both + fields);
-        Assert.Equal(isShown, list.Content.Contains("uid-Site2", StringComparison.Ordinal));
-        Assert.Equal(isShown, watch.Content.Contains("uid-Site2", StringComparison.Ordinal));
+        Assert.Equal(isShown, list.Content.Contains(UidAt("Site2"), StringComparison.Ordinal));
+        Assert.Equal(isShown, watch.Content.Contains(UidAt("Site2"), StringComparison.Ordinal));
         Assert.Equal(!isShown, list.Head.Contains("Site2 has a web of its own", StringComparison.Ordinal));
     }
 
     [Fact]
     public async Task A_client_that_follows_a_deleted_name_is_held_by_a_replica_that_is_still_there()
     {
-        _clusters["Site2"].HasFinalizer = true;
+        AddFinalizer("Site2");
         await AskAsync("Site1", "DELETE", Web, Both);
         await SettleAsync();
         var list = await AskAsync("Site1", "GET", $"{Deployments}?fieldSelector=metadata.name%3Dweb", Both);
-        Assert.Equal("uid-Site1", (string?)Assert.Single(JsonNode.Parse(list.Content)!["items"]!.AsArray())!["metadata"]!["uid"]);
+        Assert.Equal(UidAt("Site1"), (string?)Assert.Single(JsonNode.Parse(list.Content)!["items"]!.AsArray())!["metadata"]!["uid"]);
     }
 
     [Theory]
@@ -235,7 +236,7 @@ public sealed class AggregateTests : IAsyncLifetime
     {
         const string Owned = """{"metadata":{"ownerReferences":[{"controller":true}]}}""";
         _sites["Site1"].Services["kube"] = _ => Task.FromResult<string?>(SimulatedSites.Answer(200, Owned, Json));
-        _sites["Site2"].Services["kube"] = _ => Task.FromResult<string?>(SimulatedSites.Answer(503, "{}", Json));
+        _clusters["Site2"].Fault = Fault.OnAll(503);
         var deleted = await AskAsync("Site1", "DELETE", "/api/v1/namespaces/a/pods/db-0", Both);
         Assert.Contains(" 200 ", deleted.FirstLine, StringComparison.Ordinal);
         Assert.Contains("Site2 is missing from this deletion", deleted.Field("Warning"), StringComparison.Ordinal);
@@ -244,14 +245,14 @@ public sealed class AggregateTests : IAsyncLifetime
     [Fact]
     public async Task It_is_not_gone_while_a_site_that_is_up_has_yet_to_delete_it_and_says_nothing()
     {
-        _sites["Site2"].Services["kube"] = _ => Task.FromResult<string?>(SimulatedSites.Answer(503, "{}", Json));
+        _clusters["Site2"].Fault = Fault.OnAll(503);
         await AskAsync("Site1", "DELETE", Web, Both);
         var read = await AskAsync("Site1", "GET", Web, Both);
         Assert.Contains(" 503 ", read.FirstLine, StringComparison.Ordinal);
         Assert.Contains("Site2 has yet to delete it", read.Content, StringComparison.Ordinal);
         Assert.Contains(" 404 ", (await AskAsync("Site1", "GET", Web, "")).FirstLine, StringComparison.Ordinal);
 
-        _sites["Site2"].Services["kube"] = asked => Task.FromResult<string?>(_clusters["Site2"].Answer(asked));
+        _clusters["Site2"].Fault = null;
         await SettleAsync();
         Assert.Contains(" 404 ", (await AskAsync("Site1", "GET", Web, Both)).FirstLine, StringComparison.Ordinal);
     }
@@ -300,9 +301,9 @@ public sealed class AggregateTests : IAsyncLifetime
     {
         await AskAsync("Site1", "DELETE", Web, Both);
         await SettleAsync();
-        _clusters["Site2"].ChangeStatus = 422;
+        _clusters["Site2"].Fault = OnChanges(422);
         await AskAsync("Site1", "POST", Deployments, Both + Json, """{"metadata":{"name":"web"},"spec":{"replicas":2}}""");
-        _clusters["Site2"].Run(2);
+        _clusters["Site2"].Add(Web);
         Assert.Contains(" 200 ", (await AskAsync("Site1", "DELETE", Web, Both)).FirstLine, StringComparison.Ordinal);
     }
 
@@ -323,85 +324,18 @@ public sealed class AggregateTests : IAsyncLifetime
         return [.. watch.Content.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonNode.Parse(line)!)];
     }
 
-    // An API server with at most the one Deployment, and one of its own. Its watches end when they have told what there is.
-    private sealed class Cluster(string site)
-    {
-        private readonly List<string> _events = [];
-        private int? _ready;
+    // As the site's controller reports it.
+    private void MakeReady(string site, int replicas) =>
+        _clusters[site].Patch($"{Web}/status", $$$"""{"status":{"observedGeneration":1,"readyReplicas":{{{replicas}}}}}""");
 
-        public int ChangeStatus { get; set; } = 200;
+    private void AddFinalizer(string site) => _clusters[site].Patch(Web, """{"metadata":{"finalizers":["shop.example/hold"]}}""");
 
-        public bool Refuses { get; set; }
+    // That of the site's last Deployment of the name, which may be gone.
+    private string UidAt(string site) => _clusters[site].HistoryOf(Web)[^1].Meta("uid");
 
-        public bool HasFinalizer { get; set; }
+    private int ReadsOfWeb() =>
+        Names.Sum(site => _sites[site].Log.Count(one => one.Asked.FirstLine.StartsWith($"GET {Web}", StringComparison.Ordinal)));
 
-        public string? Own { get; set; }
-
-        public int Reads { get; private set; }
-
-        private string Object => new JsonObject
-        {
-            ["metadata"] = new JsonObject
-            {
-                ["name"] = "web",
-                ["namespace"] = "a",
-                ["uid"] = $"uid-{site}",
-                ["generation"] = 1,
-                ["resourceVersion"] = $"{_events.Count}",
-            },
-            ["spec"] = new JsonObject { ["replicas"] = 2 },
-            ["status"] = new JsonObject { ["observedGeneration"] = 1, ["readyReplicas"] = _ready },
-        }.ToJsonString();
-
-        public void Run(int ready)
-        {
-            _ready = ready;
-            Tell("MODIFIED");
-        }
-
-        public void Remove()
-        {
-            Tell("DELETED");
-            _ready = null;
-        }
-
-        public string Answer(Asked asked)
-        {
-            var (method, target) = (asked.FirstLine.Split(' ')[0], asked.FirstLine.Split(' ')[1]);
-            var path = target.Split('?')[0];
-            if (Refuses) return SimulatedSites.Answer(403, "{}", Json);
-            if (method == "POST" && path == Deployments)
-            {
-                var isTrial = target.Contains("dryRun", StringComparison.Ordinal);
-                if (!isTrial && ChangeStatus != 200) return SimulatedSites.Answer(ChangeStatus, "{}", Json);
-                if (!isTrial) Run(0);
-                return SimulatedSites.Answer(201, Object, Json);
-            }
-
-            if (path == Deployments) return SimulatedSites.Answer(200, List(target), Json);
-            if (path != Web || _ready is null) return SimulatedSites.Answer(404, "{}", Json);
-            if (method == "GET") Reads++;
-            if (method == "PATCH") return SimulatedSites.Answer(ChangeStatus, ChangeStatus == 200 ? Object : "{}", Json);
-            if (method != "DELETE") return SimulatedSites.Answer(200, Object, Json);
-            if (HasFinalizer) return SimulatedSites.Answer(202, Object, Json);
-            Remove();
-            return SimulatedSites.Answer(200, """{"kind":"Status","status":"Success"}""", Json);
-        }
-
-        private string List(string target)
-        {
-            if (target.Contains("watch=true", StringComparison.Ordinal))
-                return string.Concat(_events.Skip(int.Parse(target[(target.LastIndexOf('=') + 1)..], provider: null)));
-            var own = $$$"""{"metadata":{"name":"{{{Own}}}","namespace":"a","uid":"own"}}""";
-            string?[] items = [_ready is null ? null : Object, Own is null ? null : own];
-            return $$"""{"kind":"DeploymentList","metadata":{"resourceVersion":"{{_events.Count}}"},"""
-                + $"\"items\":[{string.Join(',', items.OfType<string>())}]}}";
-        }
-
-        private void Tell(string type)
-        {
-            _events.Add("");
-            _events[^1] = $$"""{"type":"{{type}}","object":{{Object}}}""" + "\n";
-        }
-    }
+    // It passes dry runs, so the refusal comes when the other site has accepted the change.
+    private static Fault OnChanges(int status) => new(status, request => request is { Method: "POST" or "PATCH", IsDryRun: false });
 }

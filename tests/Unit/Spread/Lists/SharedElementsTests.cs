@@ -1,6 +1,6 @@
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Identity;
+using Cheops.Tests.Twins.Kubernetes;
 using Cheops.Tests.Unit.Collaboration;
 
 namespace Cheops.Tests.Unit.Spread.Lists;
@@ -16,25 +16,22 @@ public sealed class SharedElementsTests : IAsyncLifetime
 
     private readonly SimulatedSites _sites = new(Names);
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("cheops-unit-");
-    private readonly Dictionary<string, SortedSet<string>> _pods = [];
+    private readonly Dictionary<string, FakeKubernetes> _clusters = [];
     private CredentialSeal _seal = null!;
-    private string _busy = "";
 
     public async Task InitializeAsync()
     {
         _seal = CredentialSeal.Open(Path.Combine(_directory.FullName, "key"));
         foreach (var name in Names)
         {
-            var pods = _pods[name] = new SortedSet<string>(StringComparer.Ordinal) { "own" };
-            _sites[name].Services["kube"] = asked =>
-            {
-                lock (pods) return Task.FromResult<string?>(_busy == name && asked.FirstLine.StartsWith("POST", StringComparison.Ordinal) ? SimulatedSites.Answer(503, "{}", Json) : Answer(pods, asked));
-            };
+            var cluster = _clusters[name] = _sites.StartKubernetes(name, "a");
+            cluster.DryRunMethods = [];
+            cluster.Create(Pods, Pod("own"));
         }
 
         await _sites.ReplicateAsync(1, _seal);
-        Assert.Equal(201, Status(await AskAsync("Site1", "POST", Pods, "Scope: Site1 & Site2\r\n" + Json, """{"metadata":{"name":"kept"}}""")));
-        await _sites.UntilAsync("both have it", () => _pods["Site2"].Contains("kept") && _sites["Site1"].Replication!.Groups.All(runner => runner.Read(state => state.OpenCount == 0)));
+        Assert.Equal(201, Status(await AskAsync("Site1", "POST", Pods, "Scope: Site1 & Site2\r\n" + Json, Pod("kept"))));
+        await _sites.UntilAsync("both have it", () => Has("Site2", "kept") && _sites["Site1"].Replication!.Groups.All(runner => runner.Read(state => state.OpenCount == 0)));
     }
 
     public async Task DisposeAsync()
@@ -45,24 +42,11 @@ public sealed class SharedElementsTests : IAsyncLifetime
         _directory.Delete(recursive: true);
     }
 
-    private static string Answer(SortedSet<string> pods, Asked asked)
-    {
-        var (method, target) = (asked.FirstLine.Split(' ')[0], asked.FirstLine.Split(' ')[1].Split('?')[0]);
-        var name = target[(target.LastIndexOf('/') + 1)..];
-        if (name == "pods")
-        {
-            if (asked.FirstLine.Contains("watch=true", StringComparison.Ordinal)) return SimulatedSites.Answer(200, asked.FirstLine.Contains("resourceVersion=5", StringComparison.Ordinal) ? string.Concat(pods.Select(EventOf)) : "", Json);
-            if (method == "POST") pods.Add(name = JsonDocument.Parse(asked.Content).RootElement.GetProperty("metadata").GetProperty("name").GetString()!);
-            var items = string.Join(',', pods.Select(pod => $$$$"""{"metadata":{"name":"{{{{pod}}}}","namespace":"a","annotations":{"cheops.io/site":"Site7,Site8"}}}"""));
-            return method == "POST" ? SimulatedSites.Answer(201, $$$"""{"metadata":{"name":"{{{name}}}"}}""", Json) : SimulatedSites.Answer(200, $$$"""{"kind":"PodList","metadata":{"resourceVersion":"5"},"items":[{{{items}}}]}""", Json);
-        }
+    // Its annotation names sites that are none: what a client has written there is never shown.
+    private static string Pod(string name) =>
+        $$$"""{"metadata":{"name":"{{{name}}}","annotations":{"cheops.io/site":"Site7,Site8"} }}""";
 
-        if (!pods.Contains(name)) return SimulatedSites.Answer(404, "{}", Json);
-        if (method == "DELETE") pods.Remove(name);
-        return SimulatedSites.Answer(200, $$$"""{"metadata":{"name":"{{{name}}}"}}""", Json);
-    }
-
-    private static string EventOf(string pod) => $$$$"""{"type":"MODIFIED","object":{"metadata":{"name":"{{{{pod}}}}","namespace":"a","resourceVersion":"6"}}}""";
+    private bool Has(string site, string name) => _clusters[site][$"{Pods}/{name}"] is not null;
 
     private Task<Asked> AskAsync(string site, string method, string target, string fields = "", string body = "") =>
         _sites.WithTimeAsync(_sites[site].AskAsync("kube", method, target, fields, body));
@@ -83,8 +67,8 @@ public sealed class SharedElementsTests : IAsyncLifetime
     [Fact]
     public async Task A_list_has_a_replicant_that_one_of_its_sites_has_still_to_make()
     {
-        _busy = "Site1";
-        Assert.Equal(201, Status(await AskAsync("Site2", "POST", Pods, "Scope: Site1 & Site2\r\n" + Json, """{"metadata":{"name":"late"}}""")));
+        _clusters["Site1"].Fault = Fault.OnCreates(503);
+        Assert.Equal(201, Status(await AskAsync("Site2", "POST", Pods, "Scope: Site1 & Site2\r\n" + Json, Pod("late"))));
         foreach (var at in Names)
         {
             var answer = await AskAsync(at, "GET", Pods, "Scope: everywhere\r\n");
@@ -97,6 +81,11 @@ public sealed class SharedElementsTests : IAsyncLifetime
     public async Task A_watch_tells_what_changes_of_a_replicant_once()
     {
         var version = (string?)JsonNode.Parse((await AskAsync("Site2", "GET", Pods, "Scope: everywhere\r\n")).Content)!["metadata"]!["resourceVersion"];
+        foreach (var cluster in _clusters.Values)
+        {
+            foreach (var name in cluster.NamesIn(Pods)) cluster.Patch($"{Pods}/{name}", """{"metadata":{"labels":{"a":"b"}}}""");
+        }
+
         var answer = await AskAsync("Site2", "GET", $"{Pods}?watch=true&resourceVersion={version}&timeoutSeconds=2", "Scope: everywhere\r\n");
         var told = answer.Content.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonNode.Parse(line)!["object"]!["metadata"]!).Select(pod => $"{pod["name"]}@{pod["annotations"]!["cheops.io/site"]}");
         Assert.Equal("kept@Site1,Site2 own@Site1 own@Site2 own@Site3", string.Join(' ', told.Order(StringComparer.Ordinal)));
@@ -113,6 +102,6 @@ public sealed class SharedElementsTests : IAsyncLifetime
 
         Assert.Equal(409, Status(await AskAsync("Site1", "DELETE", $"{Pods}/kept", "Scope: Site1 % Site3\r\n")));
         Assert.Equal(200, Status(await AskAsync("Site1", "DELETE", $"{Pods}/kept", "Scope: everywhere\r\n")));
-        await _sites.UntilAsync("it is gone", () => Names.All(name => !_pods[name].Contains("kept")));
+        await _sites.UntilAsync("it is gone", () => Names.All(name => !Has(name, "kept")));
     }
 }

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Text;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Hosting;
@@ -6,8 +5,9 @@ using Cheops.Agent.Identity;
 using Cheops.Agent.Spread.Mirrors;
 using Cheops.Store;
 using Cheops.Tests.Twins;
+using Cheops.Tests.Twins.Kubernetes;
 using Cheops.Tests.Unit.Collaboration;
-using static Cheops.Tests.Unit.Collaboration.SimulatedSites;
+using Cheops.Tests.Unit.Formats;
 
 namespace Cheops.Tests.Unit.Spread.Mirrors;
 
@@ -20,13 +20,13 @@ public sealed class MirrorTests : IAsyncLifetime
     private static readonly string[] Names = ["Site1", "Site2", "Site3"];
 
     private readonly SimulatedSites _sites = new(BuiltInProfiles.Find("rest")!, new MemoryBodyStore(), Names);
-    private readonly Dictionary<string, ConcurrentDictionary<string, string>> _clusters = Names.ToDictionary(static name => name, static _ => new ConcurrentDictionary<string, string>());
+    private readonly Dictionary<string, FakeKubernetes> _clusters = [];
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("cheops-known");
     private CredentialSeal _seal = null!;
 
     public async Task InitializeAsync()
     {
-        foreach (var (name, things) in _clusters) _sites[name].Services["kube"] = asked => Task.FromResult<string?>(Serve(things, asked));
+        foreach (var name in Names) _clusters[name] = _sites.StartKubernetes(name, "n");
         _seal = CredentialSeal.Open(Path.Combine(_directory.FullName, "key"));
         await _sites.ReplicateAsync(7, _seal);
     }
@@ -37,35 +37,6 @@ public sealed class MirrorTests : IAsyncLifetime
         await _sites.DisposeAsync();
         _seal.Dispose();
         _directory.Delete(recursive: true);
-    }
-
-    // As much of an API server as is needed: objects by path.
-    private static string Serve(ConcurrentDictionary<string, string> things, Asked asked)
-    {
-        var words = asked.FirstLine.Split(' ');
-        var path = words[1].Split('?')[0];
-        const string json = "Content-Type: application/json\r\n";
-        if (words[0] == "POST")
-        {
-            var made = JsonNode.Parse(asked.Content)!;
-            path += $"/{made["metadata"]!["name"]}";
-            made["metadata"]!["uid"] = path;
-            return things.TryAdd(path, made.ToJsonString()) ? Answer(201, made.ToJsonString(), json) : Answer(409, "{}", json);
-        }
-
-        if (path.EndsWith('s'))
-        {
-            var found = things.Where(thing => thing.Key.StartsWith(path + "/", StringComparison.Ordinal) || (!path.Contains("/namespaces/", StringComparison.Ordinal) && thing.Key.Contains($"/{path.Split('/')[^1]}/", StringComparison.Ordinal))).OrderBy(static thing => thing.Key).ToArray();
-            var rows = found.Select(static one => $$"""{"cells":["{{one.Key.Split('/')[^1]}}",1],"object":{{one.Value}} }""");
-            return asked.Field("Accept")?.Contains("Table", StringComparison.Ordinal) == true
-                ? Answer(200, $$"""{"kind":"Table","metadata":{"resourceVersion":"5"},"columnDefinitions":[{"name":"Name","format":"name"},{"name":"Data","format":""}],"rows":[{{string.Join(',', rows)}}]}""", json)
-                : Answer(200, $$"""{"kind":"List","metadata":{"resourceVersion":"5"},"items":[{{string.Join(',', found.Select(static one => one.Value))}}]}""", json);
-        }
-
-        if (!things.TryGetValue(path, out var thing)) return Answer(404, """{"kind":"Status"}""", json);
-        if (words[0] == "DELETE") things.TryRemove(path, out _);
-        else if (words[0] == "PUT") thing = things[path] = asked.Content;
-        return Answer(200, thing, json);
     }
 
     private Task<Asked> AskAsync(string at, string method, string target, string body = "", string fields = "") =>
@@ -89,10 +60,10 @@ public sealed class MirrorTests : IAsyncLifetime
     [InlineData("Site3")]
     public async Task It_lives_at_the_first_site_and_is_read_changed_and_deleted_at_the_others(string by)
     {
-        _clusters["Site1"][$"{Maps}/own"] = """{"metadata":{"name":"own","namespace":"n"}}""";
+        _clusters["Site1"].Add($"{Maps}/own");
         var made = await MakeAsync(by, "Site1 + Site2", "a");
         Assert.Equal(("Site1", true), (made.Field("Cheops-Plan"), made.WarnsOfOneSiteOnly));
-        Assert.Equal([2, 0, 0], Names.Select(name => _clusters[name].Count));
+        Assert.Equal([2, 0, 0], Names.Select(name => _clusters[name].NamesIn(Maps).Length));
 
         Assert.Contains("\"a\":\"1\"", (await AskAsync("Site2", "GET", $"{Maps}/a")).Content, StringComparison.Ordinal);
         Assert.Equal(404, Status(await AskAsync("Site2", "GET", $"{Maps}/own")));
@@ -103,9 +74,9 @@ public sealed class MirrorTests : IAsyncLifetime
         Assert.Equal("", await ListAsync("Site2", "/api/v1/namespaces/other/configmaps"));
 
         Assert.Equal(200, Status(await AskAsync("Site2", "PUT", $"{Maps}/a", """{"metadata":{"name":"a","namespace":"n"},"data":{"a":"2"}}""")));
-        Assert.Contains("\"a\":\"2\"", _clusters["Site1"][$"{Maps}/a"], StringComparison.Ordinal);
+        Assert.Contains("\"a\":\"2\"", _clusters["Site1"][$"{Maps}/a"]!.ToJsonString(), StringComparison.Ordinal);
         Assert.Equal(200, Status(await AskAsync("Site2", "DELETE", $"{Maps}/a")));
-        Assert.Equal([1, 0, 0], Names.Select(name => _clusters[name].Count));
+        Assert.Equal([1, 0, 0], Names.Select(name => _clusters[name].NamesIn(Maps).Length));
         Assert.Equal(404, Status(await AskAsync("Site2", "GET", $"{Maps}/a")));
         await _sites.UntilAsync("all forget it", () => Names.All(name => !_sites[name].KnownFiles.Names.Any()));
     }
@@ -115,18 +86,19 @@ public sealed class MirrorTests : IAsyncLifetime
     {
         await MakeAsync("Site1", "everywhere", "a");
         await MakeAsync("Site1", "everywhere", "token", "/api/v1/namespaces/n/secrets");
-        await AskAsync("Site1", "PUT", $"{Maps}/a", """{"metadata":{"name":"a","namespace":"n"},"data":{"a":"2"}}""");
+        var changed = await AskAsync(
+            "Site1", "PUT", $"{Maps}/a", """{"metadata":{"name":"a","namespace":"n"},"data":{"a":"2"}}""");
         await _sites.UntilAsync("Site2 is told", () => _sites["Site2"].KnownFiles.Names.Any(name => Encoding.UTF8.GetString(_sites["Site2"].KnownFiles.Read(name)).Contains("\"a\":\"2\"", StringComparison.Ordinal)));
         _sites.Down.Add("Site1");
 
         var read = await AskAsync("Site2", "GET", $"{Maps}/a");
-        Assert.Equal((200, """{"metadata":{"name":"a","namespace":"n"},"data":{"a":"2"}}"""), (Status(read), read.Content));
+        Assert.Equal((200, changed.Content), (Status(read), read.Content));
         Assert.Contains("this is Site1's, as it was heard at 2000-01-01", read.Field("Warning"), StringComparison.Ordinal);
         Assert.Equal("a@Site1", await ListAsync("Site2", $"{Maps}?limit=500"));
         Assert.Equal("", await ListAsync("Site2", $"{Maps}?labelSelector=b"));
-        _clusters["Site2"][$"{Maps}/b"] = """{"metadata":{"name":"b","namespace":"n"}}""";
+        var created = _clusters["Site2"].Add($"{Maps}/b").Meta("creationTimestamp");
         var table = JsonNode.Parse((await AskAsync("Site2", "GET", Maps, fields: "Accept: application/json;as=Table\r\n")).Content)!;
-        Assert.Equal("""[["b",1,"Site2"],["a","\u003Cunknown\u003E","Site1"]]""", new JsonArray([.. table["rows"]!.AsArray().Select(static row => row!["cells"]!.DeepClone())]).ToJsonString());
+        Assert.Equal($"""[["b","{created}","Site2"],["a","\u003Cunknown\u003E","Site1"]]""", new JsonArray([.. table["rows"]!.AsArray().Select(static row => row!["cells"]!.DeepClone())]).ToJsonString());
 
         Assert.Equal(503, Status(await AskAsync("Site2", "PUT", $"{Maps}/a", "{}")));
         Assert.Equal(503, Status(await AskAsync("Site2", "GET", "/api/v1/namespaces/n/secrets/token")));
@@ -167,11 +139,7 @@ public sealed class MirrorTests : IAsyncLifetime
     public async Task While_its_sites_service_hangs_it_is_read_so_after_seconds()
     {
         await MakeAsync("Site1", "Site1 + Site2", "a");
-        _sites["Site1"].Services["kube"] = async _ =>
-        {
-            await Task.Delay(Timeout.Infinite);
-            return null;
-        };
+        _clusters["Site1"].Hang(_ => true);
         var begun = _sites.Time.GetUtcNow();
         var read = await AskAsync("Site2", "GET", $"{Maps}/a");
         Assert.InRange(_sites.Time.GetUtcNow() - begun, TimeSpan.Zero, TimeSpan.FromSeconds(8));
@@ -182,7 +150,7 @@ public sealed class MirrorTests : IAsyncLifetime
     [Fact]
     public async Task Of_a_service_without_a_profile_it_is_found_too()
     {
-        foreach (var (name, things) in _clusters) _sites[name].Services["items"] = asked => Task.FromResult<string?>(Serve(things, asked));
+        foreach (var name in Names) _sites[name].Services["items"] = new PlainService(name, firstId: 1).RespondAsync;
         Assert.Equal(201, Status(await _sites.WithTimeAsync(_sites["Site1"].AskAsync("items", "POST", "/v1/items", "Scope: Site1 + Site2\r\n", """{"id":"7","metadata":{"name":"7"}}"""))));
         Assert.Contains("\"id\":\"7\"", (await _sites.WithTimeAsync(_sites["Site2"].AskAsync("items", "GET", "/v1/items/7"))).Content, StringComparison.Ordinal);
         Assert.Contains("\"id\":\"7\"", (await _sites.WithTimeAsync(_sites["Site2"].AskAsync("items", "GET", "/v1/items"))).Content, StringComparison.Ordinal);
@@ -203,11 +171,9 @@ public sealed class MirrorTests : IAsyncLifetime
     public async Task What_this_site_has_of_that_name_comes_first_and_what_went_with_its_namespace_is_forgotten()
     {
         await MakeAsync("Site1", "Site1 + Site2", "a");
-        _clusters["Site2"][$"{Maps}/a"] = "\"own\"";
-        Assert.Equal("\"own\"", (await AskAsync("Site2", "GET", $"{Maps}/a")).Content);
-        _clusters["Site2"].Clear();
-        _clusters["Site1"].Clear();
-        _clusters["Site1"]["/api/v1/namespaces/n"] = "{}";
+        var own = _clusters["Site2"].Add($"{Maps}/a");
+        Assert.Equal(own.Meta("uid"), JsonNode.Parse((await AskAsync("Site2", "GET", $"{Maps}/a")).Content)!.Meta("uid"));
+
         Assert.Equal(200, Status(await AskAsync("Site1", "DELETE", "/api/v1/namespaces/n")));
         await _sites.UntilAsync("all forget it", () => Names.All(name => !_sites[name].KnownFiles.Names.Any()));
     }

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Identity;
+using Cheops.Tests.Twins.Kubernetes;
 using Cheops.Tests.Unit.Collaboration;
 
 namespace Cheops.Tests.Unit.Spread.Unscoped;
@@ -9,7 +10,8 @@ namespace Cheops.Tests.Unit.Spread.Unscoped;
 [InSimulatedTime]
 public sealed class PlacesShownTests : IAsyncLifetime
 {
-    private const string Maps = "/api/v1/namespaces/shop/configmaps";
+    private const string Shop = "/api/v1/namespaces/shop";
+    private const string Maps = $"{Shop}/configmaps";
     private const string Json = "Content-Type: application/json\r\nAccept: application/json\r\n";
     private const string Merge = "Content-Type: application/merge-patch+json\r\n";
 
@@ -17,20 +19,21 @@ public sealed class PlacesShownTests : IAsyncLifetime
 
     private readonly SimulatedSites _sites = new(Names);
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("cheops-unit-");
-    private readonly Dictionary<string, Cluster> _clusters = [];
+    private readonly Dictionary<string, FakeKubernetes> _clusters = [];
     private CredentialSeal _seal = null!;
 
     public async Task InitializeAsync()
     {
         _seal = CredentialSeal.Open(Path.Combine(_directory.FullName, "key"));
-        foreach (var name in Names) _sites[name].Services["kube"] = (_clusters[name] = new Cluster()).AnswerAsync;
+        foreach (var name in Names) _clusters[name] = _sites.StartKubernetes(name);
+        _clusters["Site3"].Add(Shop);
         await _sites.ReplicateAsync(1, _seal);
         Assert.Equal(201, await DoAsync("Site1", "POST", "/api/v1/namespaces", Named("shop"), "Scope: Site1 % Site2\r\n"));
-        await _sites.UntilAsync("both have it", () => _clusters["Site2"].Has("/api/v1/namespaces/shop") && QuietAt("Site1") && QuietAt("Site2"));
+        await _sites.UntilAsync("both have it", () => Has("Site2", Shop) && QuietAt("Site1") && QuietAt("Site2"));
         foreach (var name in Names)
         {
-            _clusters[name].Put($"{Maps}/{name.ToLowerInvariant()}");
-            _clusters[name].Put($"/api/v1/namespaces/default/configmaps/own-{name.ToLowerInvariant()}");
+            _clusters[name].Add($"{Maps}/{name.ToLowerInvariant()}");
+            _clusters[name].Add($"/api/v1/namespaces/default/configmaps/own-{name.ToLowerInvariant()}");
         }
     }
 
@@ -41,6 +44,12 @@ public sealed class PlacesShownTests : IAsyncLifetime
         _seal.Dispose();
         _directory.Delete(recursive: true);
     }
+
+    private bool Has(string site, string path) => _clusters[site][path] is not null;
+
+    private int CountIn(string site, string collection) => _clusters[site].NamesIn(collection).Length;
+
+    private string? ValueAt(string site, string path) => (string?)_clusters[site][path]!["data"]?["of"];
 
     private bool QuietAt(string site) => _sites[site].Replication!.Groups.All(runner => runner.Read(state => state.OpenCount == 0));
 
@@ -60,7 +69,7 @@ public sealed class PlacesShownTests : IAsyncLifetime
     public async Task One_that_any_client_applies_is_made_at_all_sites()
     {
         Assert.Equal(201, await DoAsync("Site1", "PATCH", "/api/v1/namespaces/chart?fieldManager=helm", Named("chart"), "Content-Type: application/apply-patch+yaml\r\nScope: Site1 % Site2\r\n"));
-        await _sites.UntilAsync("both have it", () => _clusters["Site1"].Has("/api/v1/namespaces/chart") && _clusters["Site2"].Has("/api/v1/namespaces/chart"));
+        await _sites.UntilAsync("both have it", () => Has("Site1", "/api/v1/namespaces/chart") && Has("Site2", "/api/v1/namespaces/chart"));
     }
 
     [Fact]
@@ -71,11 +80,11 @@ public sealed class PlacesShownTests : IAsyncLifetime
         Assert.Equal("site3@", await ListAsync("Site3", Maps));
         Assert.Equal("own-site1@", await ListAsync("Site1", "/api/v1/namespaces/default/configmaps"));
         Assert.Equal("own-site2@Site2 site1@Site1 site2@Site2", await ListAsync("Site2", "/api/v1/configmaps"));
-        Assert.Equal("shop@", await ListAsync("Site2", "/api/v1/namespaces"));
+        Assert.Equal("default@ shop@", await ListAsync("Site2", "/api/v1/namespaces"));
 
         // Of what is in no namespace there is nothing to join.
-        foreach (var name in Names) _clusters[name].Put($"/api/v1/things/{name}");
-        Assert.Equal("Site2@", await ListAsync("Site2", "/api/v1/things"));
+        foreach (var name in Names) _clusters[name].Add($"/api/v1/nodes/{name}");
+        Assert.Equal("Site2@", await ListAsync("Site2", "/api/v1/nodes"));
         Assert.Equal("site1@Site1", await ListAsync("Site1", $"{Maps}?limit=1"));
 
         // What is replicated is one element, here as elsewhere.
@@ -89,9 +98,9 @@ public sealed class PlacesShownTests : IAsyncLifetime
     {
         Assert.Equal((200, "Site2"), ((await AskAsync("Site1", "GET", $"{Maps}/site2")) is var read ? StatusOf(read) : 0, read.Field("Cheops-Site")));
         Assert.Equal(200, await DoAsync("Site1", "PATCH", $"{Maps}/site2", """{"data":{"of":"1"}}""", Merge));
-        Assert.Equal("1", _clusters["Site2"].Of($"{Maps}/site2"));
+        Assert.Equal("1", ValueAt("Site2", $"{Maps}/site2"));
         Assert.Equal(200, await DoAsync("Site1", "DELETE", $"{Maps}/site2"));
-        Assert.False(_clusters["Site2"].Has($"{Maps}/site2"));
+        Assert.False(Has("Site2", $"{Maps}/site2"));
         Assert.Equal(404, await DoAsync("Site1", "GET", $"{Maps}/site2"));
         Assert.Equal(404, await DoAsync("Site1", "GET", "/api/v1/namespaces/default/configmaps/own-site2"));
         Assert.Equal(404, await DoAsync("Site1", "GET", $"{Maps}/site3"));
@@ -105,7 +114,7 @@ public sealed class PlacesShownTests : IAsyncLifetime
         Assert.Contains("site2 already exists at Site2", refused.Content, StringComparison.Ordinal);
         Assert.Equal(201, await DoAsync("Site1", "POST", Maps, Named("new")));
         Assert.Equal(201, await DoAsync("Site1", "POST", Maps, Named("site3")));
-        Assert.True(_clusters["Site1"].Has($"{Maps}/new") && !_clusters["Site2"].Has($"{Maps}/new"));
+        Assert.True(Has("Site1", $"{Maps}/new") && !Has("Site2", $"{Maps}/new"));
 
         // A clash that a cut has made possible is shown, and each site changes its own.
         _sites.Down.Add("Site2");
@@ -115,17 +124,13 @@ public sealed class PlacesShownTests : IAsyncLifetime
         _sites.Down.Clear();
         Assert.Equal("new@Site1 site1@Site1 site2@Site1 site2@Site2 site3@Site1", await ListAsync("Site2", Maps));
         Assert.Equal(200, await DoAsync("Site2", "PATCH", $"{Maps}/site2", """{"data":{"of":"2"}}""", Merge));
-        Assert.Equal(("2", null), (_clusters["Site2"].Of($"{Maps}/site2"), _clusters["Site1"].Of($"{Maps}/site2")));
+        Assert.Equal(("2", null), (ValueAt("Site2", $"{Maps}/site2"), ValueAt("Site1", $"{Maps}/site2")));
     }
 
     [Fact]
     public async Task What_is_not_here_is_looked_for_at_a_site_that_hangs_for_seconds()
     {
-        _sites["Site2"].Services["kube"] = async _ =>
-        {
-            await Task.Delay(Timeout.Infinite);
-            return null;
-        };
+        _clusters["Site2"].Hang(_ => true);
         var begun = _sites.Time.GetUtcNow();
         var answer = await AskAsync("Site1", "GET", $"{Maps}/site2");
         Assert.InRange(_sites.Time.GetUtcNow() - begun, TimeSpan.Zero, TimeSpan.FromSeconds(8));
@@ -139,15 +144,14 @@ public sealed class PlacesShownTests : IAsyncLifetime
     [InlineData("Site1", "", Maps)]
     public async Task Replicants_of_a_collection_that_is_deleted_at_several_sites_go_everywhere(string by, string scope, string maps)
     {
-        _clusters["Site3"].Put("/api/v1/namespaces/shop");
         Assert.Equal(201, await DoAsync("Site2", "POST", maps, Named("kept"), "Scope: Site2 & Site3\r\n"));
         Assert.Equal(201, await DoAsync("Site2", "POST", maps, Named("both"), "Scope: Site1 & Site2\r\n"));
-        await _sites.UntilAsync("all have them", () => _clusters["Site3"].Has($"{maps}/kept") && _clusters["Site1"].Has($"{maps}/both") && Names.All(QuietAt));
+        await _sites.UntilAsync("all have them", () => Has("Site3", $"{maps}/kept") && Has("Site1", $"{maps}/both") && Names.All(QuietAt));
         Assert.Equal(200, await DoAsync(by, "DELETE", maps, fields: scope));
-        await _sites.UntilAsync("none is left", () => Names.All(name => !_clusters[name].Has($"{maps}/kept") && !_clusters[name].Has($"{maps}/both")));
+        await _sites.UntilAsync("none is left", () => Names.All(name => !Has(name, $"{maps}/kept") && !Has(name, $"{maps}/both")));
 
         // What only a site has that was not meant stays.
-        Assert.Equal((scope.Length == 0 ? 0 : 1, 0, scope.Length == 0 ? 1 : 0), (_clusters["Site1"].CountIn(maps), _clusters["Site2"].CountIn(maps), _clusters["Site3"].CountIn(maps)));
+        Assert.Equal((scope.Length == 0 ? 0 : 1, 0, scope.Length == 0 ? 1 : 0), (CountIn("Site1", maps), CountIn("Site2", maps), CountIn("Site3", maps)));
     }
 
     [Fact]
@@ -155,7 +159,7 @@ public sealed class PlacesShownTests : IAsyncLifetime
     {
         const string Others = "/api/v1/namespaces/default/configmaps";
         Assert.Equal(200, await DoAsync("Site1", "DELETE", Others, fields: "Scope: Site2 + Site3\r\n"));
-        Assert.Equal([1, 0, 0], Names.Select(name => _clusters[name].CountIn(Others)));
+        Assert.Equal([1, 0, 0], Names.Select(name => CountIn(name, Others)));
     }
 
     [Fact]
@@ -169,9 +173,10 @@ public sealed class PlacesShownTests : IAsyncLifetime
     [Fact]
     public async Task What_names_an_owner_is_made_where_that_is()
     {
-        var owned = $$""","ownerReferences":[{"apiVersion":"v1","kind":"ConfigMap","name":"site2","uid":"{{_clusters["Site2"].UidOf($"{Maps}/site2")}}"}]""";
+        var uid = _clusters["Site2"][$"{Maps}/site2"]!.Meta("uid");
+        var owned = $$""","ownerReferences":[{"apiVersion":"v1","kind":"ConfigMap","name":"site2","uid":"{{uid}}"}]""";
         Assert.Equal(201, await DoAsync("Site1", "POST", Maps, Named("part", owned)));
-        Assert.True(_clusters["Site2"].Has($"{Maps}/part") && !_clusters["Site1"].Has($"{Maps}/part"));
+        Assert.True(Has("Site2", $"{Maps}/part") && !Has("Site1", $"{Maps}/part"));
     }
 
     [Fact]
@@ -181,8 +186,8 @@ public sealed class PlacesShownTests : IAsyncLifetime
         var version = (string)list["metadata"]!["resourceVersion"]!;
         foreach (var name in Names)
         {
-            _clusters[name].Put($"{Maps}/late-{name.ToLowerInvariant()}");
-            _clusters[name].Put($"/api/v1/namespaces/default/configmaps/late-own-{name.ToLowerInvariant()}");
+            _clusters[name].Add($"{Maps}/late-{name.ToLowerInvariant()}");
+            _clusters[name].Add($"/api/v1/namespaces/default/configmaps/late-own-{name.ToLowerInvariant()}");
         }
 
         var told = (await AskAsync("Site1", "GET", $"/api/v1/configmaps?watch=true&resourceVersion={version}&timeoutSeconds=2")).Content;
@@ -202,14 +207,15 @@ public sealed class PlacesShownTests : IAsyncLifetime
     {
         Assert.Equal(201, await DoAsync("Site2", "POST", Maps, Named("both"), "Scope: Site1 & Site2\r\n"));
         Assert.Equal(200, await DoAsync("Site1", "DELETE", Maps));
-        await _sites.UntilAsync("they are empty", () => Names[..2].All(name => _clusters[name].CountIn(Maps) == 0));
-        Assert.Equal(1, _clusters["Site3"].CountIn(Maps));
-        Assert.Equal(200, await DoAsync("Site2", "DELETE", "/api/v1/namespaces/shop"));
-        await _sites.UntilAsync("it is gone", () => !Names.Any(name => _clusters[name].Has("/api/v1/namespaces/shop")));
+        await _sites.UntilAsync("they are empty", () => Names[..2].All(name => CountIn(name, Maps) == 0));
+        Assert.Equal(1, CountIn("Site3", Maps));
+        Assert.Equal(200, await DoAsync("Site2", "DELETE", Shop));
+        await _sites.UntilAsync("it is gone", () => !Names[..2].Any(name => Has(name, Shop)));
         await _sites.UntilAsync("the agents know it", () => Names.All(QuietAt));
 
         // From then on nobody else is asked.
-        foreach (var name in Names) _clusters[name].Put($"{Maps}/again");
+        foreach (var name in Names[..2]) _clusters[name].Add(Shop);
+        foreach (var name in Names) _clusters[name].Add($"{Maps}/again");
         Assert.Equal("again@", await ListAsync("Site1", Maps));
     }
 
@@ -225,16 +231,16 @@ public sealed class PlacesShownTests : IAsyncLifetime
     {
         const string Apply = "Kubectl-Command: kubectl apply\r\nScope: Site3 + Site1\r\n";
         const string Later = "/api/v1/namespaces/later";
-        _clusters["Site3"].Put(Later);
-        _clusters["Site3"].Put($"{Later}/configmaps/there");
+        _clusters["Site3"].Add(Later);
+        _clusters["Site3"].Add($"{Later}/configmaps/there");
         Assert.Equal(200, await DoAsync("Site3", "GET", Later, fields: Apply));
         Assert.Equal(200, await DoAsync("Site3", "PATCH", Later, Named("later"), Merge + Apply));
-        await _sites.UntilAsync("both have it", () => _clusters["Site1"].Has(Later) && QuietAt("Site1"));
+        await _sites.UntilAsync("both have it", () => Has("Site1", Later) && QuietAt("Site1"));
         Assert.Equal("there@Site3", await ListAsync("Site1", $"{Later}/configmaps"));
 
         // So does a create, where another site has it.
-        _clusters["Site2"].Put("/api/v1/namespaces/other");
-        _clusters["Site2"].Put("/api/v1/namespaces/other/configmaps/there");
+        _clusters["Site2"].Add("/api/v1/namespaces/other");
+        _clusters["Site2"].Add("/api/v1/namespaces/other/configmaps/there");
         Assert.Equal(201, await DoAsync("Site1", "POST", "/api/v1/namespaces", Named("other"), "Scope: Site1 % Site2\r\n"));
         await _sites.UntilAsync("both are done", () => QuietAt("Site1") && QuietAt("Site2"));
         Assert.Equal("there@Site2", await ListAsync("Site1", "/api/v1/namespaces/other/configmaps"));
@@ -249,107 +255,12 @@ public sealed class PlacesShownTests : IAsyncLifetime
             Assert.Equal(201, StatusOf(made));
         }
 
-        await _sites.UntilAsync("both have it", () => _clusters["Site2"].Has("/apis/apps/v1/namespaces/default/deployments/web") && QuietAt("Site1") && QuietAt("Site2"));
+        await _sites.UntilAsync("both have it", () => Has("Site2", "/apis/apps/v1/namespaces/default/deployments/web") && QuietAt("Site1") && QuietAt("Site2"));
         foreach (var target in (string[])["/apis/apps/v1/deployments", "/apis/apps/v1/namespaces/shop/deployments"])
         {
             var list = JsonNode.Parse((await AskAsync("Site1", "GET", target)).Content)!;
             Assert.All(list["items"]!.AsArray(), one => Assert.Equal(("web", 5), ((string)one!["metadata"]!["name"]!, (int)one["spec"]!["replicas"]!)));
             Assert.Equal(target.Contains("shop", StringComparison.Ordinal) ? 1 : 2, list["items"]!.AsArray().Count);
-        }
-    }
-
-    /// <summary>The least of an API server: objects by their paths, and what has changed.</summary>
-    private sealed class Cluster
-    {
-        private readonly SortedDictionary<string, JsonObject> _objects = new(StringComparer.Ordinal);
-        private readonly List<(string Path, string Event)> _changes = [];
-
-        public bool Has(string path)
-        {
-            lock (_objects) return _objects.ContainsKey(path);
-        }
-
-        public string? Of(string path)
-        {
-            lock (_objects) return (string?)_objects[path]["data"]?["of"];
-        }
-
-        public string UidOf(string path)
-        {
-            lock (_objects) return (string)_objects[path]["metadata"]!["uid"]!;
-        }
-
-        public int CountIn(string collection)
-        {
-            lock (_objects) return In(collection).Count();
-        }
-
-        public void Put(string path)
-        {
-            lock (_objects) Put(path, new JsonObject { ["metadata"] = new JsonObject() });
-        }
-
-        private JsonObject Put(string path, JsonObject one)
-        {
-            var (words, metadata) = (path.Split('/'), one["metadata"]!.AsObject());
-            metadata["name"] = words[^1];
-            if (words.Length > 5) metadata["namespace"] = words[^3];
-            metadata["uid"] ??= Guid.NewGuid().ToString();
-            metadata["resourceVersion"] = $"{_changes.Count + 1}";
-            _objects[path] = one;
-            _changes.Add((path, new JsonObject { ["type"] = "ADDED", ["object"] = one.DeepClone() }.ToJsonString()));
-            return one;
-        }
-
-        // A collection below a namespace, or of all of them.
-        private IEnumerable<string> In(string collection) => _objects.Keys.Where(path => IsIn(collection, path));
-
-        private static bool IsIn(string collection, string path)
-        {
-            var (words, of) = (path.Split('/'), collection.Split('/'));
-            return path[..path.LastIndexOf('/')] == collection || (!of.Contains("namespaces") && words.Length > 6 && words[^2] == of[^1]);
-        }
-
-        public Task<string?> AnswerAsync(Asked asked)
-        {
-            var words = asked.FirstLine.Split(' ');
-            var path = words[1].Split('?')[0];
-            lock (_objects)
-            {
-                if (words[1].Contains("watch=true", StringComparison.Ordinal))
-                {
-                    var after = int.Parse(words[1].Split("resourceVersion=")[1].Split('&')[0], CultureInfo.InvariantCulture);
-                    return Task.FromResult<string?>(SimulatedSites.Answer(200, string.Join('\n', _changes.Skip(after).Where(one => IsIn(path, one.Path)).Select(static one => one.Event)), Json));
-                }
-
-                var (status, answer) = Answer(words[0], path, words[1], asked.Content.Length > 0 ? JsonNode.Parse(asked.Content)!.AsObject() : []);
-                return Task.FromResult<string?>(SimulatedSites.Answer(status, answer.ToJsonString(), "Content-Type: application/json\r\n"));
-            }
-        }
-
-        private (int Status, JsonNode Body) Answer(string method, string path, string target, JsonObject said)
-        {
-            var isCollection = path.Split('/').Length is var words && (path.StartsWith("/apis/", StringComparison.Ordinal) ? words is 5 or 7 : words is 4 or 6);
-            if (isCollection && method == "POST")
-            {
-                path = $"{path}/{said["metadata"]!["name"]}";
-                return _objects.ContainsKey(path) ? (409, new JsonObject { ["reason"] = "AlreadyExists" }) : (201, Put(path, said).DeepClone());
-            }
-
-            if (isCollection)
-            {
-                var all = In(path).ToArray();
-                var items = new JsonArray([.. all.Select(one => _objects[one].DeepClone())]);
-                if (method == "DELETE") foreach (var one in all) _objects.Remove(one);
-                return (200, new JsonObject { ["kind"] = "List", ["metadata"] = new JsonObject { ["resourceVersion"] = $"{_changes.Count}" }, ["items"] = items });
-            }
-
-            if (target.Contains("fieldManager=", StringComparison.Ordinal) && !_objects.ContainsKey(path)) return (201, Put(path, said).DeepClone());
-            if (!_objects.TryGetValue(path, out var known)) return (404, new JsonObject { ["reason"] = "NotFound" });
-            if (said["metadata"]?["resourceVersion"]?.ToString().Trim() is { } version && version != known["metadata"]!["resourceVersion"]!.ToString()) return (409, new JsonObject { ["reason"] = "Conflict" });
-            if (method == "DELETE") _objects.Remove(path);
-            if (said["data"] is { } data) known["data"] = data.DeepClone();
-            return (200, known.DeepClone());
         }
     }
 }

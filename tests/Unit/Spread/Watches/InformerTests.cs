@@ -6,6 +6,8 @@ namespace Cheops.Tests.Unit.Spread.Watches;
 [InSimulatedTime]
 public sealed class InformerTests
 {
+    private const string Pods = "/api/v1/namespaces/default/pods";
+
     private static readonly string[] Names = ["Site1", "Site2", "Site3"];
 
     [Fact]
@@ -15,26 +17,21 @@ public sealed class InformerTests
     private static async Task RunAsync(Random chance, int seed)
     {
         await using var sites = new SimulatedSites(Names);
-        var clusters = Names.Select((name, i) => new PodCluster(10 * i)).ToArray();
-        for (var i = 0; i < Names.Length; i++)
-        {
-            var cluster = clusters[i];
-            cluster.Change("ADDED", $"stays-{Names[i]}");
-            sites[Names[i]].Services["kube"] = asked => Task.FromResult<string?>(cluster.Answer(asked));
-        }
-
-        var informer = new Informer(query => sites.WithTimeAsync(sites["Site1"].AskAsync("kube", "GET", PodCluster.Pods + query, "Scope: everywhere\r\n")));
+        var clusters = Names.Select(name => sites.StartKubernetes(name)).ToArray();
+        foreach (var cluster in clusters.Index()) cluster.Item.Add($"{Pods}/stays-{cluster.Index}");
+        var informer = new Informer(query => sites.WithTimeAsync(sites["Site1"].AskAsync("kube", "GET", Pods + query, "Scope: everywhere\r\n")));
         var deleted = new HashSet<string>();
         for (var round = 0; round < 14; round++)
         {
             var at = chance.Next(Names.Length);
             if (chance.Next(3) == 0 && at > 0 && !sites.Down.Remove(Names[at])) sites.Down.Add(Names[at]);
-            if (chance.Next(5) == 0) clusters[at].Forget();
-            clusters[at].Change("ADDED", $"new-{round}");
-            clusters[at].Change("MODIFIED", $"stays-{Names[at]}");
-            if (chance.Next(2) == 0 && clusters[at].Names.LastOrDefault(name => name.StartsWith("new", StringComparison.Ordinal)) is { } gone)
+            var compacts = chance.Next(5) == 0;
+            clusters[at].Add($"{Pods}/new-{round}");
+            if (compacts) clusters[at].Compact();
+            clusters[at].Patch($"{Pods}/stays-{at}", $$$"""{"spec":{"round":{{{round}}}}}""");
+            if (chance.Next(2) == 0 && clusters[at].NamesIn(Pods).LastOrDefault(name => name.StartsWith("new", StringComparison.Ordinal)) is { } gone)
             {
-                clusters[at].Change("DELETED", gone);
+                clusters[at].Remove($"{Pods}/{gone}");
                 deleted.Add(gone);
             }
 
@@ -43,7 +40,7 @@ public sealed class InformerTests
         }
 
         sites.Down.Clear();
-        var all = clusters.SelectMany(cluster => cluster.Names).Order(StringComparer.Ordinal).ToArray();
+        var all = clusters.SelectMany(cluster => cluster.NamesIn(Pods)).Order(StringComparer.Ordinal).ToArray();
         for (var round = 0; round < 12 && !informer.Store.Keys.Order(StringComparer.Ordinal).SequenceEqual(all); round++) await informer.StepAsync();
         Assert.True(informer.Store.Keys.Order(StringComparer.Ordinal).SequenceEqual(all), $"seed {seed}: it has {string.Join(' ', informer.Store.Keys.Order(StringComparer.Ordinal))}, and there are {string.Join(' ', all)}");
     }

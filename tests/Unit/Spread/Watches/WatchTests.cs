@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Translation.Resources;
+using Cheops.Tests.Twins.Kubernetes;
 using Cheops.Tests.Unit.Collaboration;
 
 namespace Cheops.Tests.Unit.Spread.Watches;
@@ -9,21 +10,16 @@ namespace Cheops.Tests.Unit.Spread.Watches;
 [InSimulatedTime]
 public sealed class WatchTests : IAsyncLifetime
 {
-    private const string Pods = PodCluster.Pods;
+    private const string Pods = "/api/v1/namespaces/default/pods";
 
     private static readonly string[] Names = ["Site1", "Site2"];
 
     private readonly SimulatedSites _sites = new(Names);
-    private readonly Dictionary<string, PodCluster> _clusters = [];
+    private readonly Dictionary<string, FakeKubernetes> _clusters = [];
 
     public WatchTests()
     {
-        foreach (var name in Names)
-        {
-            var cluster = _clusters[name] = new PodCluster(name == "Site1" ? 100 : 7);
-            cluster.Change("ADDED", $"old-{name}");
-            _sites[name].Services["kube"] = asked => Task.FromResult<string?>(cluster.Answer(asked));
-        }
+        foreach (var name in Names) (_clusters[name] = _sites.StartKubernetes(name)).Add($"{Pods}/old-{name}");
     }
 
     public Task InitializeAsync() => Task.CompletedTask;
@@ -37,16 +33,21 @@ public sealed class WatchTests : IAsyncLifetime
     private Task<Asked> AskAsync(string target, string method = "GET", string body = "") =>
         _sites["Site1"].AskAsync("kube", method, target, "Scope: everywhere\r\nContent-Type: application/json\r\n", body);
 
-    private async Task<string> ListAsync(string query = "") =>
-        (string)JsonNode.Parse((await _sites.WithTimeAsync(AskAsync(Pods + query))).Content)!["metadata"]!["resourceVersion"]!;
+    private async Task<string> ListAsync(string query = "", string collection = Pods) =>
+        (string)JsonNode.Parse((await _sites.WithTimeAsync(AskAsync(collection + query))).Content)!["metadata"]!["resourceVersion"]!;
 
     private Task<Asked> Watch(string version, int seconds) => AskAsync(string.Create(CultureInfo.InvariantCulture, $"{Pods}?watch=True&allowWatchBookmarks=true&resourceVersion={version}&timeoutSeconds={seconds}"));
 
     // Twice, so that the answer to the first time was read.
     private Task FollowedAsync(string site)
     {
-        var before = _clusters[site].Watched;
-        return _sites.UntilAsync($"{site} is asked on", () => _clusters[site].Watched > before + 1);
+        var watches = 0;
+        _clusters[site].BeforeRequest = request =>
+        {
+            if (request.IsWatch) watches++;
+            return Task.CompletedTask;
+        };
+        return _sites.UntilAsync($"{site} is asked on", () => watches > 1);
     }
 
     private static IEnumerable<JsonNode> EventsOf(Asked answer) => answer.Content.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonNode.Parse(line)!);
@@ -58,14 +59,20 @@ public sealed class WatchTests : IAsyncLifetime
     [InlineData("?limit=1")]
     public async Task A_version_that_stands_after_the_elements_counts_as_well(string query)
     {
-        _clusters["Site2"].Change("ADDED", "another");
-        var expected = await ListAsync(query);
-        foreach (var cluster in _clusters.Values) cluster.IsCustom = true;
-        Assert.Equal(expected, await ListAsync(query));
+        // The lists of a custom kind have it there.
+        const string Widgets = "/apis/shop.example/v1/namespaces/default/widgets";
+        foreach (var (name, cluster) in _clusters)
+        {
+            cluster.Create(FakeKubernetes.Definitions, FakeKubernetes.Definition("shop.example", "Widget", "v1"));
+            cluster.Add($"{Widgets}/old-{name}");
+        }
 
+        foreach (var collection in (string[])[Pods, Widgets]) _clusters["Site2"].Add($"{collection}/another");
+        var expected = await ListAsync(query);
+        Assert.Equal(expected, await ListAsync(query, Widgets));
         var state = "watch=1&sendInitialEvents=true&allowWatchBookmarks=true&resourceVersionMatch=NotOlderThan&timeoutSeconds=1";
-        var end = EventsOf(await _sites.WithTimeAsync(AskAsync($"{Pods}?{state}"))).First(told => (string)told["type"]! == "BOOKMARK");
-        Assert.Equal(("Pod", expected), ((string?)end["object"]!["kind"], (string?)end["object"]!["metadata"]!["resourceVersion"]));
+        var end = EventsOf(await _sites.WithTimeAsync(AskAsync($"{Widgets}?{state}"))).First(told => (string)told["type"]! == "BOOKMARK");
+        Assert.Equal(("Widget", expected), ((string?)end["object"]!["kind"], (string?)end["object"]!["metadata"]!["resourceVersion"]));
     }
 
     [Fact]
@@ -73,11 +80,11 @@ public sealed class WatchTests : IAsyncLifetime
     {
         var watch = Watch(await ListAsync(), seconds: 8);
         await FollowedAsync("Site2");
-        _clusters["Site2"].Change("MODIFIED", "old-Site2");
+        var changed = _clusters["Site2"].Patch($"{Pods}/old-Site2", """{"metadata":{"labels":{"a":"b"}}}""");
         await FollowedAsync("Site2");
         _sites.Down.Add("Site2");
-        _clusters["Site2"].Change("ADDED", "late");
-        _clusters["Site1"].Change("DELETED", "old-Site1");
+        _clusters["Site2"].Add($"{Pods}/late");
+        _clusters["Site1"].Remove($"{Pods}/old-Site1");
         await FollowedAsync("Site1");
         _sites.Down.Remove("Site2");
         var answer = await _sites.WithTimeAsync(watch);
@@ -89,7 +96,8 @@ public sealed class WatchTests : IAsyncLifetime
         Assert.Equal("Site2", (string?)told["metadata"]!["annotations"]!["cheops.io/site"]);
         await _sites.WithTimeAsync(AskAsync($"{Pods}/old-Site2", "PUT", told.ToJsonString()));
         var put = _sites["Site2"].Log[^1].Asked;
-        Assert.Equal(("PUT", "9"), (put.FirstLine.Split(' ')[0], (string?)JsonNode.Parse(put.Body)!["metadata"]!["resourceVersion"]));
+        Assert.Equal(
+            ("PUT", changed.Meta("resourceVersion")), (put.FirstLine.Split(' ')[0], JsonNode.Parse(put.Body)!.Meta("resourceVersion")));
     }
 
     [Fact]
@@ -107,9 +115,9 @@ public sealed class WatchTests : IAsyncLifetime
     public async Task Nobody_has_to_list_anew_while_a_site_is_away()
     {
         var version = await ListAsync();
-        _clusters["Site1"].Forget();
         _sites.Down.Add("Site2");
-        _clusters["Site1"].Change("ADDED", "new");
+        _clusters["Site1"].Add($"{Pods}/new");
+        _clusters["Site1"].Compact();
         var watch = Watch(version, seconds: 60);
         await FollowedAsync("Site1");
         _sites.Down.Remove("Site2");
