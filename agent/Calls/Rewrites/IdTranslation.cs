@@ -74,8 +74,7 @@ internal sealed class IdTranslation(IReplicaIds ids)
         var isOfService = exchange.Origin.Link is null && ReferenceEquals(local, target)
             && new HeadFields(head).HasAny(service.Correlation.Match);
         var rewriting = new Rewriting(local, request.OpenBody, head.ContentLength, isOfService ? static (_, _, _) => null : ToMeta);
-        if (request.Question is not null || !IsJson(head) || head.Framing == BodyFraming.None || !New(Direction.ToLocal).IsNeeded)
-            return rewriting;
+        if (!SendsJson(request) || !New(Direction.ToLocal).IsNeeded) return rewriting;
 
         // A small one keeps a length, which not every service can do without.
         if (head.Framing != BodyFraming.Length || head.ContentLength > Bounds.BodyMemorySizeMax)
@@ -223,6 +222,10 @@ internal sealed class IdTranslation(IReplicaIds ids)
 
         return Encoding.Latin1.GetBytes(string.Concat(lines.Select(line => line + "\r\n")));
     }
+
+    // A question that is asked for a client's request does not have that request's body.
+    private static bool SendsJson(in PlannedRequest request) =>
+        request.Question is null && IsJson(request.Exchange.Request) && request.Exchange.Request.Framing != BodyFraming.None;
 
     private static bool IsJson(MessageHead head) =>
         head.TryGet(KnownField.ContentType, out var type) && head.Value(type).IndexOf("json"u8) >= 0

@@ -195,22 +195,14 @@ internal sealed class SiteClient(
             if (failure == CallFailure.None)
             {
                 sent.End(begun, exchange, AttemptKind.Answered, connection.Answer.Status);
-                if (request.Workflow is not null)
-                {
-                    workflows.Learn(request.Workflow, request.Profile, new HeadFields(connection.Answer));
-                    if (!request.IsProbe) lending.AnsweredHere(request, connection.Answer);
-                }
-
+                NoteInWorkflow(request, connection.Answer);
                 call.Answered(AttemptOutcome.Answered(connection.Answer.Status));
                 if (Sees is not null && request.Question is null && Sees.Concerns(request, call.Outcome.Status))
                     await Sees.SeeAsync(this, request, call.Outcome.Status);
                 return call;
             }
 
-            // A service may close an idle connection just when a request is on its way: for a request that may be
-            // repeated, that is no failure worth telling.
-            var again = failure == CallFailure.ClosedBeforeAnswer && connection.IsReused && !retried
-                && (exchange.Request.IsIdempotent || request.Question is not null) && !body.IsTouched;
+            var again = !retried && MayResend(request, failure, connection, body);
             call.Failed(failure, service.Name);
             if (!again)
             {
@@ -221,6 +213,19 @@ internal sealed class SiteClient(
             service.Pool.NoteRetry();
         }
     }
+
+    private void NoteInWorkflow(in PlannedRequest request, ResponseHead response)
+    {
+        if (request.Workflow is null) return;
+        workflows.Learn(request.Workflow, request.Profile, new HeadFields(response));
+        if (!request.IsProbe) lending.AnsweredHere(request, response);
+    }
+
+    // A service may close an idle connection just when a request is on its way. A request that may be repeated is sent again then,
+    // and its client hears of no failure.
+    private static bool MayResend(in PlannedRequest request, CallFailure failure, UpstreamConnection connection, BodySource body) =>
+        failure == CallFailure.ClosedBeforeAnswer && connection.IsReused
+        && (request.Exchange.Request.IsIdempotent || request.Question is not null) && !body.IsTouched;
 
     // A service's own call within another site's workflow has a user of this site.
     private UserIdentity AssertedHere(in PlannedRequest request) => request.Exchange.Origin.Link is { } link
