@@ -2,8 +2,8 @@ using System.Text.Json.Nodes;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Profiles;
 using Cheops.Tests.Twins;
+using Cheops.Tests.Twins.Kubernetes;
 using Cheops.Tests.Unit.Collaboration;
-using Cheops.Tests.Unit.Spread.Pages;
 using static Cheops.Tests.Unit.Collaboration.SimulatedSites;
 
 namespace Cheops.Tests.Unit.Spread;
@@ -37,8 +37,12 @@ public sealed class SpreadRequestsTests : IAsyncLifetime
     {
         foreach (var name in Names)
         {
-            var cluster = new PagingSite(name, isKubernetes: true, Enumerable.Range(0, 4).Select(i => new Thing($"{name.ToLowerInvariant()}-{i}", i)), pageMax: 1000);
-            _sites[name].Services["kube"] = asked => Task.FromResult<string?>(Answer(200, cluster.Answer(TargetOf(asked)), "Content-Type: application/json\r\nETag: \"x\"\r\n"));
+            var cluster = _sites.StartKubernetes(name, "n");
+            for (var i = 0; i < 4; i++) cluster.Add($"{Pods}/{name.ToLowerInvariant()}-{i}");
+
+            // As a proxy before it may do. A joined list must not have one site's tag.
+            _sites[name].Services["kube"] = async asked =>
+                (await cluster.AnswerAsync(asked))!.Replace("\r\n\r\n", "\r\nETag: \"x\"\r\n\r\n", StringComparison.Ordinal);
         }
     }
 
@@ -46,8 +50,12 @@ public sealed class SpreadRequestsTests : IAsyncLifetime
 
     private static int Status(Asked answer) => int.Parse(answer.FirstLine.Split(' ')[1], System.Globalization.CultureInfo.InvariantCulture);
 
-    private static string NamesIn(Asked answer) =>
-        string.Join(' ', JsonNode.Parse(answer.Content)!["items"]!.AsArray().Select(item => $"{item!["metadata"]!["name"]}@{item["metadata"]!["annotations"]!["cheops.io/site"]}"));
+    private static string NamesIn(Asked answer)
+    {
+        var list = JsonNode.Parse(answer.Content)!;
+        var items = list["rows"]?.AsArray().Select(row => row!["object"]) ?? list["items"]!.AsArray();
+        return string.Join(' ', items.Select(item => $"{item!.Meta("name")}@{item!["metadata"]!["annotations"]!["cheops.io/site"]}"));
+    }
 
     private void Says(string site, string service, int status, string body = "{}", string fields = "Content-Type: application/json\r\n") =>
         _sites[site].Services[service] = _ => Task.FromResult<string?>(Answer(status, body, fields));
@@ -190,6 +198,7 @@ public sealed class SpreadRequestsTests : IAsyncLifetime
     [Fact]
     public async Task What_is_made_new_is_at_the_first_site_and_the_answer_says_so()
     {
+        Says("Site2", "kube", 200);
         var answer = await AskAsync("Site2 % Site1", Pods, method: "POST", body: "{}");
         Assert.Equal(200, Status(answer));
         Assert.Equal("Site2", answer.Field("Cheops-Plan"));
@@ -299,9 +308,12 @@ public sealed class SpreadRequestsTests : IAsyncLifetime
     public async Task What_was_read_in_a_joined_list_is_put_back_without_its_mark()
     {
         Says("Site1", "kube", 404);
-        await AskAsync("Site1 % Site2", $"{Pods}/web", "Content-Type: application/json\r\n", "PUT", body: """{"metadata":{"annotations":{"a":"b","cheops.io/site":"Site2"}}}""");
+        const string Marked = """{"metadata":{"name":"site2-0","annotations":{"a":"b","cheops.io/site":"Site2"}}}""";
+        await AskAsync("Site1 % Site2", $"{Pods}/site2-0", "Content-Type: application/json\r\n", "PUT", body: Marked);
         var put = _sites["Site2"].Log[^1].Asked;
-        Assert.Equal(("PUT", """{"metadata":{"annotations":{"a":"b"}}}"""), (put.FirstLine.Split(' ')[0], JsonNode.Parse(put.Content)!.ToJsonString()));
+        Assert.Equal(
+            ("PUT", """{"metadata":{"name":"site2-0","annotations":{"a":"b"}}}"""),
+            (put.FirstLine.Split(' ')[0], JsonNode.Parse(put.Content)!.ToJsonString()));
     }
 
     [Fact]
