@@ -103,53 +103,57 @@ internal sealed class RunWaits(ReplicationContext context, GroupRegistry groups,
     {
         foreach (var awaited in AwaitedRun.Of(operation, _site))
         {
-            var run = _runs.Find(awaited.Key, awaited.Id);
-            if (run is null)
-            {
-                var group = groups.Find(awaited.Group);
-                var isCurrent = awaited.Group == ofOperation;
-                if (!isCurrent && group is { IsReady: true, Traits.HasOneOrder: true } && WhyNotStarted(group, awaited) is null)
-                {
-                    using var deadline = context.DeadlineIn(Timeouts.PreflightMs, context.Closing);
-                    var barrier = group.BarrierAsync(deadline.Token);
-                    await barrier.IgnoringErrors();
-                    isCurrent = barrier.IsCompletedSuccessfully;
-                }
+            var (run, why) = _runs.Find(awaited.Key, awaited.Id) is { } known ? (known, null) : await LocateAsync(ofOperation, awaited);
+            if (run is not null) why = await WhyNotEndedAsync(run, awaited);
+            if (why is not null) return new(awaited, $"for {awaited.Name}, which had finished at {operation.Origin}: {why}");
+        }
 
-                if (group is not null && WhyNotStarted(group, awaited) is { } reason) return Waiting(reason);
-                run = _runs.Find(awaited.Key, awaited.Id);
+        return null;
+    }
 
-                // An ordered group shows that this site has left the create out. Of creates that merge, a replica stands for several.
-                if (run is null && isCurrent && group!.Traits.HasOneOrder) continue;
-                if (run is null && isCurrent && group!.BacklogOf(awaited.Key).OpenAt(_site) == 0
-                    && index.Find(group.Id, awaited.Key) is { IsTerminating: false } record && record.LocalIds.ContainsKey(_site))
-                {
-                    run = _runs.Find(awaited.Key);
-                }
+    // Finds a run that the table lacks under its create's id. Neither a run nor a reason means that this site has left the create out.
+    private async Task<(Run? Run, string? WhyAbsent)> LocateAsync(GroupId ofOperation, AwaitedRun awaited)
+    {
+        const string NotArrived = "it has not reached this site yet";
+        if (groups.Find(awaited.Group) is not { } group) return (null, NotArrived);
 
-                if (run is null)
-                {
-                    return Waiting(group is { Traits.HasOneOrder: false }
-                        ? "it has not reached this site. If it was deleted since, it never will: run it here by hand"
-                        : "it has not reached this site yet");
-                }
-            }
+        var isCurrent = awaited.Group == ofOperation;
+        if (!isCurrent && group is { IsReady: true, Traits.HasOneOrder: true } && WhyNotStarted(group, awaited) is null)
+        {
+            using var deadline = context.DeadlineIn(Timeouts.PreflightMs, context.Closing);
+            var barrier = group.BarrierAsync(deadline.Token);
+            await barrier.IgnoringErrors();
+            isCurrent = barrier.IsCompletedSuccessfully;
+        }
 
-            if (run.State == RunState.Running && !watch.IsReadWithin(run, Bounds.FollowPauseMinMs)) await watch.ReadAsync(run);
-            switch (run.State)
-            {
-                case RunState.Running:
-                    return Waiting(run.WhyUnread is { } trouble ? $"it cannot be read here ({trouble})" : "it has not finished here");
-                case RunState.Failed or RunState.Removed when !awaited.HasFailed:
-                    var end = run.State == RunState.Failed ? "it has failed here" : "it was removed here before its end";
-                    Report(run, $"{end}, so later changes wait; 'cheops operations' shows them");
-                    return Waiting(end);
-                case RunState.Expired when !awaited.HasFailed:
-                    Report(run, $"it was gone at {_site} before a read showed whether it has succeeded; later changes go on");
-                    break;
-            }
+        if (WhyNotStarted(group, awaited) is { } reason) return (null, reason);
+        if (_runs.Find(awaited.Key, awaited.Id) is { } started) return (started, null);
 
-            Wait Waiting(string why) => new(awaited, $"for {awaited.Name}, which had finished at {operation.Origin}: {why}");
+        // An ordered group shows that this site has left the create out. Of creates that merge, a replica stands for several.
+        if (group.Traits.HasOneOrder) return (null, isCurrent ? null : NotArrived);
+        return isCurrent && HasSettledReplica(group, awaited.Key) && _runs.Find(awaited.Key) is { } merged
+            ? (merged, null)
+            : (null, "it has not reached this site. If it was deleted since, it never will: run it here by hand");
+    }
+
+    private bool HasSettledReplica(ISiteGroup group, ReplicantKey key) => group.BacklogOf(key).OpenAt(_site) == 0
+        && index.Find(group.Id, key) is { IsTerminating: false } record && record.LocalIds.ContainsKey(_site);
+
+    // Null when later operations may go on.
+    private async Task<string?> WhyNotEndedAsync(Run run, AwaitedRun awaited)
+    {
+        if (run.State == RunState.Running && !watch.IsReadWithin(run, Bounds.FollowPauseMinMs)) await watch.ReadAsync(run);
+        switch (run.State)
+        {
+            case RunState.Running:
+                return run.WhyUnread is { } trouble ? $"it cannot be read here ({trouble})" : "it has not finished here";
+            case RunState.Failed or RunState.Removed when !awaited.HasFailed:
+                var end = run.State == RunState.Failed ? "it has failed here" : "it was removed here before its end";
+                Report(run, $"{end}, so later changes wait; 'cheops operations' shows them");
+                return end;
+            case RunState.Expired when !awaited.HasFailed:
+                Report(run, $"it was gone at {_site} before a read showed whether it has succeeded; later changes go on");
+                break;
         }
 
         return null;
