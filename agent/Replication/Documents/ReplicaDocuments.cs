@@ -88,7 +88,7 @@ internal sealed class ReplicaDocuments(ReplicationContext context, LocalInstance
         var (key, localId, shape) = (replicant.Key, replicant.LocalIds[context.Site], ShapeOf(replicant.Key, replicant.Resource));
         if (ReplicaContents.WhyNoPath(localId) is not null) return Unreadable;
 
-        var path = request.Target.Split('?')[0];
+        var path = request.Path;
         if (!shape.Kind.Interchangeable.IsEmpty && request.Method is "PUT" or "PATCH" && FieldPointer.LastName(path) == key.MetaId
             && RequestForm.BelowOf(context.ProfileOf(key), request).Length == 0)
         {

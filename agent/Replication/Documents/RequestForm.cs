@@ -58,7 +58,7 @@ internal sealed class RequestForm
     /// <summary>Whether it posts the whole item to its collection (<see cref="ResourceProfile.About"/>).</summary>
     public bool ReplacesByPost =>
         this is { Request: { Method: "POST", Kind: OperationKind.Update }, Shape.Kind.About: not null, Sent: not null, Rule: null }
-        && Request.Target.Split('?')[0].TrimEnd('/') != Request.Replicant.ItemPath();
+        && Request.Path.TrimEnd('/') != Request.Replicant.ItemPath();
 
     /// <summary>Whether its body is a manifest, so that the service removes what an earlier manifest had and this one lacks.</summary>
     public bool IsApply => Rule is { Creates: true, Method: "PATCH" };
@@ -72,7 +72,7 @@ internal sealed class RequestForm
     {
         if (request.Kind == OperationKind.Create) return "";
 
-        var (path, item) = (request.Target.Split('?')[0].TrimEnd('/'), request.Replicant.ItemPath());
+        var (path, item) = (request.Path.TrimEnd('/'), request.Replicant.ItemPath());
         return FieldPointer.IsWithin(path, item)
             ? path[item.Length..]
             : Encoding.ASCII.GetString(profile.Paths.Match(Encoding.ASCII.GetBytes(path)).Action);

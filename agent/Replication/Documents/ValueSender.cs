@@ -2,6 +2,7 @@ using System.Text;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Execution.Senders;
 using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Copies;
 using Cheops.Agent.Replication.Instance.Revisions;
 using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
@@ -50,7 +51,7 @@ internal sealed class ValueSender(
     // The user's conditions were about another replica. This one's own version takes their place.
     private DecodedOperation OperationOf(MadeRequest request, BufferedResponse? replica)
     {
-        var template = form.EditsItem && replica is not null ? form.Request : instance.Contents.AsCopy(form.Request);
+        var template = form.EditsItem && replica is not null ? form.Request : ReplicaContents.AsCopy(form.Request);
         var ofCopy = template.IsCopy() ? form.Shape.Kind.Copy.Headers : "";
         var headers = HeaderLines.Where(template.Headers.Span, name => !ofCopy.Contains($"{name}:", StringComparison.OrdinalIgnoreCase)
             && !Array.Exists(["If-", "Content-", "Digest", "Idempotency-"], start =>

@@ -44,7 +44,7 @@ internal sealed class AttemptRunner(
     private const string Hidden = "its service hides the replica from this user";
     private const string GoneOrHidden = "its service answers 404: the replica was gone already, or is hidden from this user and remains";
 
-    private readonly TransientRefusals _refusals = new(context, client, requests, replicas);
+    private readonly TransientRefusals _refusals = new(context, client, replicas);
 
     /// <exception cref="IOException">The service cannot be asked what is in doubt, or the body cannot be had now.</exception>
     /// <exception cref="OperationCanceledException">The operation is not due any more.</exception>
@@ -64,7 +64,7 @@ internal sealed class AttemptRunner(
             if (job.Operation.IsRepair()) return await variants.RunAsync(attempt, repairer.RunAsync);
             if (job.Decides && WhyUnexpected(job) is { } unexpected) return new(unexpected);
             var result = job.Operation.IsDoneAt(context.Site) ? new(await DoneBeforeAsync(attempt))
-                : verbatim.Handles(job.Operation) ? await verbatim.RunAsync(attempt)
+                : VerbatimRunner.Handles(job.Operation) ? await verbatim.RunAsync(attempt)
                 : await variants.RunAsync(attempt, job.Decides ? DecideAsync : one => readiness.FollowUntilReadyAsync(one, FollowAsync));
             if (IsLikelyRefused(job) && !attempt.Retry.HasSucceeded && result.Outcome is { Kind: OutcomeKind.Done } inferred)
                 result = new(inferred with { Response = null });
@@ -108,7 +108,7 @@ internal sealed class AttemptRunner(
 
     // The effect of such a request was there before it. So after a lost response no read shows that its client, and no other, has won.
     private bool IsLikelyRefused(ExecutionJob job) => job is { Decides: true, Operation: { Operator: Operation.Strong } operation }
-        && !operation.IsDoneAt(context.Site) && !verbatim.Handles(operation)
+        && !operation.IsDoneAt(context.Site) && !VerbatimRunner.Handles(operation)
         && (job.Replicant is null
             ? operation.Kind == OperationKind.Delete
             : operation is { Kind: OperationKind.Create, Method: "POST" } || operation.Header("If-None-Match") == "*");
@@ -187,7 +187,7 @@ internal sealed class AttemptRunner(
         if ((CheckPrerequisites(attempt) ?? await CompareReferencesAsync(attempt)) is { } unmet) return unmet;
 
         // A 404 from an API version that is not served here would pass for a completed deletion.
-        if (requests.ByRecordedPath(job) is { } byRecordedPath && !await replicas.IsTargetServedAsync(job.Operation, cancellation))
+        if (RequestBuilder.ByRecordedPath(job) is { } byRecordedPath && !await replicas.IsTargetServedAsync(job.Operation, cancellation))
             attempt = attempt with { Job = job = byRecordedPath };
 
         var arePredecessorsDone = execution.ArePredecessorsDone;

@@ -125,7 +125,7 @@ internal sealed class NameConflictResolver(
     }
 
     // Null where ids are names that people choose, or the body has no id.
-    private DecodedOperation? WithoutId(DecodedOperation create)
+    private static DecodedOperation? WithoutId(DecodedOperation create)
     {
         if (create.Method != "POST") return null;
         if (create.ResourceProfile is not { IdChosenBy: IdChooser.Client, Id: { Segments: [.., "id" or "uuid"] } id }) return null;

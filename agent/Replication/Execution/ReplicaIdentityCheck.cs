@@ -98,7 +98,7 @@ internal sealed class ReplicaIdentityCheck(
     }
 
     // A PUT or PATCH of the item itself is recorded as a change only if its replicant existed. A service may take it for a create.
-    private bool MayRevive(DecodedOperation operation) => operation is { Kind: OperationKind.Update, Method: "PUT" or "PATCH" }
+    private static bool MayRevive(DecodedOperation operation) => operation is { Kind: OperationKind.Update, Method: "PUT" or "PATCH" }
         && operation.Match
             is { Action.IsEmpty: true, Resource.About: null };
 
@@ -118,7 +118,7 @@ internal sealed class ReplicaIdentityCheck(
         var id = job.Replicant.AddressAt(_site)!.Value.Id;
         if (known == ResourceIdentity.ByName || ReplicaIds.IsUnique(operation.ResourceProfile, id))
             return new(IdentityCheckResult.Here);
-        if (known.Length > 0 && known != ServiceResult.Given && requests.CanCarryPrecondition(job, known))
+        if (known.Length > 0 && known != ServiceResult.Given && RequestBuilder.CanCarryPrecondition(job, known))
             return new(IdentityCheckResult.Here with { Precondition = known });
         return new(ReadIdentityAsync(attempt, known));
     }
@@ -295,10 +295,10 @@ internal sealed class ReplicaIdentityCheck(
         || (context.IsTerminating(job.Operation, item)
             && !Termination.IsTerminating(job.Operation.Rules.Resources, job.Operation.Body));
 
-    private string IdentityOf(ExecutionJob job, BufferedResponse item) =>
+    private static string IdentityOf(ExecutionJob job, BufferedResponse item) =>
         ResourceIdentity.Of(job.Operation.ResourceProfile, item.Body.Span);
 
-    private bool IsYoungEnough(ExecutionJob job, BufferedResponse item) =>
+    private static bool IsYoungEnough(ExecutionJob job, BufferedResponse item) =>
         ResourceIdentity.CreatedAt(job.Operation.ResourceProfile, item.Body.Span) is { } createdAt
         && createdAt + ClockSlack >= DateTimeOffset.FromUnixTimeMilliseconds(job.Replicant!.CreatedUnixMs);
 }

@@ -191,7 +191,7 @@ internal sealed class ReplicaRepairer(ReplicationContext context, LocalInstance 
     // A service that wants a precondition (428) gets the replica's own entity tag.
     private async Task<ServiceReply> SendAsync(Repair repair, MadeRequest request, string precondition = "")
     {
-        var operation = instance.Contents.AsCopy(repair.Attempt.Operation) with { Target = request.Target };
+        var operation = ReplicaContents.AsCopy(repair.Attempt.Operation) with { Target = request.Target };
         var target = instance.Ids.LocalTarget(operation);
         var body = repair.Wanted.IsJson ? instance.Ids.ToLocal(operation, request.Body) : request.Body;
         var revision = repair.Resource.Revision is { } profile && request.Target.Split('?')[0] == repair.Path

@@ -14,7 +14,7 @@ namespace Cheops.Agent.Replication.Execution;
 /// Judges, for every protocol, whether a following site's refusal may pass by itself. Retries have a price: the replicant's later
 /// operations wait, and the client is not told of the refusal.
 /// </summary>
-internal sealed class TransientRefusals(ReplicationContext context, InstanceClient client, RequestBuilder requests, JobReader replicas)
+internal sealed class TransientRefusals(ReplicationContext context, InstanceClient client, JobReader replicas)
 {
     /// <summary>Notes a refusal. True when the service has been refusing for so long that nothing passes by itself any more.</summary>
     public static bool IsLasting(RetryState retry, TimeProvider time) =>
@@ -32,7 +32,7 @@ internal sealed class TransientRefusals(ReplicationContext context, InstanceClie
             return refusal.Status != 403 || (client.WhyNotAllowed(operation) is null && !await IsDeniedAsync(attempt, refusal));
 
         // A replica that the body was fitted to may have changed since it was read.
-        return refusal.Status is 409 or 412 && (requests.NeedsReplica(operation) || operation.NamedRevision() is not null)
+        return refusal.Status is 409 or 412 && (RequestBuilder.NeedsReplica(operation) || operation.NamedRevision() is not null)
             && operation.LackedRevision().Length == 0;
     }
 

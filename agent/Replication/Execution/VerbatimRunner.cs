@@ -34,7 +34,7 @@ internal sealed class VerbatimRunner(ReplicationContext context, ReplicaReader r
         public bool IsAbsent => Reply.Response is { Status: 404 or 410 };
     }
 
-    public bool Handles(DecodedOperation operation) =>
+    public static bool Handles(DecodedOperation operation) =>
         operation.Method is "PUT" or "DELETE" && operation.ResourceProfile is { IsVerbatim: true };
 
     /// <inheritdoc cref="AttemptRunner.RunAsync"/>

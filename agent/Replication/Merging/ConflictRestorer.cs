@@ -125,7 +125,7 @@ internal sealed class ConflictRestorer(ProtocolParts parts, ReplicaDocuments doc
     {
         var (kind, key, content) = (parts.Context.ResourceOf(former), former.Key, ResourceContent.Of(JsonTree.BytesOf(document)));
         var read = new ContentRead(new(ReplyKind.Responded, new BufferedResponse(200, default, default), ""), key) { Content = content };
-        var original = new Original(parts.Instance.Contents.AsCopy(documents.AsOperator(former)), former, read);
+        var original = new Original(ReplicaContents.AsCopy(documents.AsOperator(former)), former, read);
         var create = parts.Instance.Copier.CreateOf(original);
         if (create.Method == "PUT") return create;
         if (kind is not { IdChosenBy: IdChooser.Client }) return create with { Replicant = key with { MetaId = "" } };

@@ -82,7 +82,7 @@ internal sealed class CreateLookup(
 
     // A service may store other values than it was sent, so only its age rules a resource out. Other content suffices at a following site
     // with unique names: its service would refuse the repeated create, which is then shown as failed.
-    private bool IsRuledOut(ExecutionJob job, BufferedResponse other) => (!job.Decides && !SharesNames(job.Operation))
+    private static bool IsRuledOut(ExecutionJob job, BufferedResponse other) => (!job.Decides && !SharesNames(job.Operation))
         || ResourceIdentity.CreatedAt(job.Operation.ResourceProfile, other.Body.Span) is not null;
 
     private async Task<OutcomeEvidence> FindByKeyAsync(ExecutionJob job, CancellationToken cancellation)
@@ -122,7 +122,7 @@ internal sealed class CreateLookup(
         return matches.IsExhaustive ? matches.Ids : null;
     }
 
-    private bool SharesNames(DecodedOperation operation) =>
+    private static bool SharesNames(DecodedOperation operation) =>
         operation is { Kind: OperationKind.Create, RetrySafety: RetrySafety.VerifyByLookup }
         && operation.ResourceProfile is { SharesNames: true, IdChosenBy: IdChooser.Service };
 

@@ -49,7 +49,7 @@ internal sealed class OutcomeBuilder(ReplicationContext context, ReplicaIds ids,
         var shown = response is { IsAgents: true } ? new BufferedResponse(status, default, default) : response;
         if (operation.Kind != OperationKind.Create)
         {
-            var newId = !ids.MayChangeId(operation) ? "" : response is null ? localId : ids.LocalIdIn(operation, response);
+            var newId = !ReplicaIds.MayChangeId(operation) ? "" : response is null ? localId : ids.LocalIdIn(operation, response);
             return new(OutcomeKind.Done, new ServiceResult(status, newId, ReportedFailures.In(operation, response)), "", shown);
         }
 

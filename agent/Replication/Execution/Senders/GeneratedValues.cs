@@ -19,19 +19,19 @@ internal sealed class GeneratedValues(ReplicationContext context)
             ? $"{job.View.Decider} did not tell the '{missing.Text}' that its service made up, and {context.Site} would make another"
             : null;
 
-    public ReadOnlyMemory<byte> Put(ExecutionJob job, ReadOnlyMemory<byte> body)
+    public static ReadOnlyMemory<byte> Put(ExecutionJob job, ReadOnlyMemory<byte> body)
     {
         foreach (var field in Generated(job.Operation)) body = JsonFields.With(field, body.Span, ValueOf(job, field));
         return body;
     }
 
-    private FieldPath[] Generated(DecodedOperation operation) =>
+    private static FieldPath[] Generated(DecodedOperation operation) =>
         operation is { Kind: OperationKind.Create, Body.IsEmpty: false }
         && operation.ResourceProfile is { HandedOn.IsEmpty: false } resource && operation.IsMerged
             ? [.. resource.HandedOn.Where(field => JsonFields.Read(field, operation.Body.Span) is null)]
             : [];
 
     // The values travel in the replica's identity, which is recorded with the decision.
-    private string ValueOf(ExecutionJob job, FieldPath field) =>
+    private static string ValueOf(ExecutionJob job, FieldPath field) =>
         ResourceIdentity.ValueOf(job.Operation.ResourceProfile!, field, job.View.ResultAt(job.View.Decider)?.Identity ?? "");
 }

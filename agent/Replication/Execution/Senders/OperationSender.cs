@@ -20,7 +20,7 @@ internal sealed class OperationSender(LocalInstance instance, RequestBuilder req
     {
         var operation = job.Operation;
         ReadOnlyMemory<byte> replica = default;
-        if (!job.Decides && requests.NeedsReplica(operation))
+        if (!job.Decides && RequestBuilder.NeedsReplica(operation))
         {
             var read = await replicas.ReadTargetAsync(operation, cancellation);
 
@@ -80,7 +80,7 @@ internal sealed class OperationSender(LocalInstance instance, RequestBuilder req
             ? ofTarget
             : await replicas.ReadItemAsync(job, cancellation);
 
-    private ExecutionJob WithRevisions(ExecutionJob job, BufferedResponse replica) => replica.Status != 200 ? job : job with
+    private static ExecutionJob WithRevisions(ExecutionJob job, BufferedResponse replica) => replica.Status != 200 ? job : job with
     {
         Revision = !job.Decides && job.Operation.NamedRevision() is { } profile ? OwnRevision.Of(profile, replica) : null,
         Tag = job.IsTagDemanded ? OwnRevision.Of(OwnRevision.ByTag, replica) : null,

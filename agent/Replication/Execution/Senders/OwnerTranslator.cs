@@ -25,7 +25,7 @@ internal sealed class OwnerTranslator(string site, ResourceIndex index)
     }
 
     /// <summary>Whether an operation is a JSON Patch of the list of owners, which must be fitted to the replica's own list.</summary>
-    public bool PatchesOwners(DecodedOperation operation) =>
+    public static bool PatchesOwners(DecodedOperation operation) =>
         operation.IsJsonPatch() && OwnersField(operation) is { } field
         && operation.Rules.Owners?.ArePatched(field, operation.Body.Span) == true;
 
@@ -43,7 +43,7 @@ internal sealed class OwnerTranslator(string site, ResourceIndex index)
     }
 
     // A PUT is skipped: each replica keeps its existing references, whose UIDs differ between sites.
-    private FieldPath? OwnersField(DecodedOperation operation) =>
+    private static FieldPath? OwnersField(DecodedOperation operation) =>
         operation.Method != "PUT" && !operation.Body.IsEmpty
         && operation.ResourceProfile?.Owners is { } field
         && (operation.IsJson() || operation.BinaryFormat is not null)

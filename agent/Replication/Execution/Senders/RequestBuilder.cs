@@ -76,7 +76,7 @@ internal sealed class RequestBuilder(ReplicationContext context, BlobStore blobs
 
         var body = Desired(operation, withPreferences: !job.DropsPreferences);
         body = owners.Translate(operation, body, replica);
-        return _generated.Put(job, body);
+        return GeneratedValues.Put(job, body);
     }
 
     /// <summary>The state that an operation asks for here: its body without any site's own values, and with this site's ids.</summary>
@@ -101,10 +101,10 @@ internal sealed class RequestBuilder(ReplicationContext context, BlobStore blobs
     }
 
     /// <summary>Whether a following site must read its replica to build the request.</summary>
-    public bool NeedsReplica(DecodedOperation operation) =>
+    public static bool NeedsReplica(DecodedOperation operation) =>
         (operation is { Method: "PUT", Body.IsEmpty: false } && (operation.IsJson() || operation.BinaryFormat is not null)
             && operation.KindOfBody is { SiteSpecific.IsEmpty: false } or { Fixed.IsEmpty: false })
-        || owners.PatchesOwners(operation);
+        || OwnerTranslator.PatchesOwners(operation);
 
     /// <summary>Whether the operation has preferred values, which a site may be unable to give.</summary>
     public bool HasPreferences(DecodedOperation operation) =>
@@ -112,7 +112,7 @@ internal sealed class RequestBuilder(ReplicationContext context, BlobStore blobs
         && !Desired(operation, withPreferences: true).Span.SequenceEqual(Desired(operation).Span);
 
     /// <summary>Whether the request can carry an identity as a precondition.</summary>
-    public bool CanCarryPrecondition(ExecutionJob job, string identity) =>
+    public static bool CanCarryPrecondition(ExecutionJob job, string identity) =>
         job.Operation.BodyHash.IsEmpty && (job.Operation.BodySize == 0 || !job.Operation.Body.IsEmpty)
         && WithPrecondition(job with { Precondition = identity }, job.Operation.Body) is not null;
 
@@ -123,7 +123,7 @@ internal sealed class RequestBuilder(ReplicationContext context, BlobStore blobs
     public string? WhyNotReproducible(ExecutionJob job) => _generated.WhyNotReproducible(job);
 
     /// <summary>A deletion that came by another path of its replicant, rewritten to the create's path; null for other jobs.</summary>
-    public ExecutionJob? ByRecordedPath(ExecutionJob job)
+    public static ExecutionJob? ByRecordedPath(ExecutionJob job)
     {
         var operation = job.Operation;
         if (operation.Kind != OperationKind.Delete) return null;
@@ -136,14 +136,14 @@ internal sealed class RequestBuilder(ReplicationContext context, BlobStore blobs
     private static InstanceRequest WithBody(InstanceRequest request, ReadOnlyMemory<byte> body) =>
         request with { Body = new MemoryBody(body), BodySize = body.Length };
 
-    private ReadOnlyMemory<byte>? WithPrecondition(ExecutionJob job, ReadOnlyMemory<byte> body) =>
+    private static ReadOnlyMemory<byte>? WithPrecondition(ExecutionJob job, ReadOnlyMemory<byte> body) =>
         job is { Precondition.Length: > 0, Operation: var operation } && operation.ResourceProfile is { } resource
             ? Preconditions.Put(resource, operation.Method, operation.MediaType(), operation.Target, body, job.Precondition, job.Decides)
             : Absent.Bytes;
 
     // A client's conditional headers refer to the state at the deciding site, which has judged them.
     // The headers that assert a user, and those by which the user acts as another, come with the caller.
-    private byte[] HeadersOf(DecodedOperation operation, Caller caller, bool decides)
+    private static byte[] HeadersOf(DecodedOperation operation, Caller caller, bool decides)
     {
         var proxy = operation.Rules.FrontProxy;
         var settled = ExpectedVersion.Of(operation) is { ReplacesTag: true } ? OwnRevision.IfMatch : null;
@@ -179,7 +179,7 @@ internal sealed class RequestBuilder(ReplicationContext context, BlobStore blobs
         return query < 0 ? $"{target}?{rule.Elsewhere}" : $"{target[..query]}?{rule.Elsewhere}&{target[(query + 1)..]}";
     }
 
-    private ResourceProfile? FollowerRules(DecodedOperation operation, bool withPreferences) =>
+    private static ResourceProfile? FollowerRules(DecodedOperation operation, bool withPreferences) =>
         operation.KindOfBody is not { } resource ? null
         : operation.Method == "PUT" ? resource
         : RequestBodies.AsChosen(resource, withPreferences);

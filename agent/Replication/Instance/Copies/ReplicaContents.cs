@@ -212,7 +212,7 @@ internal sealed class ReplicaContents(ReplicationContext context, ReplicaReader 
     public static bool IsBytes(BufferedResponse response) => !response.Header("Content-Type").Contains("json", StringComparison.Ordinal);
 
     /// <summary>Marks an operation as one of the agent's own, if such requests need the profile's headers.</summary>
-    public DecodedOperation AsCopy(DecodedOperation operation) =>
+    public static DecodedOperation AsCopy(DecodedOperation operation) =>
         operation.ResourceProfile is { Copy.Headers.Length: > 0 } && !operation.IsCopy() ? operation.AsCopy(project: "") : operation;
 
     // A response that is too large to be buffered is lost, so it is read once more as a stream.

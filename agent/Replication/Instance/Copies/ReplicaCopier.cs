@@ -72,7 +72,7 @@ internal sealed class ReplicaCopier(
     public async Task<Original> ReadAsync(DecodedOperation template, ReplicantRecord record, bool withData, CancellationToken cancellation)
     {
         var (site, key) = (context.Site, record.Key);
-        template = contents.AsCopy(template);
+        template = ReplicaContents.AsCopy(template);
         if (!record.LocalIds.TryGetValue(site, out var localId))
             return new(template, record, null, $"{site} has no replica of {key}: what has that name there is the site's own");
         if (ReplicaContents.WhyNoPath(localId) is { } noPath) return new(template, record, null, $"{key} at {site}: {noPath}");

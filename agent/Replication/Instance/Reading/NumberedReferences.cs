@@ -167,7 +167,8 @@ internal sealed class NumberedReferences(ReplicationContext context, ReplicaRead
         return referents;
     }
 
-    private async Task<List<DeclaredReference>> InBodyAsync(DecodedOperation operation, BlobLease lease, CancellationToken cancellation)
+    private static async Task<List<DeclaredReference>> InBodyAsync(
+        DecodedOperation operation, BlobLease lease, CancellationToken cancellation)
     {
         if (operation.ResourceProfile is not { References.IsEmpty: false } resource || !NumberReader.Reads(operation.MediaType()))
             return [];

@@ -76,7 +76,7 @@ internal sealed class ReplicaIds(ReplicationContext context, IdTranslation trans
     }
 
     /// <summary>Whether an operation is a change whose response has the id of the replica from then on.</summary>
-    public bool MayChangeId(DecodedOperation operation) =>
+    public static bool MayChangeId(DecodedOperation operation) =>
         operation is { Kind: OperationKind.Update, Method: "POST" } && operation.ResourceProfile is { ChangesId: true };
 
     /// <summary>The local id in the response to a create. It is a guess where neither the profile nor <c>Location</c> gives it.</summary>

@@ -179,7 +179,7 @@ internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder)
         return outcome;
     }
 
-    private bool EditsItem(DecodedOperation request) =>
+    private static bool EditsItem(DecodedOperation request) =>
         request.Method is "PUT" or "PATCH" && RequestForm.BelowOf(request.Profile, request).Length == 0;
 
     // A create in doubt may have made the resource, and a change of that would reach no other site.

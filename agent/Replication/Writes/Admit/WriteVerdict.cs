@@ -40,7 +40,7 @@ internal sealed class WriteVerdict(
 
         // A request below the resource, such as one to scale it, says nothing of the right to change the resource itself.
         var isOfItem = operation.Method is "PUT" or "PATCH"
-            && operation.Target.Split('?')[0].TrimEnd('/') == operation.Replicant.ItemPath();
+            && operation.Path.TrimEnd('/') == operation.Replicant.ItemPath();
         if (!canAsk)
         {
             NeedsEffect = !isOfItem && !tied.IsEmpty;

@@ -65,7 +65,7 @@ internal sealed class DeleteCollection(
             if (result is WriteOutcome.Relay { Response.Status: >= 300 and < 500 }) return result;
         }
 
-        var query = operation.Target[operation.Target.Split('?')[0].Length..];
+        var query = operation.Query;
         var accepted = new List<WriteContext>();
         foreach (var replicant in candidates)
         {

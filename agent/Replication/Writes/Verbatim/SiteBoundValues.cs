@@ -34,7 +34,7 @@ internal sealed class SiteBoundValues(ReplicationContext context)
             // Ids are translated, and what the client has sent is not the site's.
             var isIssued = value.Length >= TokenLengthMin && value != id && !operation.Target.Contains(parameter, StringComparison.Ordinal)
                 && operation.Body.Span.IndexOf(Encoding.UTF8.GetBytes(value)) < 0;
-            if (isIssued) _issued.Set($"{write.Request.Service} {value}", $"{operation.Method} {operation.Target.Split('?')[0]}");
+            if (isIssued) _issued.Set($"{write.Request.Service} {value}", $"{operation.Method} {operation.Path}");
         }
     }
 
@@ -67,7 +67,7 @@ internal sealed class SiteBoundValues(ReplicationContext context)
         var hashes = ContentHashes.In(Encoding.UTF8.GetBytes(Uri.UnescapeDataString(Encoding.ASCII.GetString(query))));
         foreach (var hash in hashes.Union(ContentHashes.In(operation.Body.Span)).Take(Bounds.ReferencedContentsMax))
         {
-            if (_probed.Find($"{request.Service} {hash}") is not { } path || path == operation.Target.Split('?')[0]) continue;
+            if (_probed.Find($"{request.Service} {hash}") is not { } path || path == operation.Path) continue;
 
             // A replicant is on its way to the sites that lack it.
             if (parts.Index.Find(request.Service, Encoding.ASCII.GetBytes(path)) is not null) continue;

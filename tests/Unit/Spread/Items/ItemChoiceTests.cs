@@ -1,8 +1,5 @@
 using System.Globalization;
-using System.Text;
-using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
-using Cheops.Agent.Profiles;
 using Cheops.Agent.Spread.Asking;
 using Cheops.Agent.Spread.Items;
 
