@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance.Credentials;
@@ -82,18 +83,8 @@ internal sealed class FailedReplicaRetrier
         }
         else if (remedy == RefusalRemedy.Copy || (remedy == RefusalRemedy.Overwrite && !LacksSkippedChange()))
         {
-            // Users of one name may differ in their impersonation, the limits of their tokens, or the site where they have entered.
             var isCopy = remedy == RefusalRemedy.Copy;
-            Principal? user = null;
-            foreach (var operation in isCopy ? [refused.First(IsAssertedCreate)] : refused)
-            {
-                if (await group.ReadRequestAsync(operation.Id) is not { } request) return WorkResult.Retry;
-
-                // A copy has the current state. The site has judged none of the other users who may have written that.
-                if (isCopy && !_writers.IsOnly(item.Key, request)) return WorkResult.Retry;
-                var principal = Principal.AssertedIn(_origins.TakeOver(request), _context.ProfileOf(item.Key));
-                if (!(user ??= principal).IsSameAs(principal)) return WorkResult.Retry;
-            }
+            if (await FindSoleUserAsync(group, item.Key, refused, isCopy) is not { } user) return WorkResult.Retry;
 
             var trigger = isCopy ? RepairTrigger.RefusedCreate : RepairTrigger.RefusedChange;
             await _reconciler.ReconcileAsync(new(trigger, group, record) { User = user, Refused = isCopy ? [] : refused }, closing);
@@ -104,7 +95,24 @@ internal sealed class FailedReplicaRetrier
         // The current state has the values of that change, whose user the site has not accepted.
         bool LacksSkippedChange() =>
             group.Sites.Any(site => refused.Any(one => one.StepAt(site) == SiteStep.Failed) && _index.Skipped.Has(record, site));
-
-        static bool IsAssertedCreate(OperationView operation) => operation is { Kind: OperationKind.Create, User.Length: > 0 };
     }
+
+    // Users of one name may differ in their impersonation, the limits of their tokens, or the site where they have entered.
+    private async Task<Principal?> FindSoleUserAsync(ISiteGroup group, ReplicantKey key, ImmutableArray<OperationView> refused, bool isCopy)
+    {
+        Principal? user = null;
+        foreach (var operation in isCopy ? [refused.First(IsAssertedCreate)] : refused)
+        {
+            if (await group.ReadRequestAsync(operation.Id) is not { } request) return null;
+
+            // A copy has the current state. The site has judged none of the other users who may have written that.
+            if (isCopy && !_writers.IsOnly(key, request)) return null;
+            var principal = Principal.AssertedIn(_origins.TakeOver(request), _context.ProfileOf(key));
+            if (!(user ??= principal).IsSameAs(principal)) return null;
+        }
+
+        return user;
+    }
+
+    private static bool IsAssertedCreate(OperationView operation) => operation is { Kind: OperationKind.Create, User.Length: > 0 };
 }

@@ -17,6 +17,9 @@ internal sealed record RepairPlan(ReplicantRecord Record)
     /// <summary>Whether <see cref="Record"/> must be recorded, because a resource is adopted or a copy is made.</summary>
     public bool RecordsAdoption { get; init; }
 
+    /// <summary>Whether another site's different resource becomes a replica. The record then needs its id and its identity.</summary>
+    public bool Replaces { get; init; }
+
     /// <summary>The sites that get a copy.</summary>
     public ImmutableArray<string> CopyTo { get; init; } = [];
 
@@ -28,6 +31,18 @@ internal sealed record RepairPlan(ReplicantRecord Record)
 
     /// <summary>The sites that have the state without a copy once the plan is done, so that their earlier failures are void.</summary>
     public ImmutableArray<string> UpToDate { get; init; } = [];
+
+    /// <summary>The other sites whose resources are equal already.</summary>
+    public ImmutableArray<string> Equal { get; init; } = [];
+
+    /// <summary>The sites whose own resources become replicas, or were tied only provisionally so far.</summary>
+    public ImmutableArray<string> Tied { get; init; } = [];
+
+    /// <summary>The replicas, and the resources that the operator replaces, which get this site's state.</summary>
+    public ImmutableArray<ReplicaObservation> Overwritten { get; init; } = [];
+
+    /// <summary>A site whose earlier release takes a container that it had before for the replica; null for none.</summary>
+    public string? TakenOver { get; init; }
 }
 
 /// <summary>What to do in the background about operations that sites have refused.</summary>
@@ -49,6 +64,30 @@ internal enum RefusalRemedy
 /// <summary>Decides from observations what a repair does. It is pure.</summary>
 internal static class RepairPlanner
 {
+    /// <summary>The whole plan for a request. A resource that the operator replaces becomes a replica, and is repaired like one.</summary>
+    public static RepairPlan Plan(
+        string self, RepairRequest request, ReplicantRecord record, ImmutableArray<ReplicaObservation> observations, string whyNeverCopied)
+    {
+        var policy = RepairPolicy.Of(request.Trigger);
+        var replaced = request.ReplacesOthers && policy.MayReplaceOthers ? observations.RemoveAll(site => !IsReplaceable(site)) : [];
+        var seen = ImmutableArray.CreateRange(observations, site => replaced.Contains(site) ? site with { IsReplica = true } : site);
+        var plan = Plan(self, record, seen, policy, request.ReplacesOthers, RefusingSites(request, observations), whyNeverCopied);
+        var differing = seen.RemoveAll(site => site is not { Condition: ReplicaCondition.Differs, IsReplica: true });
+        return plan with
+        {
+            Replaces = !replaced.IsEmpty,
+            Equal = SitesOf(seen.Where(site => site.Condition == ReplicaCondition.Same)),
+            Tied = [.. plan.Record.LocalIds.Keys.Where(IsTied)],
+            Overwritten = plan.Overwrites ? differing : replaced,
+
+            // An operator's new site is up to date by the very observation that made it a holder.
+            UpToDate = plan.UpToDate.AddRange(request.Added),
+        };
+
+        bool IsTied(string site) => !record.LocalIds.ContainsKey(site) || (site != self && record.IsProvisionalAt(site));
+    }
+
+    /// <summary>The plan as far as a policy and the observations decide it.</summary>
     /// <param name="self">The site whose state the others are to get.</param>
     /// <param name="record">The replicant, or the record that the resource would get.</param>
     /// <param name="observations">One observation for each other site of the group.</param>
@@ -86,6 +125,39 @@ internal static class RepairPlanner
         };
     }
 
+    /// <summary>The sites that had the resource before, as their own. <paramref name="hadSelf"/> says it for this site.</summary>
+    public static string[] SitesThatHadIt(string self, RepairPlan plan, ImmutableArray<ReplicaObservation> observations, bool hadSelf) =>
+    [
+        .. plan.Record.LocalIds.Keys.Where(site => site == self
+            ? hadSelf
+            : plan.Tied.Contains(site) || observations.Any(one => one.Site == site && one is { IsReplica: false, LocalId: not "" })),
+    ];
+
+    /// <summary>Marks the containers that sites had before as unconfirmed, so that no deletion destroys what they hold.</summary>
+    /// <param name="plan">The plan for a container.</param>
+    /// <param name="before">The record before the plan, whose marks stay.</param>
+    /// <param name="hadBefore">The result of <see cref="SitesThatHadIt"/>.</param>
+    /// <param name="oldAgents">The sites whose releases know no such mark.</param>
+    public static RepairPlan WithUnconfirmed(RepairPlan plan, ReplicantRecord before, string[] hadBefore, string[] oldAgents)
+    {
+        foreach (var site in plan.Record.LocalIds.Keys)
+        {
+            var isOwn = hadBefore.Contains(site);
+            if (isOwn && oldAgents.Contains(site)) plan = plan with { TakenOver = site };
+            else if (isOwn || before.IsUnconfirmedAt(site)) plan = plan with { Record = plan.Record.UnconfirmedAt(site) };
+        }
+
+        return plan;
+    }
+
+    /// <summary>Marks the ties for which only a write that is still to be executed will show the user's right.</summary>
+    public static RepairPlan WithProvisionalTies(RepairPlan plan)
+    {
+        foreach (var site in plan.Tied.RemoveAll(plan.Record.IsUnconfirmedAt))
+            plan = plan with { Record = plan.Record.ProvisionalAt(site) };
+        return plan;
+    }
+
     /// <summary>Chooses the remedy for a replicant's refused operations.</summary>
     /// <param name="refused">Its operations whose refusal may have passed.</param>
     /// <param name="lastChange">Its latest accepted operation; null when that is not remembered.</param>
@@ -117,6 +189,13 @@ internal static class RepairPlanner
                 QuotesService = true,
             }
             : null;
+
+    private static bool IsReplaceable(ReplicaObservation site) => site is { IsInTheWay: true, IsOfOldAgent: false, DiffersInBytes: false };
+
+    private static ImmutableArray<string> RefusingSites(RepairRequest request, ImmutableArray<ReplicaObservation> observations) =>
+        request.Trigger == RepairTrigger.ReturnCommand
+            ? request.Added
+            : SitesOf(observations.Where(seen => request.Refused.Any(operation => operation.StepAt(seen.Site) == SiteStep.Failed)));
 
     // A site that cannot be asked keeps the replica that it is known to have. Otherwise the outcome of its copy decides.
     private static bool HasReplica(ReplicaObservation observation, ReplicantRecord record) => observation.Condition switch

@@ -204,13 +204,18 @@ public sealed class ArchitectureTests
 
     [Theory]
     [InlineData("DriftScanner")]
+    [InlineData("RepairObserver")]
+    [InlineData("RepairObstacles")]
     [InlineData("ReplicaChecks")]
     [InlineData("ApplyReads")]
     [InlineData("NoOpWriteFilter")]
     public void An_observer_cannot_repair(string observer)
     {
-        var reconciler = Types.Single(type => type.Name == "Reconciler");
-        Assert.DoesNotContain($"{reconciler.Namespace}.{reconciler.Name}", Types.Single(type => type.Name == observer).Types);
+        foreach (var name in (string[])["Reconciler", "ReplicaAdopter", "ReplicaOverwriter"])
+        {
+            var actor = Types.Single(type => type.Name == name);
+            Assert.DoesNotContain($"{actor.Namespace}.{actor.Name}", Types.Single(type => type.Name == observer).Types);
+        }
     }
 
     // A guard is a precondition. Code that means "behaves like Kubernetes" asks for one of the kind's traits.

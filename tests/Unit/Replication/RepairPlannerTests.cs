@@ -70,6 +70,36 @@ public sealed class RepairPlannerTests
         Identities = sites.ToImmutableSortedDictionary(site => site, site => $"recorded-uid-{site}"),
     };
 
+    [Theory]
+    [InlineData(nameof(RepairTrigger.RepairCommand), true, "Site2 Site3")]
+    [InlineData(nameof(RepairTrigger.AdoptCommand), true, "Site3")]
+    [InlineData(nameof(RepairTrigger.AdoptCommand), false, null)]
+    [InlineData(nameof(RepairTrigger.ScopedWrite), true, null)]
+    public void Only_an_operator_who_replaces_a_resource_ties_and_overwrites_it(string trigger, bool saysReplace, string? overwritten)
+    {
+        var record = RecordAt(Self, "Site2");
+        var request = new RepairRequest(Enum.Parse<RepairTrigger>(trigger), null!, record) { ReplacesOthers = saysReplace };
+        ImmutableArray<ReplicaObservation> seen =
+        [
+            new("Site2", ReplicaCondition.Differs, IsReplica: true, "2"),
+            new("Site3", ReplicaCondition.Differs, IsReplica: false, "3"),
+            new("Site4", ReplicaCondition.Same, IsReplica: false, "4"),
+        ];
+        var plan = RepairPlanner.Plan(Self, request, record, seen, whyNeverCopied: "");
+        Assert.Equal(overwritten, plan.Refusal is null ? string.Join(' ', plan.Overwritten.Select(site => site.Site)) : null);
+        Assert.Equal(overwritten is null ? "" : "Site3 Site4", string.Join(' ', plan.Tied));
+    }
+
+    [Fact]
+    public void A_container_that_a_site_had_before_is_unconfirmed_unless_its_agent_is_old()
+    {
+        var before = RecordAt(Self, "Site2");
+        var plan = new RepairPlan(RecordAt(Self, "Site2", "Site3", "Site4")) { Tied = ["Site3", "Site4"] };
+        plan = RepairPlanner.WithUnconfirmed(plan, before, RepairPlanner.SitesThatHadIt(Self, plan, [], hadSelf: false), ["Site4"]);
+        Assert.Equal(["Site3"], plan.Record.LocalIds.Keys.Where(plan.Record.IsUnconfirmedAt));
+        Assert.Equal("Site4", plan.TakenOver);
+    }
+
     // These two restate the table of who may repair what, so that a change of RepairPolicy fails here.
     private static bool MayOverwrite(RepairTrigger trigger, Other other) =>
         trigger == RepairTrigger.RepairCommand
