@@ -75,9 +75,7 @@ internal sealed class CommonWrites(DifferenceParts parts, DryRuns dryRuns) : IWr
         if (read.Document is { } before && Restates(write) && shape.Read(body.After(replica)) is { } after)
         {
             // A manifest has never had what a controller wrote. Only a copy of the replica can have lost it on purpose.
-            var changed = FieldValues.Changed(shape, before, after, field => field.Overrides
-                && (isCopy || field.Content is not null || !body.IsWhole
-                    || !ofControllers.Exists(path => FieldPointer.IsWithin(field.Path, path))));
+            var changed = ChangedByPerson(shape, before, after, body.IsWhole && !isCopy ? ofControllers : []);
             spared = ofControllers.FindAll(path => !changed.Exists(other => FieldPointer.Overlap(path, other)));
             change = change.WithFields(Shortened(changed), spared);
         }
@@ -93,13 +91,19 @@ internal sealed class CommonWrites(DifferenceParts parts, DryRuns dryRuns) : IWr
 
         if (change.ExceededLimit() is { } limit) return ReplicationProblems.NotReplicable($"with the site's own fields set apart, {limit}");
         write.Operation = change;
-        foreach (var old in spared.Count > 0 ? write.Group.MembersLacking(PeerFeature.OwnFields) : [])
-        {
-            if (write.Sites.Contains(old))
-                write.Warn($"{old} runs an earlier release, and may get the {FieldPointer.Display(spared[0])} of {site}: upgrade it");
-        }
-
+        if (spared.Count > 0) WarnOfOldAgents(write, spared[0]);
         return null;
+    }
+
+    // A body removes nothing by leaving out what its person has never had.
+    private static List<string> ChangedByPerson(DocumentShape shape, Document before, Document after, List<string> neverSent) =>
+        FieldValues.Changed(shape, before, after, field =>
+            field.Overrides && (field.Content is not null || !neverSent.Exists(path => FieldPointer.IsWithin(field.Path, path))));
+
+    private void WarnOfOldAgents(WriteContext write, string spared)
+    {
+        foreach (var old in write.Group.MembersLacking(PeerFeature.OwnFields).Where(write.Sites.Contains))
+            write.Warn($"{old} runs an earlier release, and may get the {FieldPointer.Display(spared)} of {_context.Site}: upgrade it");
     }
 
     // Whether the body was made from a read of this replica: it has the replica's identity, or else all its members.

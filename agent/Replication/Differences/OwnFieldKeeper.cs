@@ -148,26 +148,46 @@ internal sealed class OwnFieldKeeper(DifferenceParts parts) : IOwnFields, IRepli
         // A deciding site's client gets the service's own error, and a refused credential has its own ways on.
         var read = await parts.Documents.ReadAsync(record, change);
         if (read.IsTransient && !job.Decides && read.Reply.Response is not { Status: 401 }) return read.Reply.Describe();
-        var (replica, fields) = (read.Document?.Json, parts.FieldsOf(record, read.Document));
+        await SendSparingAsync(job, read.Document, entry, changed, spared, send);
+        return null;
+    }
+
+    private async Task SendSparingAsync(
+        ExecutionJob job,
+        Document? read,
+        DifferenceEntry? entry,
+        List<string>? changed,
+        List<string> spared,
+        Func<DecodedOperation, Task<bool>> send)
+    {
+        var (change, record, replica) = (job.Operation, job.Replicant!, read?.Json);
+        var fields = parts.FieldsOf(record, read);
         if (replica is not null && !job.MayBeExecuted && entry is not { IsOverwritten: true }) fields = Present(fields, replica);
         if (entry is not null && (replica is not null || entry.Before.Length == 0))
             await parts.SaveAsync(record, fields, isOverwritten: entry.IsOverwritten);
 
         var form = await parts.Documents.FormOfAsync(change, [.. job.BodyHolders]);
-        var (body, kept) = (ChangeBody.Of(_context, form), new List<OwnField>(fields));
-        if (changed is not null && replica is not null && body is not null)
-        {
-            foreach (var path in spared.Union(FieldValues.OfControllers(form.Shape, replica)))
-            {
-                // A manifest would make its manager an owner of what it has never named.
-                if (changed.Exists(other => FieldPointer.Overlap(path, other)) || (form.IsApply && !body.Names(path))) continue;
-                if (!kept.Exists(field => FieldPointer.Overlap(path, field.Path))) kept.Add(FieldValues.In(replica, path));
-            }
-        }
-
+        var body = ChangeBody.Of(_context, form);
+        var kept = changed is null || replica is null || body is null
+            ? fields
+            : WithControllerFields(fields, form, body, replica, changed, spared);
         if (await send(kept.Count > 0 && body is not null ? body.Sparing(kept, replica) : change) && fields.Count > 0)
             await SettleAsync(record, change, WithNewCommon(fields, form, body, replica));
-        return null;
+    }
+
+    // The fields that controllers have written here or at the request's site stay, unless the request's person has changed them.
+    private static List<OwnField> WithControllerFields(
+        List<OwnField> fields, RequestForm form, ChangeBody body, JsonObject replica, List<string> changed, List<string> spared)
+    {
+        var kept = new List<OwnField>(fields);
+        foreach (var path in spared.Union(FieldValues.OfControllers(form.Shape, replica)))
+        {
+            // A manifest would make its manager an owner of what it has never named.
+            if (changed.Exists(other => FieldPointer.Overlap(path, other)) || (form.IsApply && !body.Names(path))) continue;
+            if (!kept.Exists(field => FieldPointer.Overlap(path, field.Path))) kept.Add(FieldValues.In(replica, path));
+        }
+
+        return kept;
     }
 
     /// <summary>Writes the own values again that a change has overwritten. The caller has the replica's turn.</summary>

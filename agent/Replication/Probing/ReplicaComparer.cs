@@ -23,6 +23,9 @@ internal sealed class ReplicaComparer(
 {
     private readonly string _site = context.Site;
 
+    /// <summary>The item that this site's service has under the name or the id that is asked for.</summary>
+    private sealed record FoundItem(ContentQuery Query, ReplicantRecord? Record, ServiceReply Reply);
+
     public VisibleServices Visible { get; } = new(context, instance.Client);
 
     /// <param name="described">An operation whose body is the representation, with meta-ids.</param>
@@ -92,37 +95,55 @@ internal sealed class ReplicaComparer(
             return Unknown($"{key.Service} at {_site} does not serve {key.Collection}, by which it is asked for");
         }
 
-        switch (response.Status)
+        if (response.Status is 404 or 410)
         {
-            case 404 or 410:
-                return localId is null
-                    ? await FindEqualAsync(described, resource, wanted)
-                    : new(_site, ReplicaCondition.Missing, IsReplica: true) { IsGone = Visible.WouldShow(resource, query, reply) };
-            case 401 when comparison is null && reply.Detail.Length > 0:
-                return new(_site, ReplicaCondition.Refused, Detail: reply.Describe());
-            case 401 or 403:
-                return new(_site, ReplicaCondition.Refused, Detail: MessageIn(response));
-            case not 200:
-                return Unknown($"{key.Service} at {_site} answers {response.Status}");
+            return localId is null
+                ? await FindEqualAsync(described, resource, wanted)
+                : new(_site, ReplicaCondition.Missing, IsReplica: true) { IsGone = Visible.WouldShow(resource, query, reply) };
         }
 
+        if (response.Status != 200) return OfError(key, reply, isOfContent: comparison is null);
+        return await CompareItemAsync(new(query, record, reply), comparison, wanted);
+    }
+
+    private ReplicaObservation OfError(ReplicantKey key, ServiceReply reply, bool isOfContent) => reply.Response!.Status switch
+    {
+        401 when isOfContent && reply.Detail.Length > 0 => new(_site, ReplicaCondition.Refused, Detail: reply.Describe()),
+        401 or 403 => new(_site, ReplicaCondition.Refused, Detail: MessageIn(reply.Response)),
+        var status => Unknown($"{key.Service} at {_site} answers {status}"),
+    };
+
+    private async Task<ReplicaObservation> CompareItemAsync(FoundItem item, Comparison? comparison, ResourceContent? wanted)
+    {
+        var (described, record, response) = (item.Query.OnBehalfOf, item.Record, item.Reply.Response!);
+        var (resource, isRecorded) = (context.ResourceOf(described), record?.LocalIds.ContainsKey(_site) == true);
         var identity = ResourceIdentity.Of(resource, response.Body.Span);
-        var isReplica = localId is not null && ResourceIdentity.AreSame(record!.Identities.GetValueOrDefault(_site, ""), identity) != false;
-        var differs = new ReplicaObservation(_site, ReplicaCondition.Differs, isReplica, id ?? key.MetaId, identity);
-        if (localId is not null && !isReplica) differs = differs with { IsGone = Visible.WouldShow(resource, query, reply) };
+        var isReplica = isRecorded && ResourceIdentity.AreSame(record!.Identities.GetValueOrDefault(_site, ""), identity) != false;
+        var differs = new ReplicaObservation(_site, ReplicaCondition.Differs, isReplica, item.Query.LocalId, identity);
+        if (isRecorded && !isReplica) differs = differs with { IsGone = Visible.WouldShow(resource, item.Query, item.Reply) };
         if (context.IsTerminating(described, response)) return differs with { Detail = ReplicaObservation.BeingDeleted };
-        if (comparison is null)
-        {
-            if (wanted is null || resource is null) return differs with { Condition = ReplicaCondition.Same };
-            var read = await instance.Contents.CompleteAsync(query, key, reply, context.Closing);
-            if (read.Content is not { } content) return Unknown(read.Reply.Describe());
-            var ignored = IgnoredFields(resource, record, isReplica);
+        return comparison is { } fields ? CompareFields(item, differs, fields) : await CompareContentAsync(item, differs, wanted);
+    }
 
-            // A count of writes must not keep a replicant from leaving &~, or from coming back to it.
-            if (index.Handovers.Find(key) is not null) ignored = ignored.AddRange(ReplicaContents.CountersIn(resource, content));
-            var found = instance.Contents.Compare(resource, key, record, ignored, content, wanted).Differences();
-            return found.IsEmpty ? differs with { Condition = ReplicaCondition.Same } : differs with { Detail = string.Join(", ", found) };
-        }
+    private async Task<ReplicaObservation> CompareContentAsync(FoundItem item, ReplicaObservation differs, ResourceContent? wanted)
+    {
+        var (query, record, reply) = item;
+        var (key, resource) = (query.OnBehalfOf.Replicant, context.ResourceOf(query.OnBehalfOf));
+        if (wanted is null || resource is null) return differs with { Condition = ReplicaCondition.Same };
+        var read = await instance.Contents.CompleteAsync(query, key, reply, context.Closing);
+        if (read.Content is not { } content) return Unknown(read.Reply.Describe());
+        var ignored = IgnoredFields(resource, record, differs.IsReplica);
+
+        // A count of writes must not keep a replicant from leaving &~, or from coming back to it.
+        if (index.Handovers.Find(key) is not null) ignored = ignored.AddRange(ReplicaContents.CountersIn(resource, content));
+        var found = instance.Contents.Compare(resource, key, record, ignored, content, wanted).Differences();
+        return found.IsEmpty ? differs with { Condition = ReplicaCondition.Same } : differs with { Detail = string.Join(", ", found) };
+    }
+
+    private ReplicaObservation CompareFields(FoundItem item, ReplicaObservation differs, Comparison comparison)
+    {
+        var (described, record, response, isReplica) = (item.Query.OnBehalfOf, item.Record, item.Reply.Response!, differs.IsReplica);
+        var (key, resource) = (described.Replicant, context.ResourceOf(described));
 
         // What the deciding site's service is still to generate, no other site has.
         foreach (var field in described.Kind == OperationKind.Create && !isReplica ? resource?.HandedOn ?? [] : [])
@@ -131,7 +152,7 @@ internal sealed class ReplicaComparer(
         }
 
         var rules = context.RulesOf(described).Resources;
-        var own = instance.Ids.ToMeta(key, path, response.Body);
+        var own = instance.Ids.ToMeta(key, key.ItemPath(item.Query.LocalId), response.Body);
         own = rules.WithoutControllerFields(instance.Contents.OwnFields?.ToCommon(key, own) ?? own, response.Body);
         var other = rules.WithoutControllerFields(described.Body, response.Body);
         var differences = described.Kind == OperationKind.Create && record is null && comparison == Comparison.GivenFields

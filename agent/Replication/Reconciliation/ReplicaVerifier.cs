@@ -70,14 +70,7 @@ internal sealed class ReplicaVerifier
     private async Task<WorkResult> VerifyAsync(ReplicantKey key)
     {
         if (_index.Unverified.Find(key) is not { } known) return WorkResult.Done;
-        if (_groups.Find(_index.Find(key)?.Group ?? known.Group) is not { IsReady: true } group || !group.RemainingSites.Contains(Site))
-            return WorkResult.Poll;
-
-        // The next group is the one to tell. Only operations that wait here need a look before the move has ended.
-        if (IsLeaving(group, _index.Find(key)) && _index.Unverified.LookedAtAsync(key).IsCompleted) return WorkResult.Poll;
-
-        // Nothing can be compared or recorded while the sites do not allow each other.
-        if (_context.Mesh.WhyNotTogether(key.Service, group.RemainingSites) is not null) return WorkResult.Poll;
+        if (GroupToTell(known) is not { } group) return WorkResult.Poll;
 
         // The rest of the log may raise further suspicions, or show that the site was removed.
         await group.BarrierAsync(_context.Closing);
@@ -86,19 +79,41 @@ internal sealed class ReplicaVerifier
         if ((record is not null && record.Group != group.Id) || !group.RemainingSites.Contains(Site)) return WorkResult.Poll;
 
         // A replica in another group came after the release.
-        if (replica.Suspicion.HasFlag(Suspicion.Released) && replica.Group != group.Id)
-            return _index.Unverified.Remove(replica) ? WorkResult.Done : WorkResult.Poll;
+        if (replica.Suspicion.HasFlag(Suspicion.Released) && replica.Group != group.Id) return Forget(replica);
 
+        return await LookAtAsync(group, replica, record);
+    }
+
+    // Null while the look has to wait.
+    private ISiteGroup? GroupToTell(UnverifiedReplica known)
+    {
+        var key = known.Key;
+        if (_groups.Find(_index.Find(key)?.Group ?? known.Group) is not { IsReady: true } group || !group.RemainingSites.Contains(Site))
+            return null;
+
+        // The next group is the one to tell. Only operations that wait here need a look before the move has ended.
+        if (IsLeaving(group, _index.Find(key)) && _index.Unverified.LookedAtAsync(key).IsCompleted) return null;
+
+        // Nothing can be compared or recorded while the sites do not allow each other.
+        if (_context.Mesh.WhyNotTogether(key.Service, group.RemainingSites) is not null) return null;
+
+        return group;
+    }
+
+    private async Task<WorkResult> LookAtAsync(ISiteGroup group, UnverifiedReplica replica, ReplicantRecord? record)
+    {
         var isUntold = record is not null && !record.LocalIds.ContainsKey(Site) && replica.Suspicion.HasFlag(Suspicion.Untold);
         if (isUntold) _index.Unverified.NoteLookedAt(replica);
-        if ((!replica.HasLapsed || isUntold) && !IsSettled()) return WorkResult.Retry;
-        var found = replica.Suspicion.HasFlag(Suspicion.Released) && record is not null
-            ? new ServiceResult(ServiceResult.NoReplica, "", $"the operator of {Site} has made the replica that site's own")
-            : record?.LocalIds.GetValueOrDefault(Site) is { } localId ? await CompareAsync(group, replica, record, localId)
-            : isUntold ? NoReplica("its service does not have the replica")
-            : await FindDeletedAsync(replica);
-        if (found is not null && !replica.HasLapsed && (!IsSettled() || _foundWrong.TryAdd(key, true))) return WorkResult.Retry;
-        if (found is not null && !await TryReportAsync(group, replica, found)) return WorkResult.Retry;
+        if ((!replica.HasLapsed || isUntold) && !IsSettled(group, replica.Key, record)) return WorkResult.Retry;
+
+        var found = await FindFaultAsync(group, replica, record, isUntold);
+        if (found is not null)
+        {
+            // A replica that is not known to have lapsed must be found wrong twice.
+            if (!replica.HasLapsed && (!IsSettled(group, replica.Key, record) || _foundWrong.TryAdd(replica.Key, true)))
+                return WorkResult.Retry;
+            if (!await TryReportAsync(group, replica, found)) return WorkResult.Retry;
+        }
 
         // The opening may have been made before the report, so the replica is looked at again in the next group.
         _index.Unverified.NoteLookedAt(replica);
@@ -107,12 +122,23 @@ internal sealed class ReplicaVerifier
         // The comparison leaves shares out. The operation that restores this site's share must not wait for this verification.
         if (replica.HasLapsed && found?.Status != ServiceResult.NoReplica && record is { Shares.Length: > 0 }) await _restoreShare(record);
 
-        _foundWrong.TryRemove(key, out _);
-        return _index.Unverified.Remove(replica) ? WorkResult.Done : WorkResult.Poll;
-
-        // An operation that is under way makes replicas differ for a moment, whichever group has ordered it.
-        bool IsSettled() => group.BacklogOf(key).IsSettled && !IsLeaving(group, record) && group.AreFormerGroupsDone(key);
+        _foundWrong.TryRemove(replica.Key, out _);
+        return Forget(replica);
     }
+
+    private WorkResult Forget(UnverifiedReplica replica) => _index.Unverified.Remove(replica) ? WorkResult.Done : WorkResult.Poll;
+
+    private async Task<ServiceResult?> FindFaultAsync(ISiteGroup group, UnverifiedReplica replica, ReplicantRecord? record, bool isUntold)
+    {
+        if (replica.Suspicion.HasFlag(Suspicion.Released) && record is not null)
+            return new ServiceResult(ServiceResult.NoReplica, "", $"the operator of {Site} has made the replica that site's own");
+        if (record?.LocalIds.GetValueOrDefault(Site) is { } localId) return await CompareAsync(group, replica, record, localId);
+        return isUntold ? NoReplica("its service does not have the replica") : await FindDeletedAsync(replica);
+    }
+
+    // An operation that is under way makes replicas differ for a moment, whichever group has ordered it.
+    private static bool IsSettled(ISiteGroup group, ReplicantKey key, ReplicantRecord? record) =>
+        group.BacklogOf(key).IsSettled && !IsLeaving(group, record) && group.AreFormerGroupsDone(key);
 
     private static bool IsLeaving(ISiteGroup group, ReplicantRecord? record) => record is not null && group.BacklogOf(record.Key).HasLeft;
 
@@ -143,25 +169,35 @@ internal sealed class ReplicaVerifier
             if (!replica.HasLapsed) others = others.RemoveAll(static other => other.IsOfOldAgent);
         }
 
-        if (isAhead)
+        if (!isAhead) return JudgeComparison(replica, record, own, others);
+        await ReportOthersBehindAsync(group, replica, record, others);
+        return null;
+    }
+
+    // This site has changed the replica alone, so those that differ from it are the ones that are behind.
+    private async Task ReportOthersBehindAsync(
+        ISiteGroup group, UnverifiedReplica replica, ReplicantRecord record, ImmutableArray<ReplicaObservation> others)
+    {
+        var key = record.Key;
+        foreach (var site in group.RemainingSites.Where(site => site != Site && record.LocalIds.ContainsKey(site)))
         {
-            foreach (var site in group.RemainingSites.Where(site => site != Site && record.LocalIds.ContainsKey(site)))
-            {
-                var seen = others.FirstOrDefault(other => other.Site == site);
-                if (seen?.Condition == ReplicaCondition.Same || group.BacklogOf(key).HasLapsedAt(site)) continue;
-                if (!_context.Mesh.Sites.Any(known => known.Name == site && known.State == SiteState.Up))
-                    throw new IOException($"{site} is not reached");
-                if (group.MembersLacking(PeerFeature.Returns).Length > 0) continue;
-                var reason = Excerpts.Of(
-                    $"{Site} has changed it alone while it did not allow {site}, which needs "
-                    + $"{key.Advice("repair")} at {Site}: {seen?.Detail ?? "it may lack changes"}");
-                await group.ReportLapseAsync(ReadOf(replica) with { Origin = site }, new(0, "", reason), _context.Closing);
-                _context.Events.Publish(new ReplicaLapsed(key, reason));
-            }
-
-            return null;
+            var seen = others.FirstOrDefault(other => other.Site == site);
+            if (seen?.Condition == ReplicaCondition.Same || group.BacklogOf(key).HasLapsedAt(site)) continue;
+            if (!_context.Mesh.Sites.Any(known => known.Name == site && known.State == SiteState.Up))
+                throw new IOException($"{site} is not reached");
+            if (group.MembersLacking(PeerFeature.Returns).Length > 0) continue;
+            var reason = Excerpts.Of(
+                $"{Site} has changed it alone while it did not allow {site}, which needs "
+                + $"{key.Advice("repair")} at {Site}: {seen?.Detail ?? "it may lack changes"}");
+            await group.ReportLapseAsync(ReadOf(replica) with { Origin = site }, new(0, "", reason), _context.Closing);
+            _context.Events.Publish(new ReplicaLapsed(key, reason));
         }
+    }
 
+    private ServiceResult? JudgeComparison(
+        UnverifiedReplica replica, ReplicantRecord record, ContentRead? own, ImmutableArray<ReplicaObservation> others)
+    {
+        var (resource, key, localId) = (_context.ResourceOf(record), record.Key, record.LocalIds[Site]);
         var differing = others.FirstOrDefault(static other => other is { Condition: ReplicaCondition.Differs, IsReplica: true });
         var isEqual = differing is null && others.Any(static other => other.Condition == ReplicaCondition.Same);
         if (isEqual && !replica.Suspicion.HasFlag(Suspicion.Unseen)) return null;
