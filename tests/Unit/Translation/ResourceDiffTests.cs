@@ -43,4 +43,8 @@ public sealed class ResourceDiffTests
         Assert.Null(Excerpt.Of("[]"u8.ToArray(), fields));
         Assert.Null(Excerpt.Of("{"u8.ToArray(), fields));
     }
+
+    [Fact]
+    public void A_name_with_half_of_a_surrogate_pair_cannot_be_compared() =>
+        Assert.Equal("unknown", Compare("""{"\ud800":1}""", """{"a":1}""", isWhole: true));
 }
