@@ -49,6 +49,7 @@ internal sealed class AggregatePart(PartKind kind, ReadOnlyMemory<byte> body = d
 internal sealed class Aggregate(ServiceProfile profile, byte[] path, ImmutableArray<string> sites)
 {
     private readonly ResourceProfile? _resource = profile.Paths.Match(path).Resource;
+
     // Null until an agent was consulted.
     private ReplicaStates? _states;
 

@@ -12,7 +12,6 @@ using Cheops.Agent.Spread.Changes;
 using Cheops.Agent.Spread.Responding;
 using Cheops.Agent.Spread.Targets;
 using Cheops.Store.Bodies;
-using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Agent.Spread.Items;
 

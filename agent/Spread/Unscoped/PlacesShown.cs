@@ -48,7 +48,7 @@ internal sealed class PlacesShown(string site, SiteClient siteClient, IReplicant
             (at, element) => new(PlaceOf(profile, element) is { } of && known.GetValueOrDefault(of, []).Contains(at)));
     }
 
-    // The path of what holds the thing that a path names; null when nothing does.
+    // The path of the container of the resource that a path names; null for none.
     private static string? PlaceOf(ServiceProfile profile, byte[] path)
     {
         var match = profile.Paths.Match(path);

@@ -31,7 +31,8 @@ public sealed class SharedElementsTests : IAsyncLifetime
 
         await _sites.ReplicateAsync(1, _seal);
         Assert.Equal(201, Status(await AskAsync("Site1", "POST", Pods, "Scope: Site1 & Site2\r\n" + Json, Pod("kept"))));
-        await _sites.UntilAsync("both have it", () => Has("Site2", "kept") && _sites["Site1"].Replication!.Groups.All(runner => runner.Read(state => state.OpenCount == 0)));
+        await _sites.UntilAsync("both have it", () =>
+            Has("Site2", "kept") && _sites["Site1"].Replication!.Groups.All(runner => runner.Read(state => state.OpenCount == 0)));
     }
 
     public async Task DisposeAsync()
@@ -60,7 +61,8 @@ public sealed class SharedElementsTests : IAsyncLifetime
     public async Task A_list_has_a_replicant_once_with_all_its_sites(string at, string scope, string target)
     {
         var answer = await AskAsync(at, "GET", target, $"Scope: {scope}\r\n");
-        var pods = JsonNode.Parse(answer.Content)!["items"]!.AsArray().Select(pod => $"{pod!["metadata"]!["name"]}@{pod["metadata"]!["annotations"]!["cheops.io/site"]}");
+        var pods = JsonNode.Parse(answer.Content)!["items"]!.AsArray()
+            .Select(pod => $"{pod!["metadata"]!["name"]}@{pod["metadata"]!["annotations"]!["cheops.io/site"]}");
         Assert.Equal("kept@Site1,Site2 own@Site1 own@Site2 own@Site3", string.Join(' ', pods));
     }
 
@@ -72,7 +74,8 @@ public sealed class SharedElementsTests : IAsyncLifetime
         foreach (var at in Names)
         {
             var answer = await AskAsync(at, "GET", Pods, "Scope: everywhere\r\n");
-            var late = JsonNode.Parse(answer.Content)!["items"]!.AsArray().Select(pod => pod!["metadata"]!).Where(pod => (string?)pod["name"] == "late");
+            var late = JsonNode.Parse(answer.Content)!["items"]!.AsArray().Select(pod => pod!["metadata"]!)
+                .Where(pod => (string?)pod["name"] == "late");
             Assert.Equal("Site2", (string?)Assert.Single(late)["annotations"]!["cheops.io/site"]);
         }
     }
@@ -80,14 +83,17 @@ public sealed class SharedElementsTests : IAsyncLifetime
     [Fact]
     public async Task A_watch_tells_what_changes_of_a_replicant_once()
     {
-        var version = (string?)JsonNode.Parse((await AskAsync("Site2", "GET", Pods, "Scope: everywhere\r\n")).Content)!["metadata"]!["resourceVersion"];
+        var version = (string?)JsonNode.Parse((await AskAsync("Site2", "GET", Pods, "Scope: everywhere\r\n"))
+            .Content)!["metadata"]!["resourceVersion"];
         foreach (var cluster in _clusters.Values)
         {
             foreach (var name in cluster.NamesIn(Pods)) cluster.Patch($"{Pods}/{name}", """{"metadata":{"labels":{"a":"b"}}}""");
         }
 
-        var answer = await AskAsync("Site2", "GET", $"{Pods}?watch=true&resourceVersion={version}&timeoutSeconds=2", "Scope: everywhere\r\n");
-        var told = answer.Content.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonNode.Parse(line)!["object"]!["metadata"]!).Select(pod => $"{pod["name"]}@{pod["annotations"]!["cheops.io/site"]}");
+        var answer =
+            await AskAsync("Site2", "GET", $"{Pods}?watch=true&resourceVersion={version}&timeoutSeconds=2", "Scope: everywhere\r\n");
+        var told = answer.Content.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line =>
+            JsonNode.Parse(line)!["object"]!["metadata"]!).Select(pod => $"{pod["name"]}@{pod["annotations"]!["cheops.io/site"]}");
         Assert.Equal("kept@Site1,Site2 own@Site1 own@Site2 own@Site3", string.Join(' ', told.Order(StringComparer.Ordinal)));
     }
 

@@ -11,7 +11,9 @@ using Cheops.Tests.Unit.Formats;
 
 namespace Cheops.Tests.Unit.Spread.Mirrors;
 
-/// <summary>What was made for several sites, lives at the first of them, and is known at the others: through whole agents, with an API server each.</summary>
+/// <summary>
+/// What was made for several sites, lives at the first of them, and is known at the others: through whole agents, with an API server each.
+/// </summary>
 [InSimulatedTime]
 public sealed class MirrorTests : IAsyncLifetime
 {
@@ -40,17 +42,20 @@ public sealed class MirrorTests : IAsyncLifetime
     }
 
     private Task<Asked> AskAsync(string at, string method, string target, string body = "", string fields = "") =>
-        _sites.WithTimeAsync(_sites[at].AskAsync("kube", method, target, fields.Contains("Accept", StringComparison.Ordinal) ? fields : $"Accept: application/json\r\n{fields}", body));
+        _sites.WithTimeAsync(_sites[at].AskAsync("kube", method, target, fields.Contains("Accept", StringComparison.Ordinal)
+            ? fields : $"Accept: application/json\r\n{fields}", body));
 
     private async Task<Asked> MakeAsync(string at, string scope, string name, string collection = Maps)
     {
-        var made = await AskAsync(at, "POST", collection, $$"""{"metadata":{"name":"{{name}}","namespace":"n"},"data":{"a":"1"} }""", $"Scope: {scope}\r\n");
+        var made = await AskAsync(at, "POST", collection, $$"""{"metadata":{"name":"{{name}}","namespace":"n"},"data":{"a":"1"} }""",
+            $"Scope: {scope}\r\n");
         Assert.Equal(201, Status(made));
         return made;
     }
 
     private async Task<string> ListAsync(string at, string target = Maps) =>
-        string.Join(' ', JsonNode.Parse((await AskAsync(at, "GET", target)).Content)!["items"]!.AsArray().Select(static item => $"{item!["metadata"]!["name"]}@{item["metadata"]!["annotations"]?["cheops.io/site"]}"));
+        string.Join(' ', JsonNode.Parse((await AskAsync(at, "GET", target)).Content)!["items"]!.AsArray()
+            .Select(static item => $"{item!["metadata"]!["name"]}@{item["metadata"]!["annotations"]?["cheops.io/site"]}"));
 
     private static int Status(Asked answer) => int.Parse(answer.FirstLine.Split(' ')[1], System.Globalization.CultureInfo.InvariantCulture);
 
@@ -73,7 +78,8 @@ public sealed class MirrorTests : IAsyncLifetime
         Assert.Equal("", await ListAsync("Site3"));
         Assert.Equal("", await ListAsync("Site2", "/api/v1/namespaces/other/configmaps"));
 
-        Assert.Equal(200, Status(await AskAsync("Site2", "PUT", $"{Maps}/a", """{"metadata":{"name":"a","namespace":"n"},"data":{"a":"2"}}""")));
+        Assert.Equal(200,
+            Status(await AskAsync("Site2", "PUT", $"{Maps}/a", """{"metadata":{"name":"a","namespace":"n"},"data":{"a":"2"}}""")));
         Assert.Contains("\"a\":\"2\"", _clusters["Site1"][$"{Maps}/a"]!.ToJsonString(), StringComparison.Ordinal);
         Assert.Equal(200, Status(await AskAsync("Site2", "DELETE", $"{Maps}/a")));
         Assert.Equal([1, 0, 0], Names.Select(name => _clusters[name].NamesIn(Maps).Length));
@@ -88,7 +94,8 @@ public sealed class MirrorTests : IAsyncLifetime
         await MakeAsync("Site1", "everywhere", "token", "/api/v1/namespaces/n/secrets");
         var changed = await AskAsync(
             "Site1", "PUT", $"{Maps}/a", """{"metadata":{"name":"a","namespace":"n"},"data":{"a":"2"}}""");
-        await _sites.UntilAsync("Site2 is told", () => _sites["Site2"].KnownFiles.Names.Any(name => Encoding.UTF8.GetString(_sites["Site2"].KnownFiles.Read(name)).Contains("\"a\":\"2\"", StringComparison.Ordinal)));
+        await _sites.UntilAsync("Site2 is told", () => _sites["Site2"].KnownFiles.Names.Any(name =>
+            Encoding.UTF8.GetString(_sites["Site2"].KnownFiles.Read(name)).Contains("\"a\":\"2\"", StringComparison.Ordinal)));
         _sites.Down.Add("Site1");
 
         var read = await AskAsync("Site2", "GET", $"{Maps}/a");
@@ -98,12 +105,14 @@ public sealed class MirrorTests : IAsyncLifetime
         Assert.Equal("", await ListAsync("Site2", $"{Maps}?labelSelector=b"));
         var created = _clusters["Site2"].Add($"{Maps}/b").Meta("creationTimestamp");
         var table = JsonNode.Parse((await AskAsync("Site2", "GET", Maps, fields: "Accept: application/json;as=Table\r\n")).Content)!;
-        Assert.Equal($"""[["b","{created}","Site2"],["a","\u003Cunknown\u003E","Site1"]]""", new JsonArray([.. table["rows"]!.AsArray().Select(static row => row!["cells"]!.DeepClone())]).ToJsonString());
+        Assert.Equal($"""[["b","{created}","Site2"],["a","\u003Cunknown\u003E","Site1"]]""",
+            new JsonArray([.. table["rows"]!.AsArray().Select(static row => row!["cells"]!.DeepClone())]).ToJsonString());
 
         Assert.Equal(503, Status(await AskAsync("Site2", "PUT", $"{Maps}/a", "{}")));
         Assert.Equal(503, Status(await AskAsync("Site2", "GET", "/api/v1/namespaces/n/secrets/token")));
         Assert.Equal(503, Status(await AskAsync("Site2", "GET", $"{Maps}/a", fields: "Cheops-Partial: refuse\r\n")));
-        Assert.All(Names, name => Assert.DoesNotContain(_sites[name].KnownFiles.Names, file => Encoding.UTF8.GetString(_sites[name].KnownFiles.Read(file)).Contains("\"name\":\"token\"", StringComparison.Ordinal)));
+        Assert.All(Names, name => Assert.DoesNotContain(_sites[name].KnownFiles.Names, file =>
+            Encoding.UTF8.GetString(_sites[name].KnownFiles.Read(file)).Contains("\"name\":\"token\"", StringComparison.Ordinal)));
     }
 
     [Fact]
@@ -151,12 +160,17 @@ public sealed class MirrorTests : IAsyncLifetime
     public async Task Of_a_service_without_a_profile_it_is_found_too()
     {
         foreach (var name in Names) _sites[name].Services["items"] = new PlainService(name, firstId: 1).RespondAsync;
-        Assert.Equal(201, Status(await _sites.WithTimeAsync(_sites["Site1"].AskAsync("items", "POST", "/v1/items", "Scope: Site1 + Site2\r\n", """{"id":"7","metadata":{"name":"7"}}"""))));
-        Assert.Contains("\"id\":\"7\"", (await _sites.WithTimeAsync(_sites["Site2"].AskAsync("items", "GET", "/v1/items/7"))).Content, StringComparison.Ordinal);
-        Assert.Contains("\"id\":\"7\"", (await _sites.WithTimeAsync(_sites["Site2"].AskAsync("items", "GET", "/v1/items"))).Content, StringComparison.Ordinal);
+        Assert.Equal(201, Status(await _sites.WithTimeAsync(_sites["Site1"].AskAsync("items", "POST", "/v1/items",
+            "Scope: Site1 + Site2\r\n", """{"id":"7","metadata":{"name":"7"}}"""))));
+        Assert.Contains("\"id\":\"7\"", (await _sites.WithTimeAsync(_sites["Site2"].AskAsync("items", "GET", "/v1/items/7"))).Content,
+            StringComparison.Ordinal);
+        Assert.Contains("\"id\":\"7\"", (await _sites.WithTimeAsync(_sites["Site2"].AskAsync("items", "GET", "/v1/items"))).Content,
+            StringComparison.Ordinal);
         _sites.Down.Add("Site1");
-        Assert.Contains("\"id\":\"7\"", (await _sites.WithTimeAsync(_sites["Site2"].AskAsync("items", "GET", "/v1/items"))).Content, StringComparison.Ordinal);
-        Assert.Equal(503, Status(await _sites.WithTimeAsync(_sites["Site2"].AskAsync("items", "GET", "/v1/items/7", "Authorization: Basic eDp5\r\n"))));
+        Assert.Contains("\"id\":\"7\"", (await _sites.WithTimeAsync(_sites["Site2"].AskAsync("items", "GET", "/v1/items"))).Content,
+            StringComparison.Ordinal);
+        Assert.Equal(503,
+            Status(await _sites.WithTimeAsync(_sites["Site2"].AskAsync("items", "GET", "/v1/items/7", "Authorization: Basic eDp5\r\n"))));
     }
 
     [Fact]
@@ -182,12 +196,15 @@ public sealed class MirrorTests : IAsyncLifetime
     public void What_is_known_is_there_after_a_restart()
     {
         var profiles = ProfileLoader.Combine([BuiltInProfiles.Find("kubernetes")!], out _);
-        MirrorStore Open() => new("Site2", profiles, new SmallFiles(Path.Combine(_directory.FullName, "known")), TimeProvider.System, static warning => Assert.Fail(warning));
-        var thing = new Mirror("Site1", "kube", "/apis/networking.k8s.io/v1/namespaces/n/ingresses/a") { Text = "{}"u8.ToArray(), Changed = 3 };
+        MirrorStore Open() => new("Site2", profiles, new SmallFiles(Path.Combine(_directory.FullName, "known")), TimeProvider.System,
+            static warning => Assert.Fail(warning));
+        var thing =
+            new Mirror("Site1", "kube", "/apis/networking.k8s.io/v1/namespaces/n/ingresses/a") { Text = "{}"u8.ToArray(), Changed = 3 };
         Assert.True(Open().Put(thing));
         var again = Open();
         var known = Assert.Single(again.At("kube", "/apis/networking.k8s.io/v1beta1/namespaces/n/ingresses/a/status"u8));
-        Assert.Equal((thing.State, "{}", true, false), (known.State, Encoding.UTF8.GetString(again.TextOf(known).Span), again.HasOthersOf("kube"), again.HasOwn));
+        Assert.Equal((thing.State, "{}", true, false),
+            (known.State, Encoding.UTF8.GetString(again.TextOf(known).Span), again.HasOthersOf("kube"), again.HasOwn));
         again.Remove(known);
         Assert.Empty(Open().All);
     }

@@ -17,14 +17,18 @@ public class ListMergerTests
 
     private sealed record World(bool IsKubernetes, List<Thing>[] Sites, int[] PageMax, int? Limit, bool BySize, int Seed);
 
-    private static readonly Gen<World> Worlds = Gen.Select(Gen.Bool, Things.Array[1, 5], Gen.Int[1, 9].Array[5], Gen.Int[0, 7], Gen.Bool, Gen.Int[0, 1_000_000])
-        .Select((isKubernetes, sites, pageMax, limit, bySize, seed) => new World(isKubernetes, sites, pageMax, limit == 0 ? null : limit, bySize, seed));
+    private static readonly Gen<World> Worlds = Gen.Select(
+        Gen.Bool, Things.Array[1, 5], Gen.Int[1, 9].Array[5], Gen.Int[0, 7], Gen.Bool, Gen.Int[0, 1_000_000])
+        .Select((isKubernetes, sites, pageMax, limit, bySize, seed) =>
+            new World(isKubernetes, sites, pageMax, limit == 0 ? null : limit, bySize, seed));
 
     // Names are distinct over all sites: each has its own.
     private static PagingSite[] SitesOf(World world) =>
-        [.. world.Sites.Select((things, i) => new PagingSite($"Site{i + 1}", world.IsKubernetes, things.Select(thing => thing with { Name = $"{thing.Name}-{i}" }), world.PageMax[i]))];
+        [.. world.Sites.Select((things, i) => new PagingSite($"Site{i + 1}", world.IsKubernetes,
+            things.Select(thing => thing with { Name = $"{thing.Name}-{i}" }), world.PageMax[i]))];
 
-    private static string TargetOf(World world) => "/v1/things?x=a%20b" + (world.Limit is { } limit ? $"&limit={limit}" : "") + (world.BySize && !world.IsKubernetes ? "&sort_key=size" : "");
+    private static string TargetOf(World world) => "/v1/things?x=a%20b" + (world.Limit is { } limit
+        ? $"&limit={limit}" : "") + (world.BySize && !world.IsKubernetes ? "&sort_key=size" : "");
 
     [Fact]
     public Task A_client_that_follows_the_pages_sees_every_element_once_in_order() => Worlds.SampleAsync(async world =>
@@ -44,8 +48,10 @@ public class ListMergerTests
 
         var all = sites.SelectMany(site => site.Things.Select(thing => (site.Name, thing.Name, thing.Size))).ToList();
         Assert.Equal(all.Order(), seen.Order());
-        if (world.IsKubernetes) Assert.Equal(all.OrderBy(one => one.Item1, StringComparer.Ordinal).ThenBy(one => one.Item2, StringComparer.Ordinal), seen);
-        else if (world.BySize) Assert.Equal(all.OrderByDescending(one => one.Size).ThenByDescending(one => one.Item2, StringComparer.Ordinal), seen);
+        if (world.IsKubernetes)
+            Assert.Equal(all.OrderBy(one => one.Item1, StringComparer.Ordinal).ThenBy(one => one.Item2, StringComparer.Ordinal), seen);
+        else if (world.BySize)
+            Assert.Equal(all.OrderByDescending(one => one.Size).ThenByDescending(one => one.Item2, StringComparer.Ordinal), seen);
         else Assert.Equal(all.OrderByDescending(one => one.Item2, StringComparer.Ordinal), seen);
     });
 
@@ -53,7 +59,8 @@ public class ListMergerTests
     public Task What_stays_is_seen_once_while_others_come_and_go() => Worlds.Where(world => world.IsKubernetes).SampleAsync(async world =>
     {
         var sites = SitesOf(world);
-        var staying = sites.SelectMany(site => site.Things.Where((_, i) => i % 2 == 0).Select(thing => thing.Name)).Order(StringComparer.Ordinal).ToList();
+        var staying = sites.SelectMany(site => site.Things.Where((_, i) => i % 2 == 0).Select(thing => thing.Name))
+            .Order(StringComparer.Ordinal).ToList();
         var chance = new Random(world.Seed);
         var seen = new List<string>();
         for (var (target, pages) = (TargetOf(world), 0); target.Length > 0; pages++)
@@ -73,17 +80,21 @@ public class ListMergerTests
     });
 
     [Fact]
-    public Task Any_split_of_any_answer_gives_the_same_bytes() => Gen.Select(Worlds, Gen.Int[0, 1_000_000]).SampleAsync(async (world, other) =>
+    public Task Any_split_of_any_answer_gives_the_same_bytes() =>
+        Gen.Select(Worlds, Gen.Int[0, 1_000_000]).SampleAsync(async (world, other) =>
     {
         var sites = SitesOf(world);
-        Assert.Equal(await BytesAsync(world.IsKubernetes, sites, TargetOf(world), world.Seed), await BytesAsync(world.IsKubernetes, sites, TargetOf(world), other));
+        Assert.Equal(await BytesAsync(world.IsKubernetes, sites, TargetOf(world), world.Seed),
+            await BytesAsync(world.IsKubernetes, sites, TargetOf(world), other));
     });
 
     [Fact]
-    public Task After_an_id_that_a_client_names_come_those_behind_it() => Worlds.Where(world => !world.IsKubernetes).SampleAsync(async world =>
+    public Task After_an_id_that_a_client_names_come_those_behind_it() =>
+        Worlds.Where(world => !world.IsKubernetes).SampleAsync(async world =>
     {
         var sites = SitesOf(world);
-        var all = sites.SelectMany(site => site.Things).OrderByDescending(thing => thing.Id, StringComparer.Ordinal).Select(thing => thing.Name).ToList();
+        var all = sites.SelectMany(site => site.Things).OrderByDescending(thing => thing.Id, StringComparer.Ordinal)
+            .Select(thing => thing.Name).ToList();
         for (var i = 0; i < all.Count; i++)
         {
             var (page, _) = await PageAsync(isKubernetes: false, sites, $"/v1/things?limit=3&marker=id-{all[i]}", world.Seed);
@@ -92,20 +103,24 @@ public class ListMergerTests
         }
     }, iter: 30);
 
-    private static async Task<(List<(string Site, string Name, int Size)> Page, string Next)> PageAsync(bool isKubernetes, PagingSite[] sites, string target, int seed)
+    private static async Task<(List<(string Site, string Name, int Size)> Page, string Next)> PageAsync(bool isKubernetes,
+        PagingSite[] sites, string target, int seed)
     {
         var answer = JsonNode.Parse(await BytesAsync(isKubernetes, sites, target, seed))!;
         if (!isKubernetes)
         {
             var link = (string?)answer["things_links"]?[0]!["href"] ?? "";
-            return ([.. answer["things"]!.AsArray().Select(thing => ((string)thing!["cheops_site"]!, (string)thing["name"]!, (int)thing["size"]!))], link);
+            return ([.. answer["things"]!.AsArray()
+                .Select(thing => ((string)thing!["cheops_site"]!, (string)thing["name"]!, (int)thing["size"]!))], link);
         }
 
-        Assert.Equal(["apiVersion", "items", "kind", "metadata"], answer.AsObject().Select(member => member.Key).Order(StringComparer.Ordinal));
+        Assert.Equal(["apiVersion", "items", "kind", "metadata"],
+            answer.AsObject().Select(member => member.Key).Order(StringComparer.Ordinal));
         var version = JointVersion.Read((string)answer["metadata"]!["resourceVersion"]!)!;
         Assert.True(version.IsOf([.. sites.Select(site => site.Name)]));
         Assert.All(sites, site => Assert.Equal(new SiteVersion(Shown.All, 7), version.Of(site.Name)));
-        var page = answer["items"]!.AsArray().Select(thing => ((string)thing!["metadata"]!["annotations"]!["cheops.io/site"]!, (string)thing["metadata"]!["name"]!, (int)thing["size"]!));
+        var page = answer["items"]!.AsArray().Select(thing =>
+            ((string)thing!["metadata"]!["annotations"]!["cheops.io/site"]!, (string)thing["metadata"]!["name"]!, (int)thing["size"]!));
         var word = (string?)answer["metadata"]!["continue"] ?? "";
         var plain = string.Join('&', target.Split('&').Where(pair => !pair.StartsWith("continue=", StringComparison.Ordinal)));
         return ([.. page], word.Length == 0 ? "" : $"{plain}&continue={word}");
@@ -140,7 +155,8 @@ public class ListMergerTests
         PiecewiseBody AnswerOf(ListPlace place)
         {
             var site = sites.Single(site => site.Name == place.Site);
-            return new PiecewiseBody(site.Answer(query.TargetFor(place.From, query.Limit + place.Skipped, place.Version)), seed + site.Asked);
+            return new PiecewiseBody(site.Answer(query.TargetFor(place.From, query.Limit + place.Skipped, place.Version)),
+                seed + site.Asked);
         }
     }
 }

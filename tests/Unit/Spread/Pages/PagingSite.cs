@@ -31,24 +31,31 @@ internal sealed class PagingSite(string name, bool isKubernetes, IEnumerable<Thi
     {
         Asked++;
         var query = target.Split('?', 2).ElementAtOrDefault(1) ?? "";
-        var parameters = query.Split('&', StringSplitOptions.RemoveEmptyEntries).Select(pair => pair.Split('=', 2)).ToLookup(pair => pair[0], pair => Uri.UnescapeDataString(pair[1]));
-        var limit = Math.Min(pageMax, int.Parse(parameters["limit"].FirstOrDefault() ?? "1000000", System.Globalization.CultureInfo.InvariantCulture));
-        return isKubernetes ? Kubernetes(parameters["continue"].FirstOrDefault() ?? "", limit) : OpenStack(parameters["marker"].FirstOrDefault() ?? "", limit, parameters["sort_key"].FirstOrDefault());
+        var parameters = query.Split('&', StringSplitOptions.RemoveEmptyEntries).Select(pair => pair.Split('=', 2))
+            .ToLookup(pair => pair[0], pair => Uri.UnescapeDataString(pair[1]));
+        var limit = Math.Min(pageMax,
+            int.Parse(parameters["limit"].FirstOrDefault() ?? "1000000", System.Globalization.CultureInfo.InvariantCulture));
+        return isKubernetes ? Kubernetes(parameters["continue"].FirstOrDefault() ?? "",
+            limit) : OpenStack(parameters["marker"].FirstOrDefault() ?? "", limit, parameters["sort_key"].FirstOrDefault());
     }
 
     private string Kubernetes(string from, int limit)
     {
         var start = from.Length == 0 ? "" : Encoding.UTF8.GetString(Base64Url.DecodeFromChars(from));
-        var rest = Things.OrderBy(thing => thing.Name, StringComparer.Ordinal).Where(thing => string.CompareOrdinal(thing.Name, start) > 0).ToList();
+        var rest = Things.OrderBy(thing => thing.Name, StringComparer.Ordinal).Where(thing => string.CompareOrdinal(thing.Name, start) > 0)
+            .ToList();
         var page = rest.Take(limit).ToList();
         var metadata = new JsonObject { ["resourceVersion"] = "7" };
-        if (rest.Count > limit) (metadata["continue"], metadata["remainingItemCount"]) = (Base64Url.EncodeToString(Encoding.UTF8.GetBytes(page[^1].Name)), rest.Count - limit);
+        if (rest.Count > limit)
+            (metadata["continue"], metadata["remainingItemCount"]) =
+                (Base64Url.EncodeToString(Encoding.UTF8.GetBytes(page[^1].Name)), rest.Count - limit);
         return new JsonObject
         {
             ["kind"] = "ThingList",
             ["apiVersion"] = "v1",
             ["metadata"] = metadata,
-            ["items"] = new JsonArray([.. page.Select(thing => new JsonObject { ["metadata"] = new JsonObject { ["name"] = thing.Name, ["namespace"] = "n" }, ["size"] = thing.Size })]),
+            ["items"] = new JsonArray([.. page.Select(thing =>
+                new JsonObject { ["metadata"] = new JsonObject { ["name"] = thing.Name, ["namespace"] = "n" }, ["size"] = thing.Size })]),
         }.ToJsonString();
     }
 
@@ -59,8 +66,11 @@ internal sealed class PagingSite(string name, bool isKubernetes, IEnumerable<Thi
         var at = marker.Length == 0 ? 0 : all.FindIndex(thing => thing.Id == marker) + 1;
         Assert.True(marker.Length == 0 || at > 0, $"{name} does not know {marker}");
         var page = all.Skip(at).Take(limit).ToList();
-        var answer = new JsonObject { ["things"] = new JsonArray([.. page.Select(thing => new JsonObject { ["id"] = thing.Id, ["name"] = thing.Name, ["size"] = thing.Size })]) };
-        if (all.Count > at + limit) answer["things_links"] = new JsonArray(new JsonObject { ["rel"] = "next", ["href"] = $"http://{name}/things?marker={page[^1].Id}" });
+        var things = page.Select(thing => new JsonObject { ["id"] = thing.Id, ["name"] = thing.Name, ["size"] = thing.Size });
+        var answer = new JsonObject { ["things"] = new JsonArray([.. things]) };
+        if (all.Count > at + limit)
+            answer["things_links"] =
+                new JsonArray(new JsonObject { ["rel"] = "next", ["href"] = $"http://{name}/things?marker={page[^1].Id}" });
         return answer.ToJsonString();
     }
 

@@ -6,7 +6,9 @@ using Cheops.Tests.Unit.Collaboration;
 
 namespace Cheops.Tests.Unit.Spread.Unscoped;
 
-/// <summary>A namespace that Site1 and Site2 were given as one place, through whole agents: what people see in it who say nothing of scopes.</summary>
+/// <summary>
+/// A namespace that Site1 and Site2 were given as one place, through whole agents: what people see in it who say nothing of scopes.
+/// </summary>
 [InSimulatedTime]
 public sealed class PlacesShownTests : IAsyncLifetime
 {
@@ -56,19 +58,23 @@ public sealed class PlacesShownTests : IAsyncLifetime
     private static string Named(string name, string more = "") => $$$"""{"metadata":{"name":"{{{name}}}"{{{more}}}}}""";
 
     private Task<Asked> AskAsync(string site, string method, string target, string body = "", string fields = "") =>
-        _sites.WithTimeAsync(_sites[site].AskAsync("kube", method, target, (fields.Contains("Content-Type", StringComparison.Ordinal) ? "" : Json) + fields, body));
+        _sites.WithTimeAsync(_sites[site].AskAsync("kube", method, target,
+            (fields.Contains("Content-Type", StringComparison.Ordinal) ? "" : Json) + fields, body));
 
     private static int StatusOf(Asked answer) => int.Parse(answer.FirstLine.Split(' ')[1], CultureInfo.InvariantCulture);
 
-    private async Task<int> DoAsync(string site, string method, string target, string body = "", string fields = "") => StatusOf(await AskAsync(site, method, target, body, fields));
+    private async Task<int> DoAsync(string site, string method, string target, string body = "", string fields = "") =>
+        StatusOf(await AskAsync(site, method, target, body, fields));
 
     private async Task<string> ListAsync(string site, string target) => string.Join(
-        ' ', JsonNode.Parse((await AskAsync(site, "GET", target)).Content)!["items"]!.AsArray().Select(one => $"{one!["metadata"]!["name"]}@{one["metadata"]!["annotations"]?["cheops.io/site"]}").Order(StringComparer.Ordinal));
+        ' ', JsonNode.Parse((await AskAsync(site, "GET", target)).Content)!["items"]!.AsArray().Select(one =>
+            $"{one!["metadata"]!["name"]}@{one["metadata"]!["annotations"]?["cheops.io/site"]}").Order(StringComparer.Ordinal));
 
     [Fact]
     public async Task One_that_any_client_applies_is_made_at_all_sites()
     {
-        Assert.Equal(201, await DoAsync("Site1", "PATCH", "/api/v1/namespaces/chart?fieldManager=helm", Named("chart"), "Content-Type: application/apply-patch+yaml\r\nScope: Site1 % Site2\r\n"));
+        Assert.Equal(201, await DoAsync("Site1", "PATCH", "/api/v1/namespaces/chart?fieldManager=helm", Named("chart"),
+            "Content-Type: application/apply-patch+yaml\r\nScope: Site1 % Site2\r\n"));
         await _sites.UntilAsync("both have it", () => Has("Site1", "/api/v1/namespaces/chart") && Has("Site2", "/api/v1/namespaces/chart"));
     }
 
@@ -88,15 +94,18 @@ public sealed class PlacesShownTests : IAsyncLifetime
         Assert.Equal("site1@Site1", await ListAsync("Site1", $"{Maps}?limit=1"));
 
         // What is replicated is one element, here as elsewhere.
-        Assert.Equal(201, await DoAsync("Site2", "POST", "/api/v1/namespaces/default/configmaps", Named("kept"), "Scope: Site1 & Site2\r\n"));
+        Assert.Equal(201,
+            await DoAsync("Site2", "POST", "/api/v1/namespaces/default/configmaps", Named("kept"), "Scope: Site1 & Site2\r\n"));
         Assert.Equal(201, await DoAsync("Site2", "POST", Maps, Named("both"), "Scope: Site1 & Site2\r\n"));
-        Assert.Equal("both@Site1,Site2 kept@Site1,Site2 own-site2@Site2 site1@Site1 site2@Site2", await ListAsync("Site2", "/api/v1/configmaps"));
+        Assert.Equal("both@Site1,Site2 kept@Site1,Site2 own-site2@Site2 site1@Site1 site2@Site2",
+            await ListAsync("Site2", "/api/v1/configmaps"));
     }
 
     [Fact]
     public async Task One_resource_is_found_where_it_is_and_changed_and_deleted_there()
     {
-        Assert.Equal((200, "Site2"), ((await AskAsync("Site1", "GET", $"{Maps}/site2")) is var read ? StatusOf(read) : 0, read.Field("Cheops-Site")));
+        Assert.Equal((200, "Site2"),
+            ((await AskAsync("Site1", "GET", $"{Maps}/site2")) is var read ? StatusOf(read) : 0, read.Field("Cheops-Site")));
         Assert.Equal(200, await DoAsync("Site1", "PATCH", $"{Maps}/site2", """{"data":{"of":"1"}}""", Merge));
         Assert.Equal("1", ValueAt("Site2", $"{Maps}/site2"));
         Assert.Equal(200, await DoAsync("Site1", "DELETE", $"{Maps}/site2"));
@@ -135,7 +144,8 @@ public sealed class PlacesShownTests : IAsyncLifetime
         var answer = await AskAsync("Site1", "GET", $"{Maps}/site2");
         Assert.InRange(_sites.Time.GetUtcNow() - begun, TimeSpan.Zero, TimeSpan.FromSeconds(8));
         Assert.Equal(404, StatusOf(answer));
-        Assert.Contains("Site2 is missing from this search: it did not answer within 5 s", answer.Field("Warning"), StringComparison.Ordinal);
+        Assert.Contains("Site2 is missing from this search: it did not answer within 5 s", answer.Field("Warning"),
+            StringComparison.Ordinal);
     }
 
     [Theory]
@@ -151,7 +161,8 @@ public sealed class PlacesShownTests : IAsyncLifetime
         await _sites.UntilAsync("none is left", () => Names.All(name => !Has(name, $"{maps}/kept") && !Has(name, $"{maps}/both")));
 
         // What only a site has that was not meant stays.
-        Assert.Equal((scope.Length == 0 ? 0 : 1, 0, scope.Length == 0 ? 1 : 0), (CountIn("Site1", maps), CountIn("Site2", maps), CountIn("Site3", maps)));
+        Assert.Equal((scope.Length == 0 ? 0 : 1, 0, scope.Length == 0 ? 1 : 0),
+            (CountIn("Site1", maps), CountIn("Site2", maps), CountIn("Site3", maps)));
     }
 
     [Fact]
@@ -191,14 +202,17 @@ public sealed class PlacesShownTests : IAsyncLifetime
         }
 
         var told = (await AskAsync("Site1", "GET", $"/api/v1/configmaps?watch=true&resourceVersion={version}&timeoutSeconds=2")).Content;
-        var objects = told.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonNode.Parse(line)!["object"]!["metadata"]!).ToArray();
-        Assert.Equal(["late-own-site1", "late-site1", "late-site2"], objects.Select(one => (string)one["name"]!).Order(StringComparer.Ordinal));
+        var objects =
+            told.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonNode.Parse(line)!["object"]!["metadata"]!).ToArray();
+        Assert.Equal(["late-own-site1", "late-site1", "late-site2"],
+            objects.Select(one => (string)one["name"]!).Order(StringComparer.Ordinal));
 
         // Put back with the version that the watch has told, each site gets its own.
         foreach (var one in objects)
         {
             var path = $"/api/v1/namespaces/{one["namespace"]}/configmaps/{one["name"]}";
-            Assert.Equal(200, await DoAsync("Site1", "PUT", path, Named((string)one["name"]!, $$""","resourceVersion":"{{one["resourceVersion"]}}" """)));
+            Assert.Equal(200,
+                await DoAsync("Site1", "PUT", path, Named((string)one["name"]!, $$""","resourceVersion":"{{one["resourceVersion"]}}" """)));
         }
     }
 
@@ -251,15 +265,18 @@ public sealed class PlacesShownTests : IAsyncLifetime
     {
         foreach (var place in (string[])["shop", "default"])
         {
-            var made = await AskAsync("Site1", "POST", $"/apis/apps/v1/namespaces/{place}/deployments", """{"metadata":{"name":"web"},"spec":{"replicas":5}}""", "Scope: Site1 % Site2\r\n");
+            var made = await AskAsync("Site1", "POST", $"/apis/apps/v1/namespaces/{place}/deployments",
+                """{"metadata":{"name":"web"},"spec":{"replicas":5}}""", "Scope: Site1 % Site2\r\n");
             Assert.Equal(201, StatusOf(made));
         }
 
-        await _sites.UntilAsync("both have it", () => Has("Site2", "/apis/apps/v1/namespaces/default/deployments/web") && QuietAt("Site1") && QuietAt("Site2"));
+        await _sites.UntilAsync("both have it", () =>
+            Has("Site2", "/apis/apps/v1/namespaces/default/deployments/web") && QuietAt("Site1") && QuietAt("Site2"));
         foreach (var target in (string[])["/apis/apps/v1/deployments", "/apis/apps/v1/namespaces/shop/deployments"])
         {
             var list = JsonNode.Parse((await AskAsync("Site1", "GET", target)).Content)!;
-            Assert.All(list["items"]!.AsArray(), one => Assert.Equal(("web", 5), ((string)one!["metadata"]!["name"]!, (int)one["spec"]!["replicas"]!)));
+            Assert.All(list["items"]!.AsArray(), one =>
+                Assert.Equal(("web", 5), ((string)one!["metadata"]!["name"]!, (int)one["spec"]!["replicas"]!)));
             Assert.Equal(target.Contains("shop", StringComparison.Ordinal) ? 1 : 2, list["items"]!.AsArray().Count);
         }
     }

@@ -49,12 +49,14 @@ public class EventTests
         new(new WatchRules { Sites = sites, SendingState = [], From = from, HasOtherSites = !from.IsOf(sites), WantsBookmarks = true },
         Kube.Lists.Events!.CreateWriter(Kube.SiteField, Kube.Lists.Table));
 
-    private static JointVersion Seen(params string[] sites) => sites.Aggregate(JointVersion.None, (version, site) => version.With(site, new SiteVersion(Shown.All, 10)));
+    private static JointVersion Seen(params string[] sites) =>
+        sites.Aggregate(JointVersion.None, (version, site) => version.With(site, new SiteVersion(Shown.All, 10)));
 
     // Each event as 'TYPE name@site 11/10': how far the client has come at Site1 and Site2.
     private string Told()
     {
-        var events = Encoding.UTF8.GetString(_told.WrittenSpan).Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonNode.Parse(line)!).Select(told =>
+        var events = Encoding.UTF8.GetString(_told.WrittenSpan).Split('\n', StringSplitOptions.RemoveEmptyEntries)
+            .Select(line => JsonNode.Parse(line)!).Select(told =>
         {
             var metadata = told["object"]!["metadata"]!;
             if (metadata["resourceVersion"] is not { } text) return $"{told["type"]} {told["object"]!["code"]}";
@@ -83,15 +85,19 @@ public class EventTests
     }
 
     [Fact]
-    public void However_sites_take_turns_each_change_is_told_once_in_its_sites_order_with_a_version_that_grows() => Gen.Int[0, 2].Array[0, 30].Sample(turns =>
+    public void However_sites_take_turns_each_change_is_told_once_in_its_sites_order_with_a_version_that_grows() =>
+        Gen.Int[0, 2].Array[0, 30].Sample(turns =>
     {
         string[] sites = ["Site1", "Site2", "Site3"];
         var (merger, output, versions) = (MergerOf(Seen(sites), sites), new ArrayBufferWriter<byte>(), new long[] { 10, 10, 10 });
-        foreach (var turn in turns) merger.Take(Change(sites[turn], "ADDED", $"{sites[turn]}-{++versions[turn]}", versions[turn]), sites[turn], output);
-        var told = Encoding.UTF8.GetString(output.WrittenSpan).Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonNode.Parse(line)!["object"]!["metadata"]!).ToArray();
+        foreach (var turn in turns)
+            merger.Take(Change(sites[turn], "ADDED", $"{sites[turn]}-{++versions[turn]}", versions[turn]), sites[turn], output);
+        var told = Encoding.UTF8.GetString(output.WrittenSpan).Split('\n', StringSplitOptions.RemoveEmptyEntries)
+            .Select(line => JsonNode.Parse(line)!["object"]!["metadata"]!).ToArray();
         var expected = turns.Select((turn, i) => $"{sites[turn]}-{11 + turns[..i].Count(one => one == turn)}");
         Assert.Equal(expected, told.Select(one => (string)one["name"]!));
-        var numbers = told.Select(one => System.Numerics.BigInteger.Parse((string)one["resourceVersion"]!, System.Globalization.CultureInfo.InvariantCulture)).ToArray();
+        var numbers = told.Select(one =>
+            System.Numerics.BigInteger.Parse((string)one["resourceVersion"]!, System.Globalization.CultureInfo.InvariantCulture)).ToArray();
         Assert.Equal(numbers.Order().Distinct(), numbers);
     });
 
@@ -141,16 +147,23 @@ public class EventTests
     public void Tables_tell_their_columns_once_and_the_site_in_one_of_them()
     {
         var merger = MergerOf(Seen("Site1", "Site2"), "Site1", "Site2");
-        foreach (var (site, columns) in (ReadOnlySpan<(string, string)>)[("Site1", """[{"name":"Name"}]"""), ("Site2", """[{"name":"Name"}]"""), ("Site2", "null")])
+        foreach (var (site, columns) in (ReadOnlySpan<(string, string)>)[("Site1", """[{"name":"Name"}]"""),
+            ("Site2", """[{"name":"Name"}]"""), ("Site2", "null")])
         {
-            var table = $$$$"""{"kind":"Table","apiVersion":"meta.k8s.io/v1","metadata":{"resourceVersion":"11"},"columnDefinitions":{{{{columns}}}},"rows":[{"cells":["a"],"object":{"metadata":{"name":"a","resourceVersion":"11"}}}]}""";
+            var table = """{"kind":"Table","apiVersion":"meta.k8s.io/v1","metadata":{"resourceVersion":"11"},"""
+                + $"\"columnDefinitions\":{columns},\"rows\":"
+                + """[{"cells":["a"],"object":{"metadata":{"name":"a","resourceVersion":"11"}}}]}""";
             merger.Take(
                 new SiteNews(site, NewsKind.Change) { Event = new KubernetesEvent("ADDED", Encoding.UTF8.GetBytes(table)) }, site, _told);
         }
 
-        var told = Encoding.UTF8.GetString(_told.WrittenSpan).Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonNode.Parse(line)!["object"]!).ToArray();
-        Assert.Equal(["Name Site", "", ""], told.Select(table => string.Join(' ', table["columnDefinitions"]?.AsArray().Select(column => (string)column!["name"]!) ?? [])));
-        Assert.Equal(["""["a","Site1"]""", """["a","Site2"]""", """["a","Site2"]"""], told.Select(table => table["rows"]![0]!["cells"]!.ToJsonString()));
-        Assert.All(told, table => Assert.Equal((string?)table["metadata"]!["resourceVersion"], (string?)table["rows"]![0]!["object"]!["metadata"]!["resourceVersion"]));
+        var told = Encoding.UTF8.GetString(_told.WrittenSpan).Split('\n', StringSplitOptions.RemoveEmptyEntries)
+            .Select(line => JsonNode.Parse(line)!["object"]!).ToArray();
+        Assert.Equal(["Name Site", "", ""],
+            told.Select(table => string.Join(' ', table["columnDefinitions"]?.AsArray().Select(column => (string)column!["name"]!) ?? [])));
+        Assert.Equal(["""["a","Site1"]""", """["a","Site2"]""", """["a","Site2"]"""],
+            told.Select(table => table["rows"]![0]!["cells"]!.ToJsonString()));
+        Assert.All(told, table => Assert.Equal((string?)table["metadata"]!["resourceVersion"],
+            (string?)table["rows"]![0]!["object"]!["metadata"]!["resourceVersion"]));
     }
 }

@@ -4,8 +4,8 @@ using Cheops.Tests.Unit.Collaboration;
 namespace Cheops.Tests.Unit.Spread.Watches;
 
 /// <summary>
-/// A client that keeps a copy of what there is, as client-go's reflector does (its <c>tools/cache/reflector.go</c>): it lists, watches from the version of the list, and begins anew when it
-/// is told that this is too old.
+/// A client that keeps a copy of what there is, as client-go's reflector does (its <c>tools/cache/reflector.go</c>): it lists, watches from
+/// the version of the list, and begins anew when it is told that this is too old.
 /// </summary>
 /// <param name="askAsync">Asks for a query, with all sites as the scope.</param>
 internal sealed class Informer(Func<string, Task<Asked>> askAsync)
@@ -34,7 +34,8 @@ internal sealed class Informer(Func<string, Task<Asked>> askAsync)
         _isTooOld |= status == "410";
         if (status != "200") return;
         var list = JsonNode.Parse(answer.Content)!;
-        var found = list["items"]!.AsArray().ToDictionary(one => (string)one!["metadata"]!["name"]!, one => (string)one!["metadata"]!["resourceVersion"]!);
+        var found = list["items"]!.AsArray()
+            .ToDictionary(one => (string)one!["metadata"]!["name"]!, one => (string)one!["metadata"]!["resourceVersion"]!);
         foreach (var name in Store.Keys.Except(found.Keys).ToArray()) Remove(name);
         foreach (var (name, version) in found) Store[name] = version;
         (_version, _isListed, _isTooOld) = ((string)list["metadata"]!["resourceVersion"]!, true, false);

@@ -19,7 +19,8 @@ public sealed class InformerTests
         await using var sites = new SimulatedSites(Names);
         var clusters = Names.Select(name => sites.StartKubernetes(name)).ToArray();
         foreach (var cluster in clusters.Index()) cluster.Item.Add($"{Pods}/stays-{cluster.Index}");
-        var informer = new Informer(query => sites.WithTimeAsync(sites["Site1"].AskAsync("kube", "GET", Pods + query, "Scope: everywhere\r\n")));
+        var informer =
+            new Informer(query => sites.WithTimeAsync(sites["Site1"].AskAsync("kube", "GET", Pods + query, "Scope: everywhere\r\n")));
         var deleted = new HashSet<string>();
         for (var round = 0; round < 14; round++)
         {
@@ -29,19 +30,23 @@ public sealed class InformerTests
             clusters[at].Add($"{Pods}/new-{round}");
             if (compacts) clusters[at].Compact();
             clusters[at].Patch($"{Pods}/stays-{at}", $$$"""{"spec":{"round":{{{round}}}}}""");
-            if (chance.Next(2) == 0 && clusters[at].NamesIn(Pods).LastOrDefault(name => name.StartsWith("new", StringComparison.Ordinal)) is { } gone)
+            if (chance.Next(2) == 0
+                && clusters[at].NamesIn(Pods).LastOrDefault(name => name.StartsWith("new", StringComparison.Ordinal)) is { } gone)
             {
                 clusters[at].Remove($"{Pods}/{gone}");
                 deleted.Add(gone);
             }
 
             await informer.StepAsync();
-            Assert.All(informer.Gone, name => Assert.True(deleted.Contains(name), $"seed {seed}: {name} is there, and was told to be gone"));
+            Assert.All(informer.Gone, name =>
+                Assert.True(deleted.Contains(name), $"seed {seed}: {name} is there, and was told to be gone"));
         }
 
         sites.Down.Clear();
         var all = clusters.SelectMany(cluster => cluster.NamesIn(Pods)).Order(StringComparer.Ordinal).ToArray();
-        for (var round = 0; round < 12 && !informer.Store.Keys.Order(StringComparer.Ordinal).SequenceEqual(all); round++) await informer.StepAsync();
-        Assert.True(informer.Store.Keys.Order(StringComparer.Ordinal).SequenceEqual(all), $"seed {seed}: it has {string.Join(' ', informer.Store.Keys.Order(StringComparer.Ordinal))}, and there are {string.Join(' ', all)}");
+        for (var round = 0; round < 12
+            && !informer.Store.Keys.Order(StringComparer.Ordinal).SequenceEqual(all); round++) await informer.StepAsync();
+        var stored = informer.Store.Keys.Order(StringComparer.Ordinal).ToArray();
+        Assert.True(stored.SequenceEqual(all), $"seed {seed}: it has {string.Join(' ', stored)}, and there are {string.Join(' ', all)}");
     }
 }

@@ -10,15 +10,18 @@ namespace Cheops.Tests.Unit.Spread.Watches;
 /// <summary>The version that stands for several sites, and what becomes of it where it is put back.</summary>
 public class VersionTests
 {
-    private static readonly string Joint = JointVersion.None.With("Site1", new SiteVersion(Shown.All, 204)).With("Site2", new SiteVersion(Shown.All, 77)).ToString();
+    private static readonly string Joint =
+        JointVersion.None.With("Site1", new SiteVersion(Shown.All, 204)).With("Site2", new SiteVersion(Shown.All, 77)).ToString();
 
     [Fact]
     public void It_is_one_number_that_grows_with_each_of_its_own()
     {
         Assert.Equal(65, Joint.Length);
-        Assert.Equal(BigInteger.Parse(Joint, System.Globalization.CultureInfo.InvariantCulture).ToString(System.Globalization.CultureInfo.InvariantCulture), Joint);
+        Assert.Equal(BigInteger.Parse(Joint, System.Globalization.CultureInfo.InvariantCulture)
+            .ToString(System.Globalization.CultureInfo.InvariantCulture), Joint);
         var read = JointVersion.Read(Joint)!;
-        Assert.Equal((new SiteVersion(Shown.All, 204), new SiteVersion(Shown.All, 77), null), (read.Of("Site1"), read.Of("Site2"), read.Of("Site3")));
+        Assert.Equal((new SiteVersion(Shown.All, 204), new SiteVersion(Shown.All, 77), null),
+            (read.Of("Site1"), read.Of("Site2"), read.Of("Site3")));
         Assert.True(read.IsOf(["Site2", "Site1"]));
         Assert.False(read.IsOf(["Site1"]) || read.IsOf(["Site1", "Site3"]));
         foreach (var site in (string[])["Site1", "Site2"])

@@ -6,7 +6,9 @@ using Cheops.Tests.Unit.Collaboration;
 
 namespace Cheops.Tests.Unit.Spread.Watches;
 
-/// <summary>Several sites watched as one place, through whole agents: what a client that lists and then watches is told while sites come and go.</summary>
+/// <summary>
+/// Several sites watched as one place, through whole agents: what a client that lists and then watches is told while sites come and go.
+/// </summary>
 [InSimulatedTime]
 public sealed class WatchTests : IAsyncLifetime
 {
@@ -36,7 +38,8 @@ public sealed class WatchTests : IAsyncLifetime
     private async Task<string> ListAsync(string query = "", string collection = Pods) =>
         (string)JsonNode.Parse((await _sites.WithTimeAsync(AskAsync(collection + query))).Content)!["metadata"]!["resourceVersion"]!;
 
-    private Task<Asked> Watch(string version, int seconds) => AskAsync(string.Create(CultureInfo.InvariantCulture, $"{Pods}?watch=True&allowWatchBookmarks=true&resourceVersion={version}&timeoutSeconds={seconds}"));
+    private Task<Asked> Watch(string version, int seconds) => AskAsync(string.Create(CultureInfo.InvariantCulture,
+        $"{Pods}?watch=True&allowWatchBookmarks=true&resourceVersion={version}&timeoutSeconds={seconds}"));
 
     // Twice, so that the answer to the first time was read.
     private Task FollowedAsync(string site)
@@ -50,9 +53,11 @@ public sealed class WatchTests : IAsyncLifetime
         return _sites.UntilAsync($"{site} is asked on", () => watches > 1);
     }
 
-    private static IEnumerable<JsonNode> EventsOf(Asked answer) => answer.Content.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonNode.Parse(line)!);
+    private static IEnumerable<JsonNode> EventsOf(Asked answer) =>
+        answer.Content.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonNode.Parse(line)!);
 
-    private static string Told(Asked answer) => string.Join(' ', EventsOf(answer).Where(told => (string)told["type"]! != "BOOKMARK").Select(told => $"{told["type"]}:{told["object"]!["metadata"]!["name"] ?? told["object"]!["code"]}"));
+    private static string Told(Asked answer) => string.Join(' ', EventsOf(answer).Where(told => (string)told["type"]! != "BOOKMARK")
+        .Select(told => $"{told["type"]}:{told["object"]!["metadata"]!["name"] ?? told["object"]!["code"]}"));
 
     [Theory]
     [InlineData("")]
@@ -128,9 +133,12 @@ public sealed class WatchTests : IAsyncLifetime
     [Fact]
     public async Task What_was_several_sites_and_is_one_now_is_told_so()
     {
-        var version = JointVersion.None.With("Site1", new SiteVersion(Shown.All, 5)).With("Site9", new SiteVersion(Shown.All, 5)).ToString();
-        var answer = await _sites.WithTimeAsync(_sites["Site1"].AskAsync("kube", "GET", $"{Pods}?watch=1&resourceVersion={version}", "Scope: Site1\r\n"));
+        var version =
+            JointVersion.None.With("Site1", new SiteVersion(Shown.All, 5)).With("Site9", new SiteVersion(Shown.All, 5)).ToString();
+        var answer = await _sites.WithTimeAsync(_sites["Site1"].AskAsync("kube", "GET", $"{Pods}?watch=1&resourceVersion={version}",
+            "Scope: Site1\r\n"));
         Assert.Equal("ERROR:410", Told(answer));
-        Assert.Equal("200", (await _sites.WithTimeAsync(_sites["Site1"].AskAsync("kube", "GET", $"{Pods}?resourceVersion={version}", "Scope: Site1\r\n"))).FirstLine.Split(' ')[1]);
+        Assert.Equal("200", (await _sites.WithTimeAsync(_sites["Site1"].AskAsync("kube", "GET", $"{Pods}?resourceVersion={version}",
+            "Scope: Site1\r\n"))).FirstLine.Split(' ')[1]);
     }
 }
