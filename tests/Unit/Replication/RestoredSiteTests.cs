@@ -87,6 +87,32 @@ public sealed class RestoredSiteTests
         Assert.Contains($"{X} may exist there again", lapse.ResultAt("Site3")!.Excerpt, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(false, true, Behind)]
+    [InlineData(true, true, Behind)]
+    [InlineData(true, false, Complete)]
+    public async Task A_repair_by_hand_counts_only_if_the_restored_service_still_has_it(bool isBackupLate, bool isLost, string expected)
+    {
+        await using var shops = await StartAsync();
+        await shops.ChangeAsync("POST", "/v1/names", """{"name":"x","n":0}""", All);
+        var (agent, shop) = (await shops.StopAsync("Site3"), shops["Site3"].Held);
+        await shops.StartAsync("Site3", agent);
+        var failed = (await shops.ChangeAsync("PATCH", X, """{"n":"refused by 300"}""")).Field("Cheops-Operation");
+        await shops.Sites.PassAsync(1_000);
+        if (isBackupLate) await shops.StartAsync("Site3", agent = await shops.StopAsync("Site3"));
+
+        shops["Site3"].Held = shops["Site3"].Held.SetItem(X, shops["Site1"].Held[X]);
+        Assert.Equal(200, (await shops.CommandAsync("Site1", $"operations/{failed}/done", ("site", "Site3"))).Status);
+        await shops.Sites.PassAsync(3_000);
+        Assert.Equal(Complete, await shops.ReplicasAsync("Site1", X));
+
+        await shops.StopAsync("Site3");
+        if (isLost) shops["Site3"].Held = shop;
+        await shops.StartAsync("Site3", agent);
+        await shops.Sites.PassAsync(20_000);
+        Assert.Equal(expected, await shops.ReplicasAsync("Site1", X));
+    }
+
     [Fact]
     public async Task A_share_is_put_right()
     {

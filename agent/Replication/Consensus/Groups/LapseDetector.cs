@@ -17,7 +17,7 @@ internal sealed class LapseDetector(GroupFounding founding, GroupRunnerParts par
     private readonly string _site = parts.Site;
 
     // What the entry that is being applied has shown. It is stored with the entry's effects, since the table may refuse it.
-    private readonly List<(OperationState Operation, string LocalId, bool IsInherited)> _found = [];
+    private readonly List<(OperationState Operation, string LocalId, Suspicion Suspicion)> _found = [];
 
     private bool _isReported;
 
@@ -42,11 +42,14 @@ internal sealed class LapseDetector(GroupFounding founding, GroupRunnerParts par
 
             // A person's later 'done' makes the operation count as applied here, without another report of this site.
             case AppliedEntry { Result: SiteResult.InDoubt } doubt when doubt.Site == _site
-                && !dispatcher.Reporter.HasDoubted(doubt.Id):
+                && !dispatcher.Reporter.HasReportedUnapplied(doubt.Id):
                 NoteOwnReport(doubt.Id);
                 break;
             case AppliedManyEntry many when many.Site == _site:
                 foreach (var (id, result) in many.Applied) NoteOwnReport(id, result);
+                break;
+            case ResolvedEntry { How: Resolve.Done } done when done.Site == _site:
+                NoteRepairByHand(done.Id);
                 break;
         }
     }
@@ -55,11 +58,7 @@ internal sealed class LapseDetector(GroupFounding founding, GroupRunnerParts par
     /// <exception cref="IOException">The table cannot be written.</exception>
     public void After(long index, List<Effect> effects)
     {
-        foreach (var (operation, localId, isInherited) in _found)
-        {
-            if (!isInherited) Add(operation.View, localId, SuspicionOf(operation.View));
-            else if (operation.Kind != OperationKind.Delete) Add(operation.View, "", Suspicion.Inherited);
-        }
+        foreach (var (operation, localId, suspicion) in _found) Add(operation.View, localId, suspicion);
 
         if (!dispatcher.IsNew(index)) return;
         foreach (var effect in effects)
@@ -99,15 +98,27 @@ internal sealed class LapseDetector(GroupFounding founding, GroupRunnerParts par
         if (!dispatcher.IsNew(operation.Index) && !isCopy) return;
 
         // A site that was let in with other data has lost its agent's state. Its service has usually lost nothing.
-        var isInherited = !isCopy && dispatcher.IsForgotten(operation.Index);
-        var localId = operation.Kind == OperationKind.Delete ? parts.Index.Find(operation.Key)?.LocalIds.GetValueOrDefault(_site) : "";
-        _found.Add((operation, localId ?? "", isInherited));
-        if (isInherited) return;
+        if (!isCopy && dispatcher.IsForgotten(operation.Index))
+        {
+            if (operation.Kind != OperationKind.Delete) _found.Add((operation, "", Suspicion.Inherited));
+            return;
+        }
 
+        _found.Add((operation, DeletedIdOf(operation), SuspicionOf(operation.View)));
         dispatcher.NoteOlderData();
         if (!_isReported) parts.Events.Publish(new DataAreOlder(founding.Sites));
         _isReported = true;
     }
+
+    // The agent has started anew between the failure and the person's word. Its service may be older than the repair by hand.
+    private void NoteRepairByHand(OperationId id)
+    {
+        if (dispatcher.Reporter.HasReportedUnapplied(id) || !group.Now.TryFind(id, out var operation)) return;
+        _found.Add((operation, DeletedIdOf(operation), operation.Kind == OperationKind.Delete ? Suspicion.Deleted : Suspicion.None));
+    }
+
+    private string DeletedIdOf(OperationState operation) =>
+        operation.Kind == OperationKind.Delete ? parts.Index.Find(operation.Key)?.LocalIds.GetValueOrDefault(_site) ?? "" : "";
 
     private void Add(OperationView operation, string localId, Suspicion suspicion)
     {

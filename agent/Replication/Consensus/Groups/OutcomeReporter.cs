@@ -12,13 +12,13 @@ internal sealed class OutcomeReporter(GroupFounding founding, GroupRunnerParts p
 {
     private readonly string _site = parts.Site;
     private readonly SuccessReporter _successes = new(founding, parts, group, member);
-    private readonly ConcurrentDictionary<OperationId, bool> _doubted = new();
+    private readonly ConcurrentDictionary<OperationId, bool> _unapplied = new();
 
-    /// <summary>Whether this run has reported a doubt about an open operation. It need not have executed it for that.</summary>
-    public bool HasDoubted(OperationId id) => _doubted.ContainsKey(id);
+    /// <summary>Whether this run has reported an open operation as failed or in doubt. It need not have executed it for that.</summary>
+    public bool HasReportedUnapplied(OperationId id) => _unapplied.ContainsKey(id);
 
     /// <summary>An operation is finished at all sites.</summary>
-    public void Forget(OperationId id) => _doubted.TryRemove(id, out _);
+    public void Forget(OperationId id) => _unapplied.TryRemove(id, out _);
 
     /// <summary>Claims an operation's decision anew. An outcome that was proposed under an earlier claim then counts for nothing.</summary>
     public Task ClaimAsync(OperationState state)
@@ -38,7 +38,7 @@ internal sealed class OutcomeReporter(GroupFounding founding, GroupRunnerParts p
         GroupEntry entry = outcome.Decision is { } decision
             ? new OutcomeEntry(state.Id, _site, decision, outcome.MetaId, outcome.Result, claim)
             : new AppliedEntry(state.Id, _site, outcome.SiteResult, outcome.Result);
-        NoteIfInDoubt(state, outcome);
+        NoteIfUnapplied(state, outcome);
         return member.RecordAsync(entry, () => state.Decision is not null || state.Decider != _site);
     }
 
@@ -52,7 +52,7 @@ internal sealed class OutcomeReporter(GroupFounding founding, GroupRunnerParts p
             return _successes.AddAsync(state.Id, outcome.Result);
         }
 
-        NoteIfInDoubt(state, outcome);
+        NoteIfUnapplied(state, outcome);
         return RecordStepAsync(state, outcome.SiteResult, outcome.Result);
     }
 
@@ -69,14 +69,15 @@ internal sealed class OutcomeReporter(GroupFounding founding, GroupRunnerParts p
     private Task RecordStepAsync(OperationState state, SiteResult step, ServiceResult result) =>
         member.RecordAsync(new AppliedEntry(state.Id, _site, step, result), () => state.StepAt(_site) != SiteStep.Pending);
 
-    private void NoteIfInDoubt(OperationState state, ExecutionOutcome outcome)
+    private void NoteIfUnapplied(OperationState state, ExecutionOutcome outcome)
     {
+        if (outcome.SiteResult == SiteResult.Failed) _unapplied[state.Id] = true;
         if (outcome.Kind == OutcomeKind.InDoubt) NoteDoubt(state.Id, OperationInDoubt.Of(state.View, outcome.Result));
     }
 
     private void NoteDoubt(OperationId id, ReplicationEvent doubt)
     {
-        _doubted[id] = true;
+        _unapplied[id] = true;
         parts.Events.Publish(doubt);
     }
 }
