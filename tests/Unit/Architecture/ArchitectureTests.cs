@@ -256,6 +256,29 @@ public sealed class ArchitectureTests
         where type.Count() > 1
         select $"{type.Key} is declared in {string.Join(", ", type)}");
 
+    // Lower a number when an entry goes. Never raise one.
+    [Theory]
+    [InlineData("agent", 42)]
+    [InlineData("raft", 0)]
+    [InlineData("store", 0)]
+    [InlineData("proto", 3)]
+    public void The_list_of_methods_with_many_branches_only_shrinks(string project, int count) => Assert.Equal(
+        Enumerable.Repeat("BranchExceptions.cs", count),
+        from file in ReadFiles(project) from _ in Matches(file.Text, @"(CA1502)") select file.Name);
+
+    [Fact]
+    public void A_bound_with_one_user_stands_beside_it()
+    {
+        var sources = ((string[])["agent", "raft", "store", "proto"]).SelectMany(project => ReadFiles(project)).ToArray();
+        var bounds = sources.Single(file => file is { Folder: Top, Name: "Bounds.cs" }).Text;
+        var users = sources.SelectMany(file => Matches(file.Text, @"\bBounds\.(\w+)").Distinct()).ToLookup(name => name);
+        var derivedFrom = Matches(bounds, @"const \w+ \w+ =([^;]*);").SelectMany(value => Matches(value, @"(\w+)"));
+        AssertNone(
+            from name in Matches(bounds, @"const \w+ (\w+) =").Except(derivedFrom)
+            where users[name].Count() < 2
+            select $"Bounds.{name} is used by {users[name].Count()} files");
+    }
+
     private static void AssertNone(IEnumerable<string> violations)
     {
         var all = string.Join('\n', violations.Order(StringComparer.Ordinal));
